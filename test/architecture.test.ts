@@ -1,14 +1,15 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, normalize, relative } from 'node:path';
+import { dirname, join, normalize } from 'node:path';
 import { expect, test } from 'vitest';
 
 const source = join(import.meta.dirname, '..', 'source');
 
-/** The layers: a folder may import values only from folders listed before it, and types from anywhere. */
+/** The layers: a folder may import values and types only from folders listed before it. */
 const layers = [
   'base',
   'text',
   'engine',
+  'model',
   'systems',
   'stack',
   'monitor',
@@ -23,12 +24,17 @@ const layers = [
   'metrics',
   'keys',
   'manual',
-  'commands',
   'ui',
+  'commands',
 ];
 
-/** Matches paths that are specific to one system. `find` and `kit` are shared. */
-const systemSpecificPath = /^systems\/(?!find\/|kit\/)[^/]+\//;
+/** Any system may import `postgres/`. These are the other imports between systems, whose counts may only go down. */
+const allowedImportsBetweenSystems = {
+  'haproxy imports redis': 1,
+  'patroni imports etcd': 10,
+  'patroni imports haproxy': 1,
+  'pgbouncer imports haproxy': 1,
+};
 /** How often code outside systems/ still refers to a specific system. These counts may only go down. */
 const allowedSystemReferences = { imports: 0, names: 1 };
 
@@ -47,34 +53,56 @@ function importsOf(file: string): { typeOnly: boolean; lazy: boolean; specifier:
   }));
 }
 
-/** Lists the files in source/ from which a file imports values. */
-const valueImportsOf = (file: string): string[] =>
-  importsOf(file)
-    .filter(({ typeOnly, specifier }) => !typeOnly && specifier.startsWith('.'))
-    .map(({ specifier }) => relative(source, normalize(join(source, dirname(file), specifier))));
+/** For each file, the files in source/ that it imports, whether for values, for types or lazily. */
+const dependencies = new Map(
+  files.map((file) => [
+    file,
+    importsOf(file).flatMap(({ specifier }) => (specifier.startsWith('.') ? join(dirname(file), specifier) : [])),
+  ]),
+);
+const imports = [...dependencies].flatMap(([file, targets]) => targets.map((target) => ({ file, target })));
 
 const top = (file: string): string => file.split('/')[0] ?? '';
+/** The system in whose folder a file is, if any. `find` and `kit` are shared. */
+const systemOf = (file: string): string | undefined => /^systems\/(?!find\/|kit\/)([^/]+)\//.exec(file)?.[1];
 
-test('a folder imports values only from lower layers', () => {
-  const wrong = files
-    .filter((file) => file.includes('/')) // cli.ts wires everything
-    .flatMap((file) =>
-      valueImportsOf(file)
-        .filter((target) => layers.indexOf(top(target)) > layers.indexOf(top(file)))
-        .map((target) => `${file} imports ${target}`),
-    );
-  expect(wrong.sort()).toEqual([]);
+test('a folder imports only from lower layers', () => {
+  const inFolders = imports.filter(({ file }) => file.includes('/')); // cli.ts wires everything
+  expect(inFolders.filter(({ file, target }) => layers.indexOf(top(target)) > layers.indexOf(top(file)))).toEqual([]);
   expect(files.filter((file) => file.includes('/') && !layers.includes(top(file)))).toEqual([]);
-  expect(files.length).toBeGreaterThan(10);
+  expect(imports.length).toBeGreaterThan(files.length);
+});
+
+test('no import cycle spans folders', () => {
+  const reachable = new Map(
+    files.map((file) => {
+      const found = new Set([file]);
+      for (const each of found) for (const target of dependencies.get(each) ?? []) found.add(target);
+      return [file, found];
+    }),
+  );
+  const crossing = imports.filter(({ file, target }) => dirname(file) !== dirname(target));
+  expect(crossing.filter(({ file, target }) => reachable.get(target)?.has(file))).toEqual([]);
+});
+
+test('imports between systems do not increase', () => {
+  const pairs = imports.flatMap(({ file, target }) => {
+    const [from, to] = [systemOf(file), systemOf(target)];
+    return from === undefined || to === undefined || from === to || to === 'postgres' ? [] : `${from} imports ${to}`;
+  });
+  const counts = [...Map.groupBy(pairs, (pair) => pair)].map(([pair, { length }]) => [pair, length]);
+  expect(Object.fromEntries(counts)).toEqual(allowedImportsBetweenSystems);
 });
 
 test('references to specific systems outside systems/ do not increase', () => {
   const outside = files.filter((file) => top(file) !== 'systems');
-  const imports = outside.flatMap((file) => valueImportsOf(file).filter((target) => systemSpecificPath.test(target)));
+  const values = outside.flatMap((file) =>
+    importsOf(file).filter(({ typeOnly, specifier }) => !typeOnly && systemOf(join(dirname(file), specifier))),
+  );
   const names = outside.flatMap((file) => [
     ...textOf(file).matchAll(/'(etcd|patroni|redis|sentinel|haproxy|pgbouncer)'/g),
   ]);
-  expect({ imports: imports.length, names: names.length }).toEqual(allowedSystemReferences);
+  expect({ imports: values.length, names: names.length }).toEqual(allowedSystemReferences);
 });
 
 test('only ui imports ink and react, and only ui has .tsx files', () => {

@@ -1,6 +1,6 @@
 import { sanitizeLine } from '../base/format.ts';
+import type { Report } from '../model/report.ts';
 import { narrowReportToCluster } from '../stack/clusters.ts';
-import type { Report } from '../stack/report.ts';
 import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { ConnectionString, ConnectionStringSource } from '../systems/kit/console-types.ts';
 import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from './operable-systems.ts';

@@ -1,8 +1,9 @@
 import type { ContainerState } from '../base/topology.ts';
+import type { StackState } from '../model/view.ts';
 import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/health.ts';
 import { containerRowOfTarget, formatTargetNames } from '../systems/kit/actions/targets.ts';
 import { createActionPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 
 const base = { scope: 'container', system: null, acceptsMultiple: true, prompt: null } as const;

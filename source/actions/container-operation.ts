@@ -1,10 +1,11 @@
 import { StackError } from '../base/errors.ts';
+import type { StackState } from '../model/view.ts';
 import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/kit/actions/health.ts';
 import type { LeadershipOperations, MemberOutage } from '../systems/kit/actions/operations.ts';
 import { performSwitchover } from '../systems/kit/actions/switchover.ts';
 import { formatTargetNames, memberOfTarget, sortForShutdown } from '../systems/kit/actions/targets.ts';
 import { cancelChoice, cancelledMessage, createActionPreview } from '../systems/kit/preview.ts';
-import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';
+import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
 import { describeOutageEffects } from './container-effects.ts';
 import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
 

@@ -1,8 +1,9 @@
 import { formatList } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
 import { assignReplicaNames } from '../engine/replicas.ts';
+import type { StackState } from '../model/view.ts';
 import { containerRowOfTarget } from '../systems/kit/actions/targets.ts';
-import type { Action, ActionContext, ActionPreview, ActionTarget, StackState } from '../systems/kit/types.ts';
+import type { Action, ActionContext, ActionPreview, ActionTarget } from '../systems/kit/types.ts';
 import { createContainerStateCheck, targetContainerName } from './container-actions.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 

@@ -1,9 +1,10 @@
 import { formatList } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
+import type { StackState } from '../model/view.ts';
 import { clusterWideReasonTexts } from '../systems/kit/actions/health.ts';
 import { createMemberTarget } from '../systems/kit/actions/targets.ts';
 import { refusedPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
 import { restartOperation } from './container-actions.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 import type { SystemWithOperations } from './operable-systems.ts';

@@ -1,9 +1,10 @@
 import { StackError } from '../base/errors.ts';
 import { plural } from '../base/format.ts';
-import type { ContainerRow } from '../stack/report.ts';
+import type { ContainerRow } from '../model/report.ts';
+import type { StackState } from '../model/view.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { createActionPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionPreview, ActionRunContext, StackState } from '../systems/kit/types.ts';
+import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../systems/kit/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 import { waitForStackHealthy } from './stack-healthy.ts';
 

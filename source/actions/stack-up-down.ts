@@ -1,7 +1,8 @@
 import { StackError } from '../base/errors.ts';
 import { formatList, plural } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
-import type { ContainerRow } from '../stack/report.ts';
+import type { ContainerRow } from '../model/report.ts';
+import type { StackState } from '../model/view.ts';
 import { observabilityProjectLabel, observabilityProjectName } from '../systems/find/dashboards.ts';
 import { cancelChoice, cancelledMessage, composeStartArgs, createActionPreview } from '../systems/kit/preview.ts';
 import type {
@@ -10,7 +11,6 @@ import type {
   ActionDependencies,
   ActionPreview,
   ActionRunContext,
-  StackState,
 } from '../systems/kit/types.ts';
 import { nonCoreContainers, servicesInEveryProfile } from './stack-core.ts';
 import { waitForStackHealthy } from './stack-healthy.ts';

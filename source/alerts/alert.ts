@@ -1,10 +1,10 @@
 import type { StackComponent } from '../base/events.ts';
-import { levelRanks, worstLevelOf } from '../base/levels.ts';
-import type { StackView } from '../monitor/types.ts';
+import { type Level, levelRanks, worstLevelOf } from '../base/levels.ts';
+import type { Incident } from '../model/incident.ts';
+import type { Reason } from '../model/report.ts';
+import type { StackView } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { componentDependenciesOf, isWritable, systemSupportedBy } from '../stack/components.ts';
-import type { Incident } from '../stack/incidents.ts';
-import type { Level, Reason } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 
 /**

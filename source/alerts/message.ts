@@ -1,8 +1,8 @@
 import type { StackComponent } from '../base/events.ts';
 import { formatList } from '../base/format.ts';
+import type { Level } from '../base/levels.ts';
 import { writerRoleOf } from '../stack/components.ts';
 import { formatTimeSpan } from '../stack/incident-text.ts';
-import type { Level } from '../stack/report.ts';
 import { sanitizeText } from '../text/text.ts';
 import type { AlertNotification } from './alert.ts';
 

@@ -1,5 +1,5 @@
+import type { AlertReceiverKind } from '../base/alert-receivers.ts';
 import { StackError } from '../base/errors.ts';
-import type { AlertReceiverKind } from '../commands/flag-table.ts';
 
 /** An alert destination. Every field except `kind` may contain a secret. */
 export type AlertReceiver = { readonly kind: 'command'; readonly command: string } | HttpAlertReceiver;

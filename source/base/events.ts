@@ -1,4 +1,4 @@
-import type { Level } from '../stack/report.ts';
+import type { Level } from './levels.ts';
 import type { SystemName } from './topology.ts';
 
 /** A timeline event, either derived from the difference between two snapshots or pushed by a system. */
@@ -99,3 +99,6 @@ export type PushNotification = {
   /** The timeline event; null if the notification is used only for timing. `at` is the source's time in epoch ms. */
   readonly event: (Omit<EventInput, 'at' | 'seenAt'> & { readonly at?: number }) | null;
 };
+
+/** An event that has no ID or time yet. */
+export type ChangeEvent = Omit<EventInput, 'at'>;

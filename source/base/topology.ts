@@ -1,7 +1,7 @@
-import type { systems } from '../systems/systems.ts';
+import type { TypesBySystem } from './system-types.ts';
 
 /** The identifier of a monitored system; each system has its own verdict. */
-export type SystemName = keyof typeof systems;
+export type SystemName = keyof TypesBySystem;
 
 /** The role of a container; `backend` is the bundled sample application, and null is anything unrecognised. */
 export type ContainerRole = SystemName | 'backend' | null;

@@ -1,11 +1,12 @@
 import { resolve } from 'node:path';
 import meow from 'meow';
+import { alertReceiverKinds } from '../base/alert-receivers.ts';
 import { StackError } from '../base/errors.ts';
 import { joinEngineAddresses, toMembersFileAddress } from '../engine/address.ts';
 import { commands, findCommand } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
-import { alertReceiverKinds, flagTable, terminalNotificationKinds } from './flag-table.ts';
+import { flagTable, terminalNotificationKinds } from './flag-table.ts';
 import { conflictingFlagsError, type Flags, globalFlagNames, invalidValueError, screenFlagNames } from './flags.ts';
 import { commandHelp, helpOn, helpText } from './help.ts';
 import { parseLogFlags } from './logs/logs-flags.ts';

@@ -1,5 +1,5 @@
 import type { MemberAccess } from '../engine/types.ts';
-import type { StackState } from '../systems/kit/types.ts';
+import type { StackState } from '../model/view.ts';
 
 /** If one of several clusters is selected, keeps only the connections to its monitored members. */
 export const filterConnectionsByCluster = (

@@ -1,4 +1,5 @@
-import { alertReceiverKinds, type CompletionSource, type FlagSpec, shells } from './flag-table.ts';
+import { alertReceiverKinds } from '../base/alert-receivers.ts';
+import { type CompletionSource, type FlagSpec, shells } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 
 export type CommandSpec = {

@@ -1,8 +1,7 @@
+import { alertReceiverKinds } from '../base/alert-receivers.ts';
 import { logLevels } from '../logs/types.ts';
 
 export const terminalNotificationKinds = ['bell', 'osc9', 'osc777'] as const;
-export const alertReceiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command'] as const;
-export type AlertReceiverKind = (typeof alertReceiverKinds)[number];
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
 /** Where the completions for an argument come from: a kind of path or name, or a fixed list. */

@@ -3,10 +3,10 @@ import { withoutHostSuffix } from '../base/topology.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
+import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
 import { findCrashCause } from '../systems/kit/restart-causes.ts';
 import { systemByName } from '../systems/systems.ts';
 import { findWeakPasswords } from './checks-containers-passwords.ts';
-import type { DoctorFacts } from './facts-types.ts';
 
 const driftAdvice =
   'If the compose file changed, recreate the containers; otherwise set the variables that the stack was started with.';

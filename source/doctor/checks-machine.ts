@@ -2,11 +2,11 @@ import { formatBytes, formatDuration, formatList, plural, sanitizeLine } from '.
 import type { Reading } from '../base/reading.ts';
 import { cidrsOverlap } from '../engine/compose/preflight-network.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
+import type { DoctorFacts, EngineFacts } from '../systems/kit/doctor-facts.ts';
 import { MiB } from '../systems/kit/metrics.ts';
 import { isOlderVersion } from '../systems/kit/version.ts';
 import { membersListedByAddress } from './doctor.ts';
 import { subnetsOfContainers } from './facts-engine.ts';
-import type { DoctorFacts, EngineFacts } from './facts-types.ts';
 
 /** Covers members that are listed by address. Members that run in containers are covered by the container checks. */
 const listedMemberCheck: DoctorCheck = {

@@ -1,9 +1,9 @@
 import { clip, plural } from '../base/format.ts';
 import { assignReplicaNames } from '../engine/replicas.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
+import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
 import { isCrashLooping } from '../systems/kit/facts-logs.ts';
 import { findCrashCause } from '../systems/kit/restart-causes.ts';
-import type { DoctorFacts } from './facts-types.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
 export const crashLoopChecks: readonly DoctorCheck[] = [

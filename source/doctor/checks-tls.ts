@@ -6,7 +6,7 @@ import { parseEngineHostname } from '../engine/address.ts';
 import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../engine/types.ts';
 import { joinHostPort } from '../systems/find/ports.ts';
 import type { DoctorCheck } from '../systems/kit/check.ts';
-import type { UnverifiedConnection } from './facts-types.ts';
+import type { UnverifiedConnection } from '../systems/kit/doctor-facts.ts';
 
 export const unverifiedConnectionCheck: DoctorCheck = {
   id: 'machine.unverified-connection',

@@ -9,13 +9,12 @@ import { formatInstallInstructions } from '../engine/setup/setup-advice.ts';
 import { appendSystemDirsToPath, readMachineInfo } from '../engine/setup/setup-machine.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
-import { readBrokenReplicaLogs } from '../systems/kit/facts-logs.ts';
+import type { DoctorFacts, MachineFacts } from '../systems/kit/doctor-facts.ts';
 import { numberOrNull } from '../systems/kit/fields.ts';
 import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
 import { readEngineFacts } from './facts-engine.ts';
-import { emptyMemberFacts, readMemberAndLogFacts } from './facts-stack.ts';
-import type { DoctorFacts, MachineFacts } from './facts-types.ts';
+import { emptyMemberFacts, readBrokenReplicaLogs, readMemberAndLogFacts } from './facts-stack.ts';
 
 export type DoctorFactsDependencies = {
   /** The value of `--host`. Null means auto-detect the engine. */

@@ -1,4 +1,4 @@
-import type { ContainerRow, Reason, Report } from '../stack/report.ts';
+import type { ContainerRow, Reason, Report } from '../model/report.ts';
 import type { Finding } from '../systems/kit/check.ts';
 
 /** `allowsActions` is true if keyboard shortcuts may change the stack. */

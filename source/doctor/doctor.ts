@@ -1,9 +1,9 @@
 import { toProblem } from '../base/errors.ts';
 import { isShippedStackContainer } from '../engine/compose/shipped.ts';
-import type { ProbedMember } from '../stack/snapshot.ts';
+import type { ProbedMember } from '../model/by-system.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { CheckArea, Diagnosis, Doctor, DoctorCheck, Finding } from '../systems/kit/check.ts';
-import type { DoctorFacts } from './facts-types.ts';
+import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
 
 /** Runs the checks on the facts and returns the findings, most severe first. Has no side effects. */
 export function evaluateChecks(

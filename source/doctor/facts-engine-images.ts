@@ -6,7 +6,7 @@ import { checkImageFreshness } from '../engine/compose/images.ts';
 import { secretsFilePath } from '../engine/compose/secrets.ts';
 import type { RunSubprocess } from '../engine/run.ts';
 import type { ContainerDetails } from '../engine/types.ts';
-import type { EngineFacts } from './facts-types.ts';
+import type { EngineFacts } from '../systems/kit/doctor-facts.ts';
 
 /** Finds images that were built from outdated files, or were replaced after a container was created from them. */
 export async function readStaleImages(

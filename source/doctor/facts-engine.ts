@@ -9,8 +9,8 @@ import { type EngineNetwork, parseEngineNetworks, readLocalRoutes } from '../eng
 import { lastOutputLines, type RunSubprocess } from '../engine/run.ts';
 import { readStaleNatRules } from '../engine/stale-nat-rules.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
+import type { EngineFacts } from '../systems/kit/doctor-facts.ts';
 import { findDriftedContainers, readStaleImages } from './facts-engine-images.ts';
-import type { EngineFacts } from './facts-types.ts';
 
 export type EngineFactsDependencies = {
   readonly engine: Engine;

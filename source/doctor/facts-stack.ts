@@ -1,11 +1,12 @@
 import { formatList } from '../base/format.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { readCrashedContainerLogs } from '../systems/kit/facts-logs.ts';
-import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
-import type { ExaminedMember, System } from '../systems/system.ts';
+import type { ExaminedMember } from '../systems/kit/connection.ts';
+import type { DoctorFacts, MemberFactsBySystem } from '../systems/kit/doctor-facts.ts';
+import { readCrashedContainerLogs, readLogTails } from '../systems/kit/facts-logs.ts';
+import { createReadFailureCollector, type ReadFailureCollector } from '../systems/kit/read-failures.ts';
+import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { DoctorFacts, MemberFactsBySystem } from './facts-types.ts';
 
 export type MemberAndLogFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLogLines' | 'readFailures'>;
 
@@ -50,4 +51,17 @@ export async function readMemberAndLogFacts(dependencies: StackFactsDependencies
   ]);
   const memberFacts = Object.fromEntries(read) as unknown as MemberFactsBySystem;
   return { ...memberFacts, lastLogLines, readFailures: readFailures.messages() };
+}
+
+/** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
+export async function readBrokenReplicaLogs(
+  engine: Engine,
+  { stackState, containers }: Pick<DoctorFacts, 'stackState' | 'containers'>,
+  readFailures: ReadFailureCollector,
+): Promise<DoctorFacts['lastLogLines']> {
+  const present = systemNames.filter((name) => stackState?.report[name] != null);
+  const doctors = await Promise.all(present.map((name) => (systems[name] as System).doctor?.()));
+  const names = doctors.flatMap((doctor) => doctor?.brokenReplicas?.(stackState) ?? []).map((row) => row.container);
+  const broken = containers.filter(({ container }) => names.includes(container.name));
+  return readLogTails(engine, broken, readFailures);
 }

@@ -1,6 +1,7 @@
 import { StackError } from '../base/errors.ts';
+import type { StackState } from '../model/view.ts';
 import { isNetworkDegradation } from '../systems/kit/drills/fault-kinds.ts';
-import type { Drill, StackState } from '../systems/kit/drills/types.ts';
+import type { Drill } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { hostPartitionDrills, isCrossHostMemberPartition } from './host-partition.ts';

@@ -4,9 +4,9 @@ import { redactShellCommand } from '../base/redact/arguments.ts';
 import { mentionsSecret } from '../base/redact/secret-words.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { MemberAccess } from '../engine/types.ts';
+import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { isUnknownRecord } from '../systems/kit/fields.ts';
-import type { StackState } from '../systems/kit/types.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

@@ -1,13 +1,8 @@
 import type { HealthCheckedApp } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
+import type { StackState } from '../model/view.ts';
 import { createStore } from '../monitor/store.ts';
-import type {
-  DrillController,
-  DrillPlan,
-  DrillProgress,
-  JournalEntry,
-  StackState,
-} from '../systems/kit/drills/types.ts';
+import type { DrillController, DrillPlan, DrillProgress, JournalEntry } from '../systems/kit/drills/types.ts';
 import type { DrillRunner } from './runner.ts';
 
 export type DrillControllerDependencies = {

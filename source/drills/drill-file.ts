@@ -5,6 +5,7 @@ import { didYouMeanSuffix } from '../base/nearest.ts';
 import { parseUserYaml, quoteForMessage, type YamlPath } from '../engine/files/document.ts';
 import { validateYamlDocument } from '../engine/files/validate.ts';
 import { readText } from '../engine/text-file.ts';
+import type { StackState } from '../model/view.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type {
   Drill,
@@ -14,7 +15,6 @@ import type {
   FaultInjection,
   LimitsBySystem,
   MeasuredSystem,
-  StackState,
   TargetSelector,
 } from '../systems/kit/drills/types.ts';
 import { buildExpectation, drillCatalogue } from './catalogue.ts';

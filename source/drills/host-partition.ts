@@ -1,6 +1,7 @@
 import { withoutHostSuffix } from '../base/topology.ts';
+import type { StackState } from '../model/view.ts';
 import { holdUntilRecovered } from '../systems/kit/drills/drill-support.ts';
-import type { Drill, StackState } from '../systems/kit/drills/types.ts';
+import type { Drill } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { buildExpectation } from './catalogue.ts';
 import { backendSystemOf, measuredSystems, membersOf } from './measured-systems.ts';

@@ -1,6 +1,6 @@
 import type { Member, SystemName as Name } from '../base/topology.ts';
-import type { Report } from '../stack/report.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
+import type { Report } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import type { MeasuredSystem } from '../systems/kit/drills/types.ts';
 import type { DirectWriteSupport, ProxyWriteSupport, System, SystemTypes } from '../systems/system.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';

@@ -1,3 +1,4 @@
+import type { StackState } from '../model/view.ts';
 import type {
   Drill,
   DrillExpectation,
@@ -5,7 +6,6 @@ import type {
   DrillPlan,
   DrillReason,
   MeasuredSystem,
-  StackState,
 } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { drillSupportBySystem } from './drill-support.ts';

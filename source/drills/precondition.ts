@@ -1,4 +1,5 @@
 import { formatList, plural } from '../base/format.ts';
+import type { StackState } from '../model/view.ts';
 import { ambiguousClusterMessage } from '../stack/clusters.ts';
 import { makesMemberUnavailable } from '../systems/kit/drills/fault-kinds.ts';
 import type {
@@ -8,7 +9,6 @@ import type {
   DrillReason,
   DrillTarget,
   Fault,
-  StackState,
   TargetSelector,
 } from '../systems/kit/drills/types.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';

@@ -1,4 +1,5 @@
-import type { DowntimePrediction, Drill, DrillFacts, DrillPlan, StackState } from '../systems/kit/drills/types.ts';
+import type { StackState } from '../model/view.ts';
+import type { DowntimePrediction, Drill, DrillFacts, DrillPlan } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './drill-support.ts';
 import { backendSystemOf, measuredSystems, proxyWriteSupportOf } from './measured-systems.ts';
 

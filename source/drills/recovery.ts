@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { plural } from '../base/format.ts';
-import type { Report } from '../stack/report.ts';
+import type { Report } from '../model/report.ts';
+import type { StackState } from '../model/view.ts';
 import { maxRecoveryWaitMs } from '../systems/kit/drills/durations.ts';
 import type {
   DrillMonitor,
@@ -9,7 +10,6 @@ import type {
   Fault,
   Ledger,
   MeasuredSystem,
-  StackState,
   WriteAttempt,
 } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';

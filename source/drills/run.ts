@@ -4,6 +4,7 @@ import { errorCodeOf, toProblem } from '../base/errors.ts';
 import { latencyMultiplier } from '../base/timeout-multiplier.ts';
 import { stackStateDir, writeInStateDir } from '../engine/state-dir.ts';
 import type { Engine } from '../engine/types.ts';
+import type { StackState } from '../model/view.ts';
 import { watchdogDelayMs } from '../systems/kit/drills/durations.ts';
 import type {
   DrillContext,
@@ -14,7 +15,6 @@ import type {
   DrillReport,
   Ledger,
   LedgerOptions,
-  StackState,
 } from '../systems/kit/drills/types.ts';
 import { startAppProbe, waitForAppRecovery } from './app/probe.ts';
 import { addRemediesToReport } from './app/remedies.ts';

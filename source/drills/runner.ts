@@ -1,6 +1,7 @@
 import type { HealthCheckedApp } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
-import type { Drill, DrillFacts, DrillPlan, DrillReport, StackState } from '../systems/kit/drills/types.ts';
+import type { StackState } from '../model/view.ts';
+import type { Drill, DrillFacts, DrillPlan, DrillReport } from '../systems/kit/drills/types.ts';
 import { detectNetemSupport, emptyDrillFacts, readDrillFacts } from './facts.ts';
 import { openJournal } from './journal/journal.ts';
 import { planDrill } from './plan.ts';

@@ -1,5 +1,6 @@
 import type { Member, SystemName } from '../base/topology.ts';
-import type { DrillTarget, StackState, TargetSelector } from '../systems/kit/drills/types.ts';
+import type { StackState } from '../model/view.ts';
+import type { DrillTarget, TargetSelector } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { drillSupportBySystem } from './drill-support.ts';
 import { membersOf, systemsInDrillOrder } from './measured-systems.ts';

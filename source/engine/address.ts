@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../base/errors.ts';
 
 const membersFilePrefix = 'members:';
@@ -143,5 +146,22 @@ export function readTextOrNull(path: string): string | null {
     return readFileSync(path, 'utf8');
   } catch {
     return null;
+  }
+}
+
+/** Whether an interface belongs to a container network. Its addresses do not identify the machine. */
+export const isContainerInterface = (name: string): boolean => /^(docker|br-|veth|podman|cni)/.test(name);
+
+/** Connects, retrying on EAGAIN. connect(2) returns that when the backlog is full, as happens with forwarded sockets. */
+export async function connectUnixSocket(path: string): Promise<Socket> {
+  for (let pauseMs = 5; ; pauseMs *= 1.5) {
+    const socket = connect(path);
+    try {
+      await once(socket, 'connect');
+      return socket;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || pauseMs > 1_000) throw error;
+    }
+    await sleep(pauseMs);
   }
 }

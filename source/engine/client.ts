@@ -1,12 +1,10 @@
-import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
-import { type EngineAddressCandidate, parseEngineHostname, readTextOrNull } from './address.ts';
+import { connectUnixSocket, type EngineAddressCandidate, parseEngineHostname, readTextOrNull } from './address.ts';
 import type { SshConnection } from './ssh/connection.ts';
 
 /** Creates a Docker client. Unused options are set to undefined, or docker-modem would take them from DOCKER_HOST. */
@@ -55,20 +53,6 @@ function socketAgent(path: () => Promise<string>, maxFreeSockets: number): Agent
         .then((socket) => done(null, socket), done);
     },
   });
-}
-
-/** Connects, retrying on EAGAIN. connect(2) returns that when the backlog is full, as happens with forwarded sockets. */
-export async function connectUnixSocket(path: string): Promise<Socket> {
-  for (let pauseMs = 5; ; pauseMs *= 1.5) {
-    const socket = connect(path);
-    try {
-      await once(socket, 'connect');
-      return socket;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || pauseMs > 1_000) throw error;
-    }
-    await sleep(pauseMs);
-  }
 }
 
 /**

@@ -3,22 +3,11 @@ import { existsSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import type Docker from 'dockerode';
 import { sanitizeLine } from '../base/format.ts';
-import { parseEngineHostname, readTextOrNull } from './address.ts';
+import { isContainerInterface, parseEngineHostname, readTextOrNull } from './address.ts';
 import { getJson, isNotFoundError } from './request.ts';
 import type { SshConnection } from './ssh/connection.ts';
 import type { RemoteHostInfo } from './ssh/remote-host.ts';
-import type { Endpoint } from './types.ts';
-
-export type EngineMachine = {
-  /** The machine's host name, which the user types to confirm a destructive action on it. Never empty. */
-  readonly name: string;
-  /** The machine's addresses on its network, as far as they can be determined from here. */
-  readonly addresses: readonly string[];
-  /** The TCP port through which paws-top connects to the machine; faults must never block it. */
-  readonly controlPort: number | null;
-  /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */
-  resolveEndpoint(endpoint: Endpoint): Promise<Endpoint | null>;
-};
+import type { Endpoint, EngineMachine } from './types.ts';
 
 export type EngineInfoResponse = {
   readonly Name?: string;
@@ -82,8 +71,6 @@ export const createPublishedPortResolver =
       ? null
       : { ...endpoint, host: resolveWildcard(endpoint.host, host) };
 
-/** Whether an interface belongs to a container network. Its addresses do not identify the machine. */
-export const isContainerInterface = (name: string): boolean => /^(docker|br-|veth|podman|cni)/.test(name);
 export const isWildcardAddress = (address: string): boolean => ['', '0.0.0.0', '::'].includes(address);
 const isLoopback = (host: string): boolean => host === 'localhost' || host.startsWith('127.') || host === '::1';
 const resolveWildcard = (bound: string, host: string): string => (isWildcardAddress(bound) ? host : bound);

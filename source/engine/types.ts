@@ -1,10 +1,9 @@
 import type { Duplex, Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { Problem } from '../base/errors.ts';
-import type { ResourceUsageSample } from '../base/probe-results.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { ConnectionRoute, Container, Member, Topology } from '../base/topology.ts';
-import type { EngineMachine } from './machine.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ProjectFile } from './project-file.ts';
 
 /** An inspected container, the input of discovery. Holds secrets, so it is never printed or recorded. */
@@ -286,4 +285,15 @@ export type Engine = {
   usage(): UsageSampler;
   readonly control: ContainerControl;
   close(): void;
+};
+
+export type EngineMachine = {
+  /** The machine's host name, which the user types to confirm a destructive action on it. Never empty. */
+  readonly name: string;
+  /** The machine's addresses on its network, as far as they can be determined from here. */
+  readonly addresses: readonly string[];
+  /** The TCP port through which paws-top connects to the machine; faults must never block it. */
+  readonly controlPort: number | null;
+  /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */
+  resolveEndpoint(endpoint: Endpoint): Promise<Endpoint | null>;
 };

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
-import type { ResourceUsageSample } from '../base/probe-results.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
 import { type CgroupUsageReader, type CumulativeUsage, memoryExcludingCache, openCgroupUsageReader } from './cgroup.ts';
 import { getJson } from './request.ts';
 import type { ContainerRef, UsageSampler } from './types.ts';

@@ -1,10 +1,10 @@
 /** Notices when a step of a failover or recovery takes longer than the configuration allows. */
 import { formatDuration } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { RecurringLogLine } from '../stack/evidence.ts';
-import type { Reason } from '../stack/report.ts';
+import type { RecurringLogLine } from '../model/evidence.ts';
+import type { Reason } from '../model/report.ts';
+import type { StackState } from '../model/view.ts';
 import type { SystemInspection } from '../systems/kit/inspection.ts';
-import type { StackState } from '../systems/kit/types.ts';
 
 const keyOf = ({ code, member, cluster }: Reason): string => JSON.stringify([code, member, cluster]);
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
-import { createReason } from '../base/member-reasons.ts';
 import { findMemberByAddress } from '../base/members.ts';
 import type { SystemName } from '../base/topology.ts';
+import type { EntryPointRow } from '../model/evidence.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { Reason } from '../model/report.ts';
 import { clustersIn } from '../stack/clusters.ts';
-import type { EntryPointRow } from '../stack/evidence.ts';
-import type { Reason } from '../stack/report.ts';
 import {
   type EntryPoint,
   type InspectionContext,

@@ -1,5 +1,5 @@
 import { formatDuration } from '../base/format.ts';
-import type { FailoverRow } from '../stack/evidence.ts';
+import type { FailoverRow } from '../model/evidence.ts';
 
 export function describeFailoverTest({ result, drill, at }: FailoverRow, now: number): string {
   const ago = `${formatDuration(Math.max(0, now - (at ?? now)))} ago`;

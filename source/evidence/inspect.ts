@@ -2,11 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
+import type { ProbedMember } from '../model/by-system.ts';
+import type { Evidence } from '../model/evidence.ts';
+import type { Report } from '../model/report.ts';
+import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
-import type { Evidence } from '../stack/evidence.ts';
-import type { Report } from '../stack/report.ts';
-import type { ProbedMember } from '../stack/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
+import type { ExaminedMember } from '../systems/kit/connection.ts';
 import {
   expensiveCheckIntervalMs,
   type Gauge,
@@ -14,8 +16,7 @@ import {
   type SystemInspection,
 } from '../systems/kit/inspection.ts';
 import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
-import type { StackState } from '../systems/kit/types.ts';
-import type { ExaminedMember, System } from '../systems/system.ts';
+import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { type DiskSpace, onlyVolumeOf, readLocalDiskSpace, runDf, toDiskGauge } from './disk.ts';
 import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './entry-points.ts';

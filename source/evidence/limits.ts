@@ -1,8 +1,8 @@
 import { formatBytes, formatCount, formatDuration, sanitizeLine } from '../base/format.ts';
-import { createReason } from '../base/member-reasons.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { LimitRow } from '../stack/evidence.ts';
-import type { Reason } from '../stack/report.ts';
+import type { LimitRow } from '../model/evidence.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { Reason } from '../model/report.ts';
 import type { Gauge } from '../systems/kit/inspection.ts';
 
 export type SystemGauge = Gauge & { readonly system: SystemName };

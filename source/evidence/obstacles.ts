@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../base/format.ts';
-import { createReason } from '../base/member-reasons.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { Reason } from '../stack/report.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { Reason } from '../model/report.ts';
 import type { FailoverObstacle } from '../systems/kit/inspection.ts';
 
 export function obstacleReason(system: SystemName, { member, text, fix }: FailoverObstacle): Reason {

@@ -4,21 +4,13 @@ import { formatElapsed, sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import { currentProcessIdentity, isProcessAlive } from '../drills/journal/process-identity.ts';
 import type { MemberAccess } from '../engine/types.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
+import type { Heartbeat } from '../monitor/heartbeat.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from './writer.ts';
 
 /** Processes on other machines cannot be checked, so their heartbeat entries count as abandoned after a day. */
 const remoteExpiryMs = 86_400_000;
-
-export type Heartbeat = {
-  /** Sets the members to write to. With an empty list, the heartbeat pauses. */
-  setMembers(access: readonly MemberAccess[]): void;
-  /** Returns the current state per system, with times in epoch ms. */
-  read(): NonNullable<Snapshot['heartbeat']>;
-  close(): Promise<void>;
-};
 
 /** Overwrites one value in each system once per second, and emits events when writes stop and resume. */
 export async function openHeartbeat(emit: (event: EventInput) => void): Promise<Heartbeat> {

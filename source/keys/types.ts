@@ -1,15 +1,11 @@
 import type { PaneId } from '../systems/kit/pane.ts';
-import type { ActionIntent } from '../ui/actions/action-types.ts';
-import type { DrillIntent } from '../ui/drills/state-drills.ts';
-import type { HistoryIntent } from '../ui/history/state-history.ts';
-import type { LogIntent } from '../ui/logs/log-types.ts';
-import type { SessionIntent } from '../ui/sessions/feature.ts';
+import type { ActionTarget } from '../systems/kit/types.ts';
 
 /** The contexts in which keys are active. The active scopes, innermost first, determine which binding a chord triggers. */
 export const keyScopes = ['global', 'list', 'log', 'sessions', 'dialog', 'drill', 'past', 'text'] as const;
 export type KeyScope = (typeof keyScopes)[number];
 
-/** The action that a key requests, as data. Each feature defines its own intents. */
+/** The action that a key requests, as data. */
 export type KeyIntent =
   | { readonly ui: 'move'; readonly by: number }
   | { readonly ui: 'page'; readonly by: number }
@@ -46,3 +42,38 @@ export type KeyBinding = {
    */
   readonly hint?: { readonly priority: number; readonly keys?: readonly string[]; readonly label?: string };
 };
+
+/** The intents of the keys that change the stack or leave the UI for a console. */
+export type ActionIntent =
+  /** Toggles a row's mark, copies a connection string, or opens the actions, profiles, connection strings or doctor. */
+  | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' }
+  /** Opens the first available action in `actions`. `on` overrides the selected targets; `input` skips the prompt. */
+  | Readonly<{ ui: 'act'; actions: readonly string[]; on?: readonly ActionTarget[]; input?: string }>
+  /** Asks the running action to stop at its next safe point. */
+  | { readonly ui: 'action-stop' }
+  | { readonly ui: 'console'; readonly of: 'shell' | 'client' };
+
+/** Intents of the drill keys: open the menu or running drill, choose the selected drill, or heal all faults. */
+export type DrillIntent = { readonly ui: 'break' | 'choose' | 'heal' };
+
+export type HistoryIntent =
+  | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }
+  /** Return to the live view, go to the selected event, play or pause, show the drill report, or start or stop recording. */
+  | { readonly ui: 'now' | 'go' | 'play' | 'report' | 'record' }
+  /** Doubles or halves the playback speed. */
+  | { readonly ui: 'speed'; readonly by: 1 | -1 };
+
+// biome-ignore format: one name per line adds nothing
+export const simpleLogIntents = [
+  'logs', 'log-jump', 'log-follow', 'log-stamps', 'log-wrap', 'log-raw', 'log-ansi', 'log-only', 'log-levels',
+  'log-services', 'log-time', 'log-marker', 'log-clear', 'log-mark', 'log-copy', 'log-save', 'toggle', 'all',
+] as const;
+
+export type LogIntent =
+  /** Go to the next (1) or previous (-1) match, show more or less context, or scroll right or left. */
+  | { readonly ui: 'log-hit' | 'log-context' | 'log-shift'; readonly by: 1 | -1 }
+  | { readonly ui: (typeof simpleLogIntents)[number] };
+
+export type SessionIntent =
+  | { readonly ui: 'sessions' | 'session-open' | 'session-only' | 'session-explain' }
+  | { readonly ui: 'session-view'; readonly by: 1 | -1 };

@@ -1,9 +1,9 @@
 import { levelRanks } from '../base/levels.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import type { StackView } from '../monitor/types.ts';
+import type { MemberRowBase, Report } from '../model/report.ts';
+import type { StackView } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { isWritable } from '../stack/components.ts';
-import type { MemberRowBase, Report } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';

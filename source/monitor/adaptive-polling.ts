@@ -1,9 +1,9 @@
 import type { EventInput, StackComponent } from '../base/events.ts';
 import type { SystemName, Topology } from '../base/topology.ts';
 import type { EngineEvent } from '../engine/types.ts';
+import type { Report } from '../model/report.ts';
 import { componentDependenciesOf, systemSupportedBy } from '../stack/components.ts';
 import { componentOf } from '../stack/incident-signals.ts';
-import type { Report } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';

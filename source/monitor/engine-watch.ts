@@ -1,6 +1,6 @@
 import { toProblem } from '../base/errors.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../engine/types.ts';
-import type { EngineConnectionStatus } from '../stack/snapshot.ts';
+import type { EngineConnectionStatus } from '../model/snapshot.ts';
 import { applyContainerEvent, sigkillToDieEvent } from './engine-times.ts';
 
 /** Keeps the list of the engine's containers up to date by following the engine's event stream. */

@@ -1,5 +1,6 @@
 import type { EventInput, Fact, StackEvent } from '../base/events.ts';
-import { type Incident, updateIncidents } from '../stack/incidents.ts';
+import type { Incident } from '../model/incident.ts';
+import { updateIncidents } from '../stack/incidents.ts';
 
 /** Returns when paws-top requested the data that it currently has from an event source, in epoch ms. */
 export type RequestTimeLookup = (source: StackEvent['source']) => number;

@@ -1,10 +1,10 @@
 import { formatList } from '../base/format.ts';
 import type { DiscoveredStack } from '../engine/types.ts';
+import type { MembersBySystem } from '../model/by-system.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import { assessSnapshot } from '../stack/assess.ts';
 import { narrowSnapshotToCluster } from '../stack/clusters.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
-import type { MembersBySystem } from '../systems/systems.ts';
 
 /** Restricts a snapshot to one cluster. An unknown name yields a usage problem that lists the existing clusters. */
 export function selectClusterInSnapshot(cluster: string | null | undefined, snapshot: Snapshot): Snapshot {

@@ -1,18 +1,17 @@
 import type { EventInput } from '../base/events.ts';
+import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Member } from '../base/topology.ts';
 import type { DiscoveredStack, MemberAccess } from '../engine/types.ts';
-import type { openHeartbeat } from '../heartbeat/heartbeat.ts';
-import type { sendTestWrite } from '../heartbeat/test-write.ts';
-import type { Report } from '../stack/report.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
+import type { Report } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { TunnelProblemCheck } from './members/poller.ts';
 
 export type HeartbeatOptions = {
   /** Loads the heartbeat writer when it is first needed. If null, writes are sent only by `sendTestWrites`. */
-  readonly open: (() => Promise<typeof openHeartbeat>) | null;
-  readonly loadTestWrite: () => Promise<typeof sendTestWrite>;
+  readonly open: (() => Promise<(emit: (event: EventInput) => void) => Promise<Heartbeat>>) | null;
+  readonly loadTestWrite: () => Promise<(access: MemberAccess) => Promise<HeartbeatState | null>>;
   /** If true, write to any stack; otherwise write only to the stack that ships with paws-top. */
   readonly writesToAnyStack: boolean;
 };
@@ -23,7 +22,6 @@ export function createHeartbeatController(
   emit: (result: EventInput) => void,
   tunnelProblemOf: TunnelProblemCheck,
 ) {
-  type Heartbeat = Awaited<ReturnType<typeof openHeartbeat>>;
   let opening: Promise<Heartbeat> | null = null;
   let opened: Heartbeat | null = null;
   let access: readonly MemberAccess[] = [];
@@ -80,3 +78,11 @@ export function createHeartbeatController(
     },
   };
 }
+
+export type Heartbeat = {
+  /** Sets the members to write to. With an empty list, the heartbeat pauses. */
+  setMembers(access: readonly MemberAccess[]): void;
+  /** Returns the current state per system, with times in epoch ms. */
+  read(): NonNullable<Snapshot['heartbeat']>;
+  close(): Promise<void>;
+};

@@ -1,4 +1,5 @@
-import type { GraphSpan, MetricGraph, MetricHistory } from './types.ts';
+import type { GraphSpan, MetricHistory } from '../model/view.ts';
+import type { MetricGraph } from '../text/graph.ts';
 
 /** The duration of one sparkline point; 60 points cover five minutes. */
 export const sparklinePointMs = 5_000;

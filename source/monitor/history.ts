@@ -1,4 +1,4 @@
-import type { Report } from '../stack/report.ts';
+import type { Report } from '../model/report.ts';
 import { createMetricSeries, createTimeGrid, type MetricSeries, meanOfSlots, seriesByteSize } from './history-rings.ts';
 import { createHistoryView } from './history-view.ts';
 import { forEachMetricRow, type MetricRowKind, metricRowKinds, trackedMetrics } from './tracked-metrics.ts';

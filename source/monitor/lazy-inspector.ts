@@ -1,4 +1,4 @@
-import type { StackState } from '../systems/kit/types.ts';
+import type { StackState } from '../model/view.ts';
 import type { CreateInspector, Inspector, MonitorOptions } from './types.ts';
 
 /** Returns an inspector that loads the real one when it is first needed, so that it does not delay the first frame. */

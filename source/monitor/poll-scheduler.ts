@@ -1,4 +1,4 @@
-import type { Report } from '../stack/report.ts';
+import type { Report } from '../model/report.ts';
 import { createAdaptivePolling, type PollTrigger } from './adaptive-polling.ts';
 
 /** Tolerance for timers that fire slightly early or late. */

@@ -1,7 +1,7 @@
 import type { MemberAccess } from '../engine/types.ts';
-import type { Probe } from '../systems/kit/connection.ts';
-import type { OpenProbe } from '../systems/system.ts';
-import { type ProbeResults, systems } from '../systems/systems.ts';
+import type { ProbeResults } from '../model/by-system.ts';
+import type { OpenProbe, Probe } from '../systems/kit/connection.ts';
+import { systems } from '../systems/systems.ts';
 
 /** The kinds of status query that a member can receive. PostgreSQL and Patroni are queried separately. */
 export type ProbeKind = keyof ProbeResults;

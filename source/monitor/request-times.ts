@@ -1,6 +1,6 @@
 import type { Reading } from '../base/reading.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import { probeKeysOf } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';

@@ -1,7 +1,7 @@
 import { toProblem } from '../base/errors.ts';
-import type { ResourceUsageSample } from '../base/probe-results.ts';
 import { emptyReading, type LastProbeResult, type Reading, toReading } from '../base/reading.ts';
 import type { Container } from '../base/topology.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts';
 
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */

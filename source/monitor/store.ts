@@ -1,4 +1,4 @@
-import type { StackView } from './types.ts';
+import type { StackView } from '../model/view.ts';
 
 /** Holds the latest value, or null if there is none, and notifies listeners when a new one is published. */
 export function createStore<T = StackView>() {

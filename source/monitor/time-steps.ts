@@ -1,6 +1,6 @@
 import type { StackEvent } from '../base/events.ts';
-import type { Incident } from '../stack/incidents.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
+import type { Incident } from '../model/incident.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import type { SnapshotHistory } from './types.ts';
 
 /** Returns when an event was observed, in local epoch ms; for an event from before monitoring began, its own time. */

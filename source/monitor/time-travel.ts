@@ -1,8 +1,10 @@
 import type { StackEvent } from '../base/events.ts';
+import type { Incident } from '../model/incident.ts';
+import type { StackView } from '../model/view.ts';
 import { assessSnapshot } from '../stack/assess.ts';
-import { deriveIncidents, type Incident } from '../stack/incidents.ts';
+import { deriveIncidents } from '../stack/incidents.ts';
 import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
-import type { Monitor, StackView, TimeTravel } from './types.ts';
+import type { Monitor, TimeTravel } from './types.ts';
 
 /** Navigates a running monitor's history. While the past is shown, new snapshots do not notify the listeners. */
 export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'>): TimeTravel {

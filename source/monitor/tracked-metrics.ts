@@ -1,8 +1,9 @@
 import type { SystemName } from '../base/topology.ts';
+import type { ReportsBySystem } from '../model/by-system.ts';
+import type { ContainerRow, Report } from '../model/report.ts';
 import { membersIn } from '../stack/clusters.ts';
-import type { ContainerRow, Report } from '../stack/report.ts';
 import { MiB, type RowMetric, rowMetric } from '../systems/kit/metrics.ts';
-import { type ReportsBySystem, systems } from '../systems/systems.ts';
+import { systems } from '../systems/systems.ts';
 
 type Rows = { readonly containers: ContainerRow } & {
   readonly [Kind in SystemName]: ReportsBySystem[Kind]['members'][number];

@@ -1,39 +1,13 @@
-import type { EventInput, StackEvent } from '../base/events.ts';
+import type { EventInput } from '../base/events.ts';
 import type { ContainerDetails, DiscoveredStack, Engine } from '../engine/types.ts';
-import type { Incident } from '../stack/incidents.ts';
-import type { Report } from '../stack/report.ts';
-import type { Snapshot, UnhealedFault } from '../stack/snapshot.ts';
-import type { StackState } from '../systems/kit/types.ts';
+import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
+import type { StackState, StackView } from '../model/view.ts';
 import type { InitiatorLookup } from './attribution.ts';
 import type { EngineWatcher } from './engine-watch.ts';
 import type { PastIncidentLookup } from './event-log.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import type { OpenMemberProbe } from './members/members.ts';
 import type { LoadSubscriptions } from './pushes.ts';
-
-/** The state that front ends display: one immutable value per poll or pushed event. */
-export type StackView = {
-  readonly snapshot: Snapshot;
-  readonly report: Report;
-  /** A bounded list, newest last. The array is replaced only when an event is added. */
-  readonly events: readonly StackEvent[];
-  /** Oldest first and bounded like the events. The array is replaced when an incident changes. */
-  readonly incidents: readonly Incident[];
-  readonly history: MetricHistory;
-};
-
-/** Bounded series of metric averages, oldest first; null means no data. Keys: `cpu:NAME`, `tps:NAME`, `ops:NAME` … */
-export type MetricHistory = {
-  /** One point per 5 s, for sparklines. The array is replaced when a point is added, so it is safe to cache by identity. */
-  series(key: string): readonly (number | null)[];
-  /** One point per second for 10 minutes, per 10 s for 2 hours, or per minute for a day. Safe to cache by identity. */
-  graph(key: string, span: GraphSpan): MetricGraph;
-  /** Returns the history as it was at `at` (epoch ms). */
-  until(at: number): MetricHistory;
-};
-export type GraphSpan = '10m' | '2h' | '24h';
-/** `to` is the end of the last point, in epoch ms. The points start at the first data or at the start of the span. */
-export type MetricGraph = { readonly stepMs: number; readonly to: number; readonly points: readonly (number | null)[] };
 
 /** The retained snapshots, either in memory or in a recording. Times are epoch ms. */
 export type SnapshotHistory = {

@@ -3,9 +3,9 @@ import { StackError, toProblem } from '../base/errors.ts';
 import { roleDisplayName } from '../base/format.ts';
 import type { Member } from '../base/topology.ts';
 import type { MemberAccess } from '../engine/types.ts';
+import type { Report } from '../model/report.ts';
 import { createStore } from '../monitor/store.ts';
 import { clustersIn, membersIn } from '../stack/clusters.ts';
-import type { Report } from '../stack/report.ts';
 import type {
   MemberRowFields,
   SessionMonitor,

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import type { MemberAccess } from '../engine/types.ts';
 import { containerNamesByAddress } from '../monitor/clients/names.ts';
+import type { OpenProbe } from '../systems/kit/connection.ts';
 import {
   type BlockingTreeSession,
   type ClientConnectionGroup,
@@ -11,7 +12,7 @@ import {
   type SessionView,
   sessionKeyOf,
 } from '../systems/kit/sessions.ts';
-import type { OpenProbe, System } from '../systems/system.ts';
+import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { createClientNamer, type SessionContext } from './naming.ts';
 import { toBlockingTree } from './order.ts';

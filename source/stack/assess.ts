@@ -1,16 +1,17 @@
 import { errorFieldsOf } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { worstLevelOf } from '../base/levels.ts';
-import { createReason } from '../base/member-reasons.ts';
 import type { SystemName as Name } from '../base/topology.ts';
+import type { ReportsBySystem } from '../model/by-system.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { ClusterReport, Reason, Report } from '../model/report.ts';
+import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import { buildRecordBySystem, systemNames } from '../systems/by-system.ts';
 import type { Cluster } from '../systems/kit/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
-import { type ReportsBySystem, systems } from '../systems/systems.ts';
+import { systems } from '../systems/systems.ts';
 import { assessContainers } from './container-rules.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
-import type { ClusterReport, Reason, Report } from './report.ts';
-import type { Snapshot, UnhealedFault } from './snapshot.ts';
 import { strandedClientReasons } from './stranded.ts';
 import { isSnapshotStale, overallVerdict } from './verdict.ts';
 

@@ -1,10 +1,11 @@
 import { formatList, plural } from '../base/format.ts';
 import type { SystemName as Name } from '../base/topology.ts';
+import type { ReportsBySystem } from '../model/by-system.ts';
+import type { ClusterReport, Report } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
-import { type ReportsBySystem, systems } from '../systems/systems.ts';
-import type { ClusterReport, Report } from './report.ts';
-import type { Snapshot } from './snapshot.ts';
+import { systems } from '../systems/systems.ts';
 
 type Row<Kind extends Name> = ReportsBySystem[Kind]['members'][number];
 

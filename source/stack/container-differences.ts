@@ -1,10 +1,9 @@
-import type { EventCode, Fact } from '../base/events.ts';
+import type { ChangeEvent, EventCode, Fact } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Container } from '../base/topology.ts';
 import type { EngineEvent } from '../engine/types.ts';
+import type { ContainerRow } from '../model/report.ts';
 import { containerLabelOf } from './container-rules.ts';
-import type { ChangeEvent } from './differences.ts';
-import type { ContainerRow } from './report.ts';
 
 type EventLevel = ChangeEvent['level'];
 type ComparedContainer = Pick<

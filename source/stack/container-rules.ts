@@ -1,10 +1,10 @@
 import { formatList, sanitizeLine } from '../base/format.ts';
-import { createReason } from '../base/member-reasons.ts';
-import { describeContainerProblem, rowErrorFields } from '../base/presence.ts';
 import { displayName } from '../base/replicas.ts';
+import { createReason } from '../model/member-reasons.ts';
+import { describeContainerProblem, rowErrorFields } from '../model/presence.ts';
+import type { ContainerRow, Reason, ReasonCode } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { ContainerRow, Reason, ReasonCode } from './report.ts';
-import type { Snapshot } from './snapshot.ts';
 
 type SnapshotContainer = Snapshot['containers'][number];
 

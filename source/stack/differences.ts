@@ -1,14 +1,11 @@
-import type { EventInput } from '../base/events.ts';
+import type { ChangeEvent, EventInput } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
+import type { Report } from '../model/report.ts';
 import { describeStackSize } from './clusters.ts';
 import { containerDifferences } from './container-differences.ts';
 import { connectionEvent, hostDifferences } from './hosts.ts';
-import type { Report } from './report.ts';
 import { type LastKnownReports, systemDifferences, updateLastKnownReports } from './system-differences.ts';
 import { eventLevelByVerdict, type KnownLevels, updateKnownLevels, verdictDifferences } from './verdict-differences.ts';
-
-/** An event that has no ID or time yet. */
-export type ChangeEvent = Omit<EventInput, 'at'>;
 
 /** The previous report, plus the last known values for anything that it could not determine. */
 export type DiffBaseline = {

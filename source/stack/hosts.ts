@@ -1,14 +1,14 @@
 import { errorFieldsOf } from '../base/errors.ts';
+import type { ChangeEvent } from '../base/events.ts';
 import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
-import { createReason } from '../base/member-reasons.ts';
 import { compareByName } from '../base/topology.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { HostRow, MemberRowBase, Reason, Report } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { clustersIn } from './clusters.ts';
-import type { ChangeEvent } from './differences.ts';
-import type { HostRow, MemberRowBase, Reason, Report } from './report.ts';
-import type { Snapshot } from './snapshot.ts';
 
 /** Adds host rows to the report if the stack spans several hosts. */
 export function addHostRows(report: Report, { engine }: Snapshot): Report {

@@ -1,6 +1,6 @@
 import type { StackEvent } from '../base/events.ts';
+import type { Incident } from '../model/incident.ts';
 import { type IncidentSignal, incidentSignalOf } from './incident-signals.ts';
-import type { Incident } from './incidents.ts';
 
 /** Maximum time until polling notices an outage: one interval, one timeout and a margin, in ms. */
 const pollWindowMs = 3_000;

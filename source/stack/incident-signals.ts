@@ -1,7 +1,7 @@
 import type { Fact, StackComponent, StackEvent } from '../base/events.ts';
+import type { Level } from '../base/levels.ts';
 import type { FactInterpretation } from '../systems/system.ts';
 import { systemByName } from '../systems/systems.ts';
-import type { Level } from './report.ts';
 
 /** The meaning of an event for incident tracking. */
 export type IncidentSignal = {

@@ -1,5 +1,5 @@
+import type { Incident } from '../model/incident.ts';
 import { writerRoleOf } from './components.ts';
-import type { Incident } from './incidents.ts';
 
 /**
  * Formats an incident as one line: `patroni1 killed by drill patroni-leader-kill → 20.6 s without a writable primary →

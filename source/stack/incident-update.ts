@@ -1,8 +1,8 @@
 import type { StackEvent } from '../base/events.ts';
+import type { Incident } from '../model/incident.ts';
 import { hasExternalElector } from './components.ts';
 import { updateOutageStart } from './incident-outage.ts';
 import type { IncidentSignal } from './incident-signals.ts';
-import type { Incident } from './incidents.ts';
 
 /** An event that is reported late can move the start of an incident back by at most this much, in ms. */
 export const incidentLookbackMs = 5_000;

@@ -1,4 +1,5 @@
-import type { EventCode, StackComponent, StackEvent } from '../base/events.ts';
+import type { StackComponent, StackEvent } from '../base/events.ts';
+import type { Incident } from '../model/incident.ts';
 import { isAnnouncedActionOver } from './announced-actions.ts';
 import { componentDependenciesOf, isWriteTarget, systemSupportedBy, writerRoleOf } from './components.ts';
 import { incidentSignalOf } from './incident-signals.ts';
@@ -9,42 +10,6 @@ import {
   stripTrailingParentheses,
   toIncidentCause,
 } from './incident-update.ts';
-
-/** A period in which a system was unhealthy, from the first symptom until it is ok again. Times are epoch ms. */
-export type Incident = {
-  /** The id of the incident's first event. */
-  readonly id: number;
-  readonly system: StackComponent;
-  readonly from: number;
-  /** End time; null while the incident is ongoing. */
-  readonly to: number | null;
-  /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
-  readonly symptom?: string;
-  /** The cause, or null if unknown. It has either the `code` of the causing event or the `system` of a failed dependency. */
-  readonly cause: Readonly<{ code?: EventCode; text: string; by: string | null; system?: StackComponent }> | null;
-  /** Members that went down, stopped responding or changed their role. */
-  readonly affected: readonly string[];
-  /** Offsets from `from` in ms, as in a drill report; null if the phase was not observed. */
-  readonly phases: {
-    readonly detectedMs: number | null;
-    readonly electedMs: number | null;
-    /** The end of the longest outage; 0 if the system was writable throughout. */
-    readonly writableMs: number | null;
-    readonly redundantMs: number | null;
-  };
-  /** The duration of the longest write outage that has ended, in ms; 0 if none; null if the system never accepts writes. */
-  readonly outageMs: number | null;
-  /** The time span of the acknowledged writes that were lost, in ms; 0 if none were lost; absent if not checked. */
-  readonly lostMs?: number;
-  /** The outage was detected by a failed write, so only a successful write ends it. */
-  readonly hasFailedWrite?: true;
-  /** Start of the current write outage, in epoch ms; null if writes are accepted or their status is unknown. */
-  readonly outageSince: number | null;
-  /** The components that are still not ok: the system and, for Redis, the Sentinels. Empty once the incident is over. */
-  readonly open: readonly StackComponent[];
-  /** Ids of the incident's first 500 events. */
-  readonly events: readonly number[];
-};
 
 type Incidents = readonly Incident[];
 type Log = readonly StackEvent[];

@@ -1,8 +1,8 @@
 import { clip, formatList, plural } from '../base/format.ts';
-import { createReason } from '../base/member-reasons.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import type { Reason } from './report.ts';
-import type { Snapshot, StrandedClient } from './snapshot.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { Reason } from '../model/report.ts';
+import type { Snapshot, StrandedClient } from '../model/snapshot.ts';
 
 export const strandedClientKey = ({ system, member, client }: StrandedClient): string =>
   `${system} ${member} ${client}`;

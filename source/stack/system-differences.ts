@@ -1,13 +1,13 @@
-import type { Fact } from '../base/events.ts';
+import type { ChangeEvent, Fact } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { SystemName as Name } from '../base/topology.ts';
+import type { ReportsBySystem } from '../model/by-system.ts';
+import type { MemberRowBase, Report } from '../model/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { pairRowsByName } from '../systems/kit/changes.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
-import { type ReportsBySystem, systems } from '../systems/systems.ts';
+import { systems } from '../systems/systems.ts';
 import { clustersIn, membersIn } from './clusters.ts';
-import type { ChangeEvent } from './differences.ts';
-import type { MemberRowBase, Report } from './report.ts';
 
 type SystemReport = ReportsBySystem[Name];
 /** For each cluster, the last report in which its state was known. */

@@ -1,10 +1,9 @@
-import type { StackComponent, StackEvent } from '../base/events.ts';
-import { worstLevelOf } from '../base/levels.ts';
+import type { ChangeEvent, StackComponent, StackEvent } from '../base/events.ts';
+import { type Level, worstLevelOf } from '../base/levels.ts';
+import type { Report } from '../model/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { clustersIn } from './clusters.ts';
 import { isWriteTarget } from './components.ts';
-import type { ChangeEvent } from './differences.ts';
-import type { Level, Report } from './report.ts';
 
 const components: readonly StackComponent[] = ['engine', ...systemNames, 'containers'];
 

@@ -1,9 +1,9 @@
 import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { levelRanks, worstLevelOf } from '../base/levels.ts';
-import { createReason } from '../base/member-reasons.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { Reason, Report } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { Reason, Report } from './report.ts';
-import type { Snapshot } from './snapshot.ts';
 
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */
 const staleAfterIntervals = 3;

@@ -1,6 +1,7 @@
 import type { SystemName as Name } from '../base/topology.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
-import { type BySystem, coreSystems, type ProbeResults, systems } from './systems.ts';
+import type { BySystem, ProbeResults } from '../model/by-system.ts';
+import type { Snapshot } from '../model/snapshot.ts';
+import { coreSystems, systems } from './systems.ts';
 
 export const systemNames = Object.keys(systems) as readonly Name[];
 

@@ -1,18 +1,20 @@
-import type { EventInput, Fact, PushNotification } from '../base/events.ts';
+import type { ChangeEvent, EventInput, Fact, PushNotification } from '../base/events.ts';
+import type { Level } from '../base/levels.ts';
+import type { TypesBySystem } from '../base/system-types.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
-import type { ChangeEvent } from '../stack/differences.ts';
-import type { Level, MemberRowBase, Reason } from '../stack/report.ts';
-import type { Snapshot } from '../stack/snapshot.ts';
+import type { Engine, MemberAccess } from '../engine/types.ts';
+import type { MemberRowBase, Reason } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
+import type { StackState } from '../model/view.ts';
 import type { DiscoveryRules } from './find/discovery-types.ts';
 import type { SystemOperations } from './kit/actions/operations.ts';
 import type { DoctorCheck } from './kit/check.ts';
 import type { Cluster } from './kit/clusters.ts';
-import type { Probe } from './kit/connection.ts';
+import type { ExaminedMember, OpenProbe, RunningMember } from './kit/connection.ts';
 import type { DrillSupport } from './kit/drills/drill-support.ts';
 import type { LedgerStore } from './kit/drills/ledger-store.ts';
 import type { PredictionInput } from './kit/drills/prediction-steps.ts';
-import type { DowntimePrediction, DrillExpectation, DrillTarget, StackState, UndoStep } from './kit/drills/types.ts';
+import type { DowntimePrediction, DrillExpectation, DrillTarget, UndoStep } from './kit/drills/types.ts';
 import type { OpenHeartbeatConnection, OpenWriteTest } from './kit/heartbeat.ts';
 import type { SystemInspection } from './kit/inspection.ts';
 import type { RowMetric } from './kit/metrics.ts';
@@ -21,7 +23,6 @@ import type { ReadFailureCollector } from './kit/read-failures.ts';
 import type { ClientQueries } from './kit/sessions.ts';
 import type { StatusTableSpec } from './kit/status.ts';
 import type { SystemUndo } from './kit/types.ts';
-import type { TypesBySystem } from './systems.ts';
 
 export type EmitPushNotification = (push: PushNotification) => void;
 type MemberAccessList = readonly MemberAccess[];
@@ -92,7 +93,7 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly subscribeToFailover?: (
     connections: MemberAccessList,
     emit: EmitPushNotification,
-  ) => Promise<{ close(): void }>;
+  ) => Promise<FailoverSubscription>;
   /** Members report a change up to `ms` late. `of` is the system they learn it from, such as Sentinel for Redis. */
   readonly reportingDelay?: { readonly ms: number; readonly of?: Name };
   /** How a drill measures writes. Set for systems that accept writes and for proxies. */
@@ -195,15 +196,10 @@ export type SystemRequestContext = {
   readonly note: (source: string, text: string, at: number) => void;
 };
 
-export type OpenProbe<Result> = (access: MemberAccess, timeoutMs: number) => Probe<Result>;
-
-/** A running member, with the engine and connection needed for further queries such as the doctor's. */
-export type RunningMember = Readonly<{ engine: Engine; access: MemberAccess; details: ContainerDetails }>;
-/** `details` is null for a member that is known by its address only. */
-export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details: ContainerDetails | null };
-
 export type SystemDoctor<Facts extends object> = {
   readonly checks: readonly DoctorCheck[];
+  /** Returns the replicas that do not replicate. The doctor reads their logs, for the checks to find the cause. Pure. */
+  brokenReplicas?(state: StackState | null): readonly MemberRowBase[];
   /** Reads facts that the snapshot lacks. Returns null on failure, which it records in `readFailures`. */
   read?(
     member: ExaminedMember,
@@ -221,3 +217,5 @@ export type EventSubscription = {
   pollFaster?(): void;
   close(): void;
 };
+
+export type FailoverSubscription = { close(): void };

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import { clip, displayWidth, pad, sanitizeLine } from '../base/format.ts';
-import type { Level } from '../stack/report.ts';
+import type { Level } from '../base/levels.ts';
 
 /** `width` is the terminal width or the maximum text width. `ascii` restricts the output to ASCII. */
 export type TextOptions = { readonly color: boolean; readonly width: number; readonly ascii?: boolean };

@@ -1,5 +1,6 @@
 import type { KeyIntent, KeyScope } from '../keys/types.ts';
-import type { Monitor, StackView } from '../monitor/types.ts';
+import type { StackView } from '../model/view.ts';
+import type { Monitor } from '../monitor/types.ts';
 import type { TerminalHandover } from './connections/terminal-handover.ts';
 import type { UiDependencies } from './dependencies.ts';
 import type { LazyUiParts, ScreenModel } from './frame/screen.ts';

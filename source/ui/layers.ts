@@ -1,13 +1,13 @@
 import type { KeyIntent } from '../keys/types.ts';
-import type { GraphSpan } from '../monitor/types.ts';
+import type { GraphSpan } from '../model/view.ts';
 import type { DrillPlan } from '../systems/kit/drills/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
 import type { SortableColumn, SortOrder } from '../text/table.ts';
 import type { ActionLayer, ActionMenuItem } from './actions/action-types.ts';
 import { featureAvailability, noUiDependencies } from './dependencies.ts';
-import type { LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
-import type { SessionDetailLayer, SessionListLayer } from './sessions/feature.ts';
+import type { LogDialogLayer, LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
+import type { SessionDetailLayer, SessionListLayer } from './sessions/session-types.ts';
 
 /** A screen, menu or dialog stacked above the overview. The last layer is on top and receives the keys. */
 export type Layer =
@@ -39,12 +39,6 @@ export type DrillLayer =
   | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly message: readonly string[] }
   /** Shown when the user quits while a drill or action is running. */
   | { readonly kind: 'leave' };
-
-/** A dialog above a log. `error` is the validation error for the typed text. */
-export type LogDialogLayer =
-  /** A checkbox menu. `changed` is true once the user has toggled an item; Enter then only closes the menu. */
-  | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
-  | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly error: string | null };
 
 export type DrillConfirmationError =
   | { readonly kind: 'wrong' }

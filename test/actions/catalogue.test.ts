@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
 import { fullStack } from '../engine/containers.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';

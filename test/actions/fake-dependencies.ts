@@ -2,14 +2,14 @@ import { StackError } from '../../source/base/errors.ts';
 import type { Reading } from '../../source/base/reading.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { ContainerControl, ContainerDetails, Engine, MemberAccess } from '../../source/engine/types.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { StackState } from '../../source/model/view.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type {
   ActionDependencies,
   ActionRunContext,
   ActionTarget,
   ComposeDependencies,
-  StackState,
 } from '../../source/systems/kit/types.ts';
 import { fakeControl } from '../helpers/fake-control.ts';
 

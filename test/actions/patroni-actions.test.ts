@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
 import { healthySnapshot, withChanges, withMemberStatus } from '../helpers/snapshots.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';

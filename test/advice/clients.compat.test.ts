@@ -6,7 +6,7 @@ import type { MemberAccess } from '../../source/engine/types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { parseHaproxyConfig } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
-import { postgresClientRemedies } from '../../source/systems/patroni/clients/remedies.ts';
+import { postgresClientRemedies } from '../../source/systems/postgres/clients/remedies.ts';
 import { containerWith } from '../engine/containers.ts';
 import { postgresPassword } from '../helpers/postgres-server.ts';
 import { freePort } from '../helpers/programs.ts';

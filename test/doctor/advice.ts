@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import type { ReasonCode } from '../../source/stack/report.ts';
+import type { ReasonCode } from '../../source/model/report.ts';
 import type { Diagnosis, Finding } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { execInService } from '../helpers/drill.ts';

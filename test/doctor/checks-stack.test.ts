@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { stackChecks } from '../../source/doctor/checks.ts';
-import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
+import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
 import { evidenceCases } from './evidence-cases.ts';
 import { healthyFacts, recordedMember, recordedStatusOf } from './healthy.ts';
 import { proxyCases } from './proxy-cases.ts';

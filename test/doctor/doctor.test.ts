@@ -4,9 +4,9 @@ import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { createDoctor, evaluateChecks } from '../../source/doctor/doctor.ts';
 import { suggestFixForReason } from '../../source/doctor/doctor-hints.ts';
-import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Diagnosis, Finding } from '../../source/systems/kit/check.ts';
+import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
 import {
   engineLost,
   healthySnapshot,

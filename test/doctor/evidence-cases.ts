@@ -1,5 +1,5 @@
-import { createReason } from '../../source/base/member-reasons.ts';
 import type { SystemName } from '../../source/base/topology.ts';
+import { createReason } from '../../source/model/member-reasons.ts';
 import { recordedMember, recordedStatusOf } from './healthy.ts';
 import { type DoctorCase, doctorCase } from './stack-cases.ts';
 

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { emptyMemberFacts } from '../../source/doctor/facts-stack.ts';
-import type { DoctorFacts, EngineFacts, MachineFacts } from '../../source/doctor/facts-types.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { CheckProblem } from '../../source/systems/kit/check.ts';
+import type { DoctorFacts, EngineFacts, MachineFacts } from '../../source/systems/kit/doctor-facts.ts';
 import { fullStack } from '../engine/containers.ts';
 import { healthySnapshot, now, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 

@@ -6,7 +6,7 @@ import { openLedgerThroughProxy } from '../../source/drills/ledgers.ts';
 import { measuredSystems } from '../../source/drills/measured-systems.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
 import type { Engine, MemberAccess } from '../../source/engine/types.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { systems } from '../../source/systems/systems.ts';
 import * as h from '../helpers/snapshots.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';

@@ -1,9 +1,10 @@
-import type { PatroniSettings } from '../../source/base/probe-results.ts';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { planDrill } from '../../source/drills/plan.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { StackState } from '../../source/model/view.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { Drill, DrillFacts, DrillPlan, StackState } from '../../source/systems/kit/drills/types.ts';
+import type { Drill, DrillFacts, DrillPlan } from '../../source/systems/kit/drills/types.ts';
+import type { PatroniSettings } from '../../source/systems/patroni/types.ts';
 import * as h from '../helpers/snapshots.ts';
 
 /** Returns the stack state for a snapshot: the snapshot and its report. */

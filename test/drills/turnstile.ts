@@ -1,4 +1,4 @@
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import {
   predictionStep,
   predictNoDowntime,

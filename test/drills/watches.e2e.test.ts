@@ -11,7 +11,7 @@ import {
   fetchPatroniScope,
   readLeaderKey,
   readLeaderLeaseLeftMs,
-} from '../../source/systems/patroni/probes/leader-key.ts';
+} from '../../source/systems/patroni/dcs/etcd/leader-key.ts';
 import { containerOf, docker, ensureStack, project, status } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
 import { collectSignals } from './signals.ts';

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { createDeadlineTracker } from '../../source/evidence/deadlines.ts';
+import type { RecurringLogLine } from '../../source/model/evidence.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { RecurringLogLine } from '../../source/stack/evidence.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { patroniInspection } from '../../source/systems/patroni/inspection/inspection.ts';
+import { sentinelInspection } from '../../source/systems/redis/inspection/sentinel.ts';
 import { matchingCode } from '../helpers/code-matchers.ts';
 import * as h from '../helpers/snapshots.ts';
 
@@ -12,6 +13,11 @@ const leader = assessSnapshot(healthy).patroni?.leader ?? '';
 const leaderDown = h.withChanges(healthy, h.stopped(leader));
 const { ttlMs, loopWaitMs, retryTimeoutMs } = h.patroniSettings;
 const deadlineMs = ttlMs + 2 * loopWaitMs + retryTimeoutMs;
+
+const inspections = new Map([
+  ['patroni', patroniInspection],
+  ['sentinel', sentinelInspection],
+] as const);
 
 type Poll = readonly [snapshot: Snapshot, offsetMs: number];
 
@@ -23,15 +29,25 @@ function overdueAfter(polls: readonly Poll[], logLines: readonly RecurringLogLin
     report: assessSnapshot(snapshot),
   }));
   for (const state of states) tracker.follow(state);
-  return states
-    .slice(-1)
-    .flatMap((state) => tracker.findOverdue(state, new Map([['patroni', patroniInspection]]), logLines));
+  return states.slice(-1).flatMap((state) => tracker.findOverdue(state, inspections, logLines));
 }
 const leaderDownFor = (ms: number) => [0, ms].map((at): Poll => [leaderDown, at]);
 
 test("a step is overdue once it has outlasted the deadline from Patroni's timings", () => {
   expect(overdueAfter(leaderDownFor(deadlineMs))).toEqual([]);
   expect(overdueAfter(leaderDownFor(deadlineMs + 1))).toMatchObject([{ code: 'patroni.leader-down', member: leader }]);
+});
+
+test('a Sentinel is overdue once it has not discovered the replicas for 20 s', () => {
+  const undiscovered = h.withChanges(
+    healthy,
+    h.withMemberStatus('sentinel', 'sentinel2', ({ masters }) => ({
+      masters: masters.map((each) => ({ ...each, replicas: [] })),
+    })),
+  );
+  const after = (ms: number) => overdueAfter([0, ms].map((at): Poll => [undiscovered, at]));
+  expect(after(20_000)).toEqual([]);
+  expect(after(20_001)).toMatchObject([{ code: 'sentinel.undiscovered-replica', member: 'sentinel2' }]);
 });
 
 test('the time starts again after a recovery', () => {

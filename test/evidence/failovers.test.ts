@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import type { EventInput } from '../../source/base/events.ts';
 import { describeLostSettings, digestOf, readConfiguration } from '../../source/drills/configuration.ts';
 import { saveDrillReport } from '../../source/drills/report/history.ts';
 import { createFailoverTracker } from '../../source/evidence/failovers.ts';
@@ -10,9 +11,10 @@ import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
 import { createReadFailureCollector } from '../../source/systems/kit/read-failures.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 import * as h from '../helpers/snapshots.ts';
+import { startRedis } from '../systems/fake-redis.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
-// These tests use etcd, whose configuration is its members and images, so no server is queried.
+// Most tests use etcd, whose configuration is its members and images, so no server is queried.
 
 const snapshot = h.healthySnapshot();
 const state = { snapshot, report: assessSnapshot(snapshot) };
@@ -68,6 +70,36 @@ test('a setting is lost only if another leader has another value', () => {
   expect(describeLostSettings(before, { ...before, settings })).toEqual([]);
   expect(describeLostSettings(before, { ...before, leader: 'b', settings })).toEqual([
     expect.stringMatching(/work_mem.*64MB.*4MB/),
+  ]);
+});
+
+test('the timeline names a setting that the new leader lacks, once', async () => {
+  const events: EventInput[] = [];
+  const env = { XDG_STATE_HOME: '/nonexistent' };
+  const read = createFailoverTracker({
+    env,
+    isContinuous: true,
+    emit: (event) => events.push(event),
+    now: () => h.now,
+  });
+  for (const [master, timeout] of [
+    ['redis1', '300'],
+    ['redis2', '0'],
+    ['redis2', '0'],
+  ] as const) {
+    const server = await startRedis(([, , name]) => (name === 'timeout' ? [name, timeout] : []));
+    onTestFinished(() => server.close());
+    const member = { system: 'redis' as const, name: master, container: master, aliases: [] };
+    await read({
+      snapshot,
+      report: { ...state.report, redis: state.report.redis && { ...state.report.redis, master } },
+      access: [accessTo(server.port, 'redis', { member })],
+      hasKnownProblem: () => false,
+      unchecked: createReadFailureCollector(),
+    });
+  }
+  expect(events).toMatchObject([
+    { code: 'redis.settings-lost', subject: 'redis2', text: expect.stringMatching(/timeout.*300/) },
   ]);
 });
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findHbaRejection, type HbaRule } from '../../source/systems/patroni/inspection/hba.ts';
+import { findHbaRejection, type HbaRule } from '../../source/systems/postgres/inspection/hba.ts';
 
 /** Turns `TYPE DATABASES USERS ADDRESS[/NETMASK] METHOD` into a row of pg_hba_file_rules. */
 function rule(line: string): HbaRule {

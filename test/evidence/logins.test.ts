@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { InspectionContext } from '../../source/systems/kit/inspection.ts';
-import { applicationLoginsTo, parseLogins, postgresPortsOf } from '../../source/systems/patroni/inspection/logins.ts';
+import { applicationLoginsTo, parseLogins, postgresPortsOf } from '../../source/systems/postgres/inspection/logins.ts';
 
 const login = { role: 'shop', database: 'orders', password: 'p@ss' };
 

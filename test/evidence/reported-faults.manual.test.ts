@@ -2,7 +2,7 @@
 // The faults with a known gap are left out: remove `gap` to work on one.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../source/stack/report.ts';
+import type { Report } from '../../source/model/report.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { ensureProfile, okReport, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { createReason } from '../../source/base/member-reasons.ts';
+import type { Level } from '../../source/base/levels.ts';
+import { createReason } from '../../source/model/member-reasons.ts';
+import type { ReasonCode } from '../../source/model/report.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Level, ReasonCode } from '../../source/stack/report.ts';
 import { describeSlotLoss } from '../../source/systems/patroni/logical-slots.ts';
 import { matchingCode } from '../helpers/code-matchers.ts';
 import * as h from '../helpers/snapshots.ts';

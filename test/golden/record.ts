@@ -7,13 +7,13 @@
  */
 
 import type { Problem } from '../../source/base/errors.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { createMetricHistory } from '../../source/monitor/history.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import {
   cascade,
   failed,

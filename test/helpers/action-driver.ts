@@ -1,12 +1,12 @@
 import { createActionController } from '../../source/actions/actions.ts';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
+import type { StackState } from '../../source/model/view.ts';
 import type {
   Action,
   ActionController,
   ActionPreview,
   ActionProgress,
   ActionTarget,
-  StackState,
 } from '../../source/systems/kit/types.ts';
 import { withActionDependencies } from './action-dependencies.ts';
 import { eventually } from './stack.ts';

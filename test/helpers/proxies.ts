@@ -1,4 +1,4 @@
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { HaproxyBackend, HaproxyServer } from '../../source/systems/haproxy/parse-stats.ts';
 import type { PgbouncerDatabase, PgbouncerStatus } from '../../source/systems/pgbouncer/parse-status.ts';
 import { now } from './snapshots.ts';

@@ -1,8 +1,9 @@
 /** Runs the actions of a proxy against a real process, with a journal in memory. */
 
 import type { MemberAccess } from '../../source/engine/types.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { ActionDependencies, StackState, SystemUndo } from '../../source/systems/kit/types.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { StackState } from '../../source/model/view.ts';
+import type { ActionDependencies, SystemUndo } from '../../source/systems/kit/types.ts';
 import type { System } from '../../source/systems/system.ts';
 import { systems } from '../../source/systems/systems.ts';
 import { fakeActionDependencies, stateFromSnapshot } from '../actions/fake-dependencies.ts';

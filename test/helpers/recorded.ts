@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
 import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
+import type { Report } from '../../source/model/report.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { createFrameDecompressor, decompressJson } from '../../source/monitor/recording/recording-compression.ts';
 import { openRecordingFile, recordKinds } from '../../source/monitor/recording/recording-file.ts';
 import { assessSnapshot as assess } from '../../source/stack/assess.ts';
-import type { Report } from '../../source/stack/report.ts';
 import { plainEnvironment } from './pty.ts';
 import { eventually, project } from './stack.ts';
 

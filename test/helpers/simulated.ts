@@ -1,4 +1,4 @@
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { container, healthySnapshot } from './snapshots.ts';
 
 const startedAt = Date.UTC(2026, 0, 15, 0, 0, 0);

@@ -1,13 +1,11 @@
 import type { Problem } from '../../source/base/errors.ts';
-import type {
-  EtcdProbeResult,
-  PatroniProbeResult,
-  PostgresProbeResult,
-  RedisProbeResult,
-  SentinelProbeResult,
-} from '../../source/base/probe-results.ts';
 import type { Reading } from '../../source/base/reading.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { EtcdProbeResult } from '../../source/systems/etcd/types.ts';
+import type { PatroniProbeResult } from '../../source/systems/patroni/types.ts';
+import type { PostgresProbeResult } from '../../source/systems/postgres/types.ts';
+import type { SentinelProbeResult } from '../../source/systems/redis/sentinel/types.ts';
+import type { RedisProbeResult } from '../../source/systems/redis/types.ts';
 
 /** Applies one change to a snapshot and nothing else. Combine modifiers with `withChanges`. */
 export type Modifier = (snapshot: Snapshot) => Snapshot;

@@ -1,5 +1,5 @@
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { SnapshotHistory } from '../../source/monitor/types.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 
 /** Builds a snapshot history from exactly these snapshots, oldest first. The array may grow afterwards. */
 export function snapshotHistoryOf(taken: readonly Snapshot[]): SnapshotHistory {

@@ -1,14 +1,11 @@
-import type {
-  EtcdProbeResult,
-  PatroniProbeResult,
-  PatroniSettings,
-  PostgresProbeResult,
-  RedisProbeResult,
-  SentinelProbeResult,
-} from '../../source/base/probe-results.ts';
 import type { Reading } from '../../source/base/reading.ts';
 import type { Container, ContainerRole } from '../../source/base/topology.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { EtcdProbeResult } from '../../source/systems/etcd/types.ts';
+import type { PatroniProbeResult, PatroniSettings } from '../../source/systems/patroni/types.ts';
+import type { PostgresProbeResult } from '../../source/systems/postgres/types.ts';
+import type { SentinelProbeResult } from '../../source/systems/redis/sentinel/types.ts';
+import type { RedisProbeResult } from '../../source/systems/redis/types.ts';
 
 export * from './situations.ts';
 

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import Docker from 'dockerode';
 import { expect, onTestFinished } from 'vitest';
-import type { Report } from '../../source/stack/report.ts';
+import type { Report } from '../../source/model/report.ts';
 import { runCli } from './cli.ts';
 
 /** The engine client for tests. It uses DOCKER_HOST, or else Docker's default socket. */

@@ -1,10 +1,10 @@
 // @module-tag serial
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
+import type { Report } from '../../source/model/report.ts';
+import type { StackView } from '../../source/model/view.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import type { StackView } from '../../source/monitor/types.ts';
-import type { Report } from '../../source/stack/report.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 import { containerOf, ensureStack, eventually, okReport, project, waitUntilHealthy } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';

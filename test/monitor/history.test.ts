@@ -2,11 +2,11 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import type { Report } from '../../source/model/report.ts';
 import { createMetricHistory } from '../../source/monitor/history.ts';
 import { sparklinePointMs } from '../../source/monitor/history-view.ts';
 import { forEachMetricRow, metricRowKinds, trackedMetrics } from '../../source/monitor/tracked-metrics.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Report } from '../../source/stack/report.ts';
 import { healthySnapshot, silent, withChanges } from '../helpers/snapshots.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
 

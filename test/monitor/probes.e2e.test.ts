@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
+import type { ProbeResults } from '../../source/model/by-system.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
-import type { ProbeResults } from '../../source/systems/systems.ts';
 import { ensureStack, eventually, project } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
 

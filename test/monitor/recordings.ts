@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { createMetricHistory } from '../../source/monitor/history.ts';
 import { type RecorderOptions, type SessionRecorder, startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 

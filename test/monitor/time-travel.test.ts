@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
+import type { Incident } from '../../source/model/incident.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { StackView } from '../../source/model/view.ts';
 import { createMetricHistory } from '../../source/monitor/history.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { createTimeTravel } from '../../source/monitor/time-travel.ts';
-import type { StackView } from '../../source/monitor/types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Incident } from '../../source/stack/incidents.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
 import { snapshotHistoryOf } from '../helpers/snapshot-history.ts';
 import { healthySnapshot, now as start, stopped, withChanges } from '../helpers/snapshots.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { recreateActions } from '../../source/actions/container-recreate.ts';
 import { resolveDrillTargets } from '../../source/drills/targets.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { networkAddressesOf } from '../../source/systems/kit/connection-strings.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from '../actions/fake-dependencies.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { StackView } from '../../source/model/view.ts';
 import { createMetricHistory } from '../../source/monitor/history.ts';
-import type { StackView } from '../../source/monitor/types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { healthySnapshot, now, silent, withChanges } from '../helpers/snapshots.ts';
 import { openScreen, viewOf } from './screen.ts';
 

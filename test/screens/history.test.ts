@@ -1,16 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { createDoctor } from '../../source/doctor/doctor.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { StackView } from '../../source/model/view.ts';
 import { createTimeTravel } from '../../source/monitor/time-travel.ts';
-import type {
-  MonitorStore,
-  PlaybackControls,
-  RecordingControls,
-  StackView,
-  TimeTravel,
-} from '../../source/monitor/types.ts';
+import type { MonitorStore, PlaybackControls, RecordingControls, TimeTravel } from '../../source/monitor/types.ts';
 import { deriveIncidents } from '../../source/stack/incidents.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
 import { snapshotHistoryOf } from '../helpers/snapshot-history.ts';
 import { healthySnapshot, now, stopped, withChanges } from '../helpers/snapshots.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
 import { fakeLogs } from './fake-logs.ts';

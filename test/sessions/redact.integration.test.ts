@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toProblem } from '../../source/base/errors.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Session } from '../../source/systems/kit/sessions.ts';
-import { explainSessionQuery, fetchFullQueryText } from '../../source/systems/patroni/clients/explain.ts';
-import { openSessionsProbe } from '../../source/systems/patroni/clients/sessions.ts';
+import { explainSessionQuery, fetchFullQueryText } from '../../source/systems/postgres/clients/explain.ts';
+import { openSessionsProbe } from '../../source/systems/postgres/clients/sessions.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';
 
 let server: PostgresServer;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { Report } from '../../source/model/report.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Report } from '../../source/stack/report.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import * as h from '../helpers/snapshots.ts';
 
 const assess = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers));

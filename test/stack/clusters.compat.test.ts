@@ -1,6 +1,6 @@
 // @module-tag heavy
 import { expect, test } from 'vitest';
-import type { Report } from '../../source/stack/report.ts';
+import type { Report } from '../../source/model/report.ts';
 import { runCli } from '../helpers/cli.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 import { project as workerProject } from '../helpers/stack.ts';

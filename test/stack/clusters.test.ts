@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { buildConnectionStrings } from '../../source/actions/connections.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { ambiguousClusterMessage, narrowSnapshotToCluster } from '../../source/stack/clusters.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import { incidentSignalOf } from '../../source/stack/incident-signals.ts';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { stopped, withChanges } from '../helpers/situations.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { RedisProbeResult } from '../../source/base/probe-results.ts';
+import type { Report } from '../../source/model/report.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
-import type { Report } from '../../source/stack/report.ts';
+import type { RedisProbeResult } from '../../source/systems/redis/types.ts';
 import * as h from '../helpers/snapshots.ts';
 
 const healthy = h.healthySnapshot();

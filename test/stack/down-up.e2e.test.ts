@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine } from '../../source/engine/types.ts';
-import type { Report } from '../../source/stack/report.ts';
+import type { Report } from '../../source/model/report.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { reserveAddresses, stackEnvironment } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';

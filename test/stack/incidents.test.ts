@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { StackComponent, StackEvent } from '../../source/base/events.ts';
+import type { Incident } from '../../source/model/incident.ts';
 import { formatIncident, formatIncidentBrief } from '../../source/stack/incident-text.ts';
-import { deriveIncidents, type Incident, updateIncidents } from '../../source/stack/incidents.ts';
+import { deriveIncidents, updateIncidents } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 
 /** Builds a log from events in arrival order; `at` is in seconds. */

@@ -1,9 +1,10 @@
 import { expect } from 'vitest';
 import { moveLeadership } from '../../source/actions/profile/move-leadership.ts';
 import type { ProfilePlan } from '../../source/actions/profile/plan.ts';
+import type { StackState } from '../../source/model/view.ts';
 import type { ProfileChangeStep } from '../../source/systems/kit/actions/scale-down.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
-import type { ActionDependencies, StackState } from '../../source/systems/kit/types.ts';
+import type { ActionDependencies } from '../../source/systems/kit/types.ts';
 import { fetchPatroniJson, patroniAccessList } from '../../source/systems/patroni/actions/rest.ts';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
 import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';

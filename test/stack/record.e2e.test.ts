@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../source/stack/report.ts';
+import type { Report } from '../../source/model/report.ts';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { ensureStack, eventually, project, projectArgs } from '../helpers/stack.ts';

@@ -1,5 +1,5 @@
 import { openMonitor } from '../../source/commands/open-monitor.ts';
-import type { ReasonCode, Report } from '../../source/stack/report.ts';
+import type { ReasonCode, Report } from '../../source/model/report.ts';
 import { eventually, project } from '../helpers/stack.ts';
 
 export type StackWatcher = {

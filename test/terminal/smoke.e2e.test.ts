@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../source/stack/report.ts';
+import type { Report } from '../../source/model/report.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { generatedLinePattern, startGenerator } from '../helpers/log-generator.ts';

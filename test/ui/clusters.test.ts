@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Snapshot } from '../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
 import { parseMemberRowKey } from '../../source/systems/kit/pane.ts';
 import { initialUiState } from '../../source/ui/layers.ts';
 import { buildPaneContent } from '../../source/ui/overview/overview.ts';

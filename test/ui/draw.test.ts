@@ -1,7 +1,7 @@
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import type { StackView } from '../../source/monitor/types.ts';
+import type { StackView } from '../../source/model/view.ts';
 import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { drawScreen } from '../../source/ui/frame/draw.ts';

@@ -1,7 +1,6 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import type { MetricGraph } from '../../source/monitor/types.ts';
-import { chooseAxisScale, type PlotOptions, plotGraph } from '../../source/text/graph.ts';
+import { chooseAxisScale, type MetricGraph, type PlotOptions, plotGraph } from '../../source/text/graph.ts';
 import { widthOf } from '../../source/text/text.ts';
 import { createTheme } from '../../source/text/theme.ts';
 

@@ -8,12 +8,12 @@ import {
   undoPatroniConfigChange,
   waitForSyncStandby,
 } from '../../source/systems/patroni/actions/sync.ts';
-import { openPostgresLedgerStore } from '../../source/systems/patroni/drills/ledger.ts';
-import { readLeaderLeaseLeftMs } from '../../source/systems/patroni/probes/leader-key.ts';
-import { readMemberKeys } from '../../source/systems/patroni/probes/member-keys.ts';
-import { patroniRestartRequirements } from '../../source/systems/patroni/stored-state.ts';
+import { readLeaderLeaseLeftMs } from '../../source/systems/patroni/dcs/etcd/leader-key.ts';
+import { readMemberKeys } from '../../source/systems/patroni/dcs/etcd/member-keys.ts';
+import { patroniRestartRequirements } from '../../source/systems/patroni/dcs/etcd/stored-state.ts';
 import { pgbouncerClientQueries } from '../../source/systems/pgbouncer/clients.ts';
 import { connectionsThroughPgbouncer } from '../../source/systems/pgbouncer/pooled-routes.ts';
+import { openPostgresLedgerStore } from '../../source/systems/postgres/drills/ledger.ts';
 import { eventually } from '../helpers/stack.ts';
 import { emptyContainer } from './local-programs.ts';
 import { patroniRows } from './matrix.ts';

@@ -9,12 +9,13 @@ import { openActionDependencies } from '../../source/commands/action-dependencie
 import { startDrillMonitor } from '../../source/commands/drill/drill-context.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { toMembersFileAddress } from '../../source/engine/address.ts';
-import type { Report } from '../../source/stack/report.ts';
+import type { Report } from '../../source/model/report.ts';
+import type { StackState } from '../../source/model/view.ts';
 import { createMemberTarget, findMemberAccess } from '../../source/systems/kit/actions/targets.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import type { Probe } from '../../source/systems/kit/connection.ts';
 import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
-import type { ActionDependencies, StackState } from '../../source/systems/kit/types.ts';
+import type { ActionDependencies } from '../../source/systems/kit/types.ts';
 import { runCli } from '../helpers/cli.ts';
 import { ensureNode } from '../helpers/programs.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';

@@ -7,9 +7,10 @@ import { inspectImageLabels } from '../../engine/compose/images.ts';
 import { runPreflightChecks } from '../../engine/compose/preflight.ts';
 import { secretsFilePath } from '../../engine/compose/secrets.ts';
 import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import type { StackState } from '../../model/view.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import type { UnknownRecord } from '../../systems/kit/fields.ts';
-import type { ActionDependencies, ComposeDependencies, StackState } from '../../systems/kit/types.ts';
+import type { ActionDependencies, ComposeDependencies } from '../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 

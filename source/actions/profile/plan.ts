@@ -3,7 +3,7 @@ import { formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import type { MemberRowBase } from '../../stack/report.ts';
+import type { MemberRowBase } from '../../model/report.ts';
 import { roleOfComposeService } from '../../systems/find/stack-discovery.ts';
 import type { PlannedSwitchover, ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import { containerRowOfTarget, memberOfTarget } from '../../systems/kit/actions/targets.ts';

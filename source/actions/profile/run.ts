@@ -1,10 +1,11 @@
 import { StackError } from '../../base/errors.ts';
 import { startComposeContainers } from '../../engine/compose/compose.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
+import type { StackState } from '../../model/view.ts';
 import { undoLeftoverChanges } from '../../systems/kit/actions/rollback.ts';
 import type { ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
-import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
+import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
 import { saveMemoryUsage } from './memory.ts';
 import { moveLeadership } from './move-leadership.ts';

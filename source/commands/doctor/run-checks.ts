@@ -1,9 +1,9 @@
 import { doctorChecks } from '../../doctor/checks.ts';
 import { evaluateChecks } from '../../doctor/doctor.ts';
 import { readDoctorFacts } from '../../doctor/doctor-facts.ts';
-import type { DoctorFacts } from '../../doctor/facts-types.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
+import type { DoctorFacts } from '../../systems/kit/doctor-facts.ts';
 import { resolveComposeProject } from '../action-dependencies.ts';
 import type { Flags } from '../flags.ts';
 

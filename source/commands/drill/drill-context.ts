@@ -3,10 +3,11 @@ import { discoverApps } from '../../drills/app/discover-apps.ts';
 import { createDrillRunner, type DrillRunner } from '../../drills/runner.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { ensureNettoolsImage } from '../../engine/nettools.ts';
+import type { StackState } from '../../model/view.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import type { DrillMonitor, StackState } from '../../systems/kit/drills/types.ts';
+import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 
 export type OpenDrillContextOptions = {

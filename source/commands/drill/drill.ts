@@ -9,16 +9,10 @@ import { formatDrillDuration } from '../../drills/format-durations.ts';
 import { pickRandomDrills } from '../../drills/random.ts';
 import { isSystemWritable } from '../../drills/recovery.ts';
 import type { DrillRunner } from '../../drills/runner.ts';
-import { assertValidProjectFiles } from '../../stack/snapshot.ts';
+import { assertValidProjectFiles } from '../../model/snapshot.ts';
+import type { StackState } from '../../model/view.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import type {
-  Drill,
-  DrillMonitor,
-  DrillPlan,
-  DrillProgress,
-  DrillReport,
-  StackState,
-} from '../../systems/kit/drills/types.ts';
+import type { Drill, DrillMonitor, DrillPlan, DrillProgress, DrillReport } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { promptToConfirmDrill, type TerminalPrompt } from './drill-confirm.ts';
 import type { DrillRunResults } from './drill-results.ts';

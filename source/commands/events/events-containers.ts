@@ -3,9 +3,9 @@ import { createReplicaNamer } from '../../base/replicas.ts';
 import { withoutHostSuffix } from '../../base/topology.ts';
 import { isOneOffContainer } from '../../engine/replicas.ts';
 import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { describeExitCode, engineEventToChangeEvent, exitEventCode } from '../../stack/container-differences.ts';
 import { containerLabelOf } from '../../stack/container-rules.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
 import type { EventHistorySources } from './events-history.ts';
 
 /** The fields of an inspected container that show when it last started and exited. */

@@ -3,7 +3,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import { describeInitiator } from '../../drills/journal/fault-log.ts';
 import { drillOutcomeEvent, engineReportedFaults } from '../../drills/journal/follow-drills.ts';
 import type { EngineEvent } from '../../engine/types.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import type { DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';

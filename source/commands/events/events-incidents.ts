@@ -1,6 +1,6 @@
 import type { StackComponent, StackEvent } from '../../base/events.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { Incident } from '../../stack/incidents.ts';
+import type { Incident } from '../../model/incident.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { injectedFaultText } from './events-history.ts';
 

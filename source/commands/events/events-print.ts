@@ -1,7 +1,7 @@
 import { type StackEvent, sortEventsByTime } from '../../base/events.ts';
+import type { Incident } from '../../model/incident.ts';
+import { assertValidProjectFiles, type Snapshot } from '../../model/snapshot.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import type { Incident } from '../../stack/incidents.ts';
-import { assertValidProjectFiles, type Snapshot } from '../../stack/snapshot.ts';
 import type { PipeWriter } from '../logs/logs-output.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
 import type { PastEventsAndReports } from './events-backlog.ts';

@@ -1,7 +1,7 @@
 import { eventAttributionSuffix, type StackEvent } from '../../base/events.ts';
 import { pad, sanitizeLine } from '../../base/format.ts';
+import type { Incident } from '../../model/incident.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
-import type { Incident } from '../../stack/incidents.ts';
 import { type Colour, colourize, type TextOptions, toAsciiText } from '../../text/plain-table.ts';
 
 /** An output format for events and incidents. Each method returns newline-terminated text. */

@@ -1,7 +1,7 @@
 import { toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { connectEngine } from '../../engine/connect.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { parseSince } from '../logs/logs-flags.ts';

@@ -1,10 +1,10 @@
 import { runAlertNotifier } from '../../alerts/notifier.ts';
 import type { AlertOutboxOptions } from '../../alerts/outbox.ts';
 import { type AlertReceiver, loadAlertReceiver } from '../../alerts/receivers.ts';
+import { alertReceiverKinds } from '../../base/alert-receivers.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
 import type { Monitor, MonitorStore } from '../../monitor/types.ts';
-import { alertReceiverKinds } from '../flag-table.ts';
 import type { Flags } from '../flags.ts';
 
 type NotifyContext = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };

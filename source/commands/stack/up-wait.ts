@@ -8,8 +8,8 @@ import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
 import { assignReplicaNames, isOneOffContainer } from '../../engine/replicas.ts';
 import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
+import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { assertValidProjectFiles } from '../../stack/snapshot.ts';
 import { formatStepDuration, type ProgressOutput, type ProgressReporter, type ProgressRow } from './progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */

@@ -1,8 +1,8 @@
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { loadComposeProject } from '../../engine/compose/compose.ts';
+import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
-import { assertValidProjectFiles } from '../../stack/snapshot.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { openActionDependencies } from '../action-dependencies.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';

@@ -1,8 +1,8 @@
 import { formatDuration, missingValue } from '../../base/format.ts';
 import { describeFailoverTest } from '../../evidence/failover-text.ts';
 import { formatAmount } from '../../evidence/limits.ts';
-import type { LimitRow } from '../../stack/evidence.ts';
-import type { Report } from '../../stack/report.ts';
+import type { LimitRow } from '../../model/evidence.ts';
+import type { Report } from '../../model/report.ts';
 import {
   cell,
   formatHeading,

@@ -1,13 +1,14 @@
 import * as format from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
+import type { ReportsBySystem } from '../../model/by-system.ts';
+import type { ContainerRow, Report } from '../../model/report.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
 import { containerLabelOf } from '../../stack/container-rules.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
-import type { ContainerRow, Report } from '../../stack/report.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { StatusTableSpec } from '../../systems/kit/status.ts';
 import type { System } from '../../systems/system.ts';
-import { type ReportsBySystem, systems } from '../../systems/systems.ts';
+import { systems } from '../../systems/systems.ts';
 import {
   cell,
   colourize,

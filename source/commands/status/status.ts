@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Level } from '../../base/levels.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
+import type { MembersBySystem } from '../../model/by-system.ts';
+import type { Report } from '../../model/report.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
-import type { Level, Report } from '../../stack/report.ts';
 import { buildRecordBySystem } from '../../systems/by-system.ts';
-import type { MembersBySystem } from '../../systems/systems.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import { formatStatusReport } from './status-text.ts';
 

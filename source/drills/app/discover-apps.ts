@@ -1,10 +1,10 @@
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Engine } from '../../engine/types.ts';
-import type { ProbedMember } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import type { StackState } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { publishedEndpoint } from '../../systems/find/endpoints.ts';
-import type { StackState } from '../../systems/kit/drills/types.ts';
 import { checkApp } from './app.ts';
 
 /** Conventional health check paths, with the front page as a fallback. */

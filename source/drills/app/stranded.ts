@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../../base/errors.ts';
 import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { StrandedClient } from '../../model/snapshot.ts';
+import type { StackState } from '../../model/view.ts';
 import {
   createIntermittentClientDetector,
   isConnectedToLeader,
@@ -8,10 +10,9 @@ import {
   rapidSamplingPauseMs,
 } from '../../monitor/clients/sightings.ts';
 import { createStrandedClientFinder, type LocatedClients } from '../../monitor/clients/stranded-client-finder.ts';
-import type { StrandedClient } from '../../stack/snapshot.ts';
 import { describeStrandedClients, strandedClientKey } from '../../stack/stranded.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { DrillReport, StackState } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isAppFailing } from './judge.ts';

@@ -1,16 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
 import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { StackState } from '../../model/view.ts';
 import { watchdogDelayMs } from '../../systems/kit/drills/durations.ts';
 import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type {
-  DrillContext,
-  DrillPlan,
-  DrillTarget,
-  Fault,
-  Ledger,
-  StackState,
-} from '../../systems/kit/drills/types.ts';
+import type { DrillContext, DrillPlan, DrillTarget, Fault, Ledger } from '../../systems/kit/drills/types.ts';
 import { epochToMonotonicMs, type InjectionEventWatch, watchInjectionEvents } from '../injection-time.ts';
 import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import type { DrillRecorder } from '../recorder.ts';

@@ -1,5 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
-import type { UnhealedFault } from '../../stack/snapshot.ts';
+import type { UnhealedFault } from '../../model/snapshot.ts';
 import { isAbandonedEntry, isLedgerCleanupEntry } from './heal.ts';
 import { isEntryOnEngine, openJournal } from './journal.ts';
 

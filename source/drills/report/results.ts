@@ -1,3 +1,4 @@
+import type { StackState } from '../../model/view.ts';
 import { formatFault, isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
 import type {
   DowntimePrediction,
@@ -5,7 +6,6 @@ import type {
   DrillReason,
   DrillReport,
   Ledger,
-  StackState,
   SystemDrillResult,
 } from '../../systems/kit/drills/types.ts';
 import { addAppResultsToReport } from '../app/judge.ts';

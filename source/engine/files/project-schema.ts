@@ -1,8 +1,8 @@
 import * as z from 'zod';
+import type { AlertReceiverKind } from '../../base/alert-receivers.ts';
 import { hostOfAddress } from '../../base/members.ts';
 import { sslModes } from '../../base/ssl-modes.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { AlertReceiverKind } from '../../commands/flag-table.ts';
 import { appsSchema } from './app-schema.ts';
 import { mappingOrOtherSchema, oneOrManySchema } from './validate.ts';
 

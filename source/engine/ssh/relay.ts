@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { connectUnixSocket } from '../client.ts';
+import { connectUnixSocket } from '../address.ts';
 import { openPrivateListener } from '../listeners/private-listener.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { isContainerInterface } from '../machine.ts';
+import { isContainerInterface } from '../address.ts';
 
 /** Information gathered on the remote machine after an ssh login. */
 export type RemoteHostInfo = {

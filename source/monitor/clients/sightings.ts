@@ -1,4 +1,4 @@
-import type { StrandedClient } from '../../stack/snapshot.ts';
+import type { StrandedClient } from '../../model/snapshot.ts';
 import { strandedClientKey } from '../../stack/stranded.ts';
 import type { LocatedClients } from './stranded-client-finder.ts';
 

@@ -3,7 +3,7 @@ import { fallbackOnStackError } from '../../base/errors.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { SystemName as Name } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
-import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
+import type { Snapshot, StrandedClient } from '../../model/snapshot.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { accessForPeer, containerNamesByAddress, ownAddresses, programNamesBySession } from './names.ts';

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { emptyReading, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
 import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
+import type { MembersBySystem } from '../../model/by-system.ts';
 import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/connection.ts';
-import type { MembersBySystem } from '../../systems/systems.ts';
 import type { openProbe, ProbeKind } from '../probes.ts';
 import { createPoller, type Poller, type TunnelProblemCheck } from './poller.ts';
 

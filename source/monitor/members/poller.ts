@@ -2,7 +2,7 @@ import { type Problem, toProblem } from '../../base/errors.ts';
 import type { LastProbeResult } from '../../base/reading.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
-import type { EngineConnectionStatus } from '../../stack/snapshot.ts';
+import type { EngineConnectionStatus } from '../../model/snapshot.ts';
 import type { Probe } from '../../systems/kit/connection.ts';
 
 /** Polls one member, and remembers its last successful response and its last failure. */

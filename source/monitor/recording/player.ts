@@ -1,7 +1,9 @@
 import { toProblem } from '../../base/errors.ts';
 import type { StackEvent } from '../../base/events.ts';
+import type { Incident } from '../../model/incident.ts';
+import type { MetricHistory, StackView } from '../../model/view.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
-import { deriveIncidents, type Incident } from '../../stack/incidents.ts';
+import { deriveIncidents } from '../../stack/incidents.ts';
 import { createStore } from '../store.ts';
 import {
   adjacentTime,
@@ -10,7 +12,7 @@ import {
   firstSnapshotTimeFrom,
   isSnapshotTooOldAt,
 } from '../time-steps.ts';
-import type { MetricHistory, SnapshotHistory, StackView, TimeTravel } from '../types.ts';
+import type { SnapshotHistory, TimeTravel } from '../types.ts';
 
 export type PlayerOptions = {
   readonly name: string;

@@ -1,5 +1,5 @@
+import type { StackView } from '../../model/view.ts';
 import { sparklinePointMs } from '../history-view.ts';
-import type { StackView } from '../types.ts';
 import { type MinuteMetrics, metricKeysOf, minuteMs } from './recording-metrics.ts';
 
 /**

@@ -1,5 +1,6 @@
 import type { StackError } from '../../base/errors.ts';
-import type { MonitorStore, StackView } from '../types.ts';
+import type { StackView } from '../../model/view.ts';
+import type { MonitorStore } from '../types.ts';
 import { createRecorderFile } from './recorder-file.ts';
 import { createMetricsRecorder } from './recorder-metrics.ts';
 import { compressJson, createFrameCompressor } from './recording-compression.ts';

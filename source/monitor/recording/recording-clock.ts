@@ -1,5 +1,5 @@
 import type { StackEvent } from '../../base/events.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 
 const minuteMs = 60_000;
 /** A backward step up to this size is a routine clock correction and is ignored. */

@@ -1,5 +1,5 @@
+import type { GraphSpan, MetricHistory } from '../../model/view.ts';
 import { createHistoryView } from '../history-view.ts';
-import type { GraphSpan, MetricHistory } from '../types.ts';
 import { minuteMs } from './recording-metrics.ts';
 import { createMinuteMetricsCache, type MetricResolution, type RecordedMetricsSource } from './recording-minutes.ts';
 

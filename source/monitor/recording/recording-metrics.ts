@@ -1,5 +1,5 @@
+import type { Report } from '../../model/report.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
-import type { Report } from '../../stack/report.ts';
 import { createMetricHistory } from '../history.ts';
 import { forEachMetricRow, trackedMetrics } from '../tracked-metrics.ts';
 import type { RecordedSnapshotReader } from './recording-snapshots.ts';

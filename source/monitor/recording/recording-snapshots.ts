@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { countAtOrBefore } from '../time-steps.ts';
 import type { SnapshotHistory } from '../types.ts';
 import { shiftSnapshotTimes } from './recording-clock.ts';

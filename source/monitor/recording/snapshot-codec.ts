@@ -1,4 +1,4 @@
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { createByteReader, createByteWriter } from './snapshot-bytes.ts';
 import { applyJsonChanges, diffJson, type Json, type SizedJsonTree, toSizedJsonTree } from './snapshot-diff.ts';
 import { createValueReader, createValueWriter } from './snapshot-values.ts';

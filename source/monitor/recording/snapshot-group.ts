@@ -1,5 +1,5 @@
 import { deflate, inflateSync } from 'node:zlib';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { createSnapshotDecoder, createSnapshotEncoder, type SnapshotFrame } from './snapshot-codec.ts';
 
 export type SnapshotGroup = ReturnType<typeof createSnapshotGroup>;

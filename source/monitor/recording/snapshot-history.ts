@@ -1,5 +1,5 @@
-import type { Report } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Report } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { SnapshotHistory } from '../types.ts';
 import { diffJson } from './snapshot-diff.ts';

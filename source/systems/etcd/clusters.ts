@@ -1,4 +1,4 @@
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { type Cluster, firstSortedName, mergeOverlappingGroups } from '../kit/clusters.ts';
 import { findMemberForEtcdPeer } from './rules.ts';
 

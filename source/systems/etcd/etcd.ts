@@ -1,7 +1,4 @@
-import type { Fact } from '../../base/events.ts';
-import type { EtcdProbeResult } from '../../base/probe-results.ts';
-import type { ChangeEvent } from '../../stack/differences.ts';
-import type { EtcdReport, EtcdRow } from '../../stack/report.ts';
+import type { ChangeEvent, Fact } from '../../base/events.ts';
 import { createChangeEvent, eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { FactInterpretation, System } from '../system.ts';
@@ -10,6 +7,7 @@ import { etcdDiscovery } from './discovery.ts';
 import type { EtcdFacts } from './doctor/examine.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type EtcdQuorumState } from './rules.ts';
+import type { EtcdProbeResult, EtcdReport, EtcdRow } from './types.ts';
 
 function diffEtcdReports(old: EtcdReport, now: EtcdReport): ChangeEvent[] {
   const hasQuorum = (report: EtcdReport) => report.quorum.healthy >= report.quorum.needed;
@@ -64,6 +62,12 @@ type Etcd = {
   shared: EtcdQuorumState;
   doctorFacts: EtcdFacts;
 };
+
+declare module '../../base/system-types.ts' {
+  interface CoreTypesBySystem {
+    readonly etcd: Etcd;
+  }
+}
 
 export const etcd: System<Etcd> = {
   title: 'etcd',

@@ -1,7 +1,7 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { readMemberConfig } from '../find/config.ts';
+import type { ExaminedMember } from '../kit/connection.ts';
 import { type Gauge, type InspectionContext, nearLimitRatio, type SystemInspection } from '../kit/inspection.ts';
-import type { ExaminedMember } from '../system.ts';
 import { etcdDiscovery, etcdSetting } from './discovery.ts';
 
 /** DefaultQuotaBytes in etcd's server/etcdserver/quota.go. A negative quota disables the limit. */

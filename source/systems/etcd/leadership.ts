@@ -1,5 +1,5 @@
+import type { StackState } from '../../model/view.ts';
 import { describeDowntimeEnd, type LeadershipOperations } from '../kit/actions/operations.ts';
-import type { StackState } from '../kit/types.ts';
 
 export const etcdLeadership: LeadershipOperations = {
   leader: ({ etcd }) => etcd?.leader ?? null,

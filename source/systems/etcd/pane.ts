@@ -1,6 +1,5 @@
 import { formatBytes, formatCount } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import type { EtcdRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { type Column, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
@@ -13,6 +12,7 @@ import {
   type PeerReport,
   type SystemPane,
 } from '../kit/pane.ts';
+import type { EtcdRow } from './types.ts';
 
 export const etcdPane: SystemPane = {
   title: 'etcd',

@@ -1,18 +1,19 @@
 import { formatBytes, formatCount, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress, maxOrNull, mostFrequent } from '../../base/members.ts';
+import { majorityOf, spareVotes } from '../../base/tolerance.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../model/member-reasons.ts';
 import {
   addMemberAvailability,
   commonRowFields,
   isKnownDown,
   isStartingOrPending,
   type MemberWithAvailability,
-} from '../../base/presence.ts';
-import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../base/probe-results.ts';
-import { majorityOf, spareVotes } from '../../base/tolerance.ts';
-import type { EtcdReport, EtcdRow, Reason, ReasonCode } from '../../stack/report.ts';
-import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+} from '../../model/presence.ts';
+import type { Reason, ReasonCode } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import type { EtcdAlarm, EtcdPeer, EtcdProbeResult, EtcdReport, EtcdRow } from './types.ts';
 
 type EtcdMember = ProbedMember<EtcdProbeResult>;
 type EtcdNode = MemberWithAvailability<EtcdMember>;

@@ -1,7 +1,7 @@
 import * as format from '../../base/format.ts';
-import type { EtcdReport } from '../../stack/report.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
+import type { EtcdReport } from './types.ts';
 
 const numericTitles = ['INDEX', 'LAG', 'SIZE', 'RTT'];
 

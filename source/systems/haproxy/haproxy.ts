@@ -1,5 +1,5 @@
+import type { ChangeEvent } from '../../base/events.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
-import type { ChangeEvent } from '../../stack/differences.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
@@ -53,6 +53,12 @@ const haproxyMetrics: readonly RowMetric<HaproxyRow>[] = [
 ];
 
 type Haproxy = { probeResults: { haproxy: HaproxyStatus }; report: HaproxyReport };
+
+declare module '../../base/system-types.ts' {
+  interface TypesBySystem {
+    readonly haproxy: Haproxy;
+  }
+}
 
 export const haproxy: System<Haproxy> = {
   title: 'HAProxy',

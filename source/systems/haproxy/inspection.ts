@@ -1,6 +1,7 @@
 import { plural } from '../../base/format.ts';
 import { resolveContainerEndpoint } from '../find/endpoints.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
+import type { ExaminedMember } from '../kit/connection.ts';
 import {
   type EntryPoint,
   type Gauge,
@@ -10,7 +11,7 @@ import {
   type SystemInspection,
 } from '../kit/inspection.ts';
 import { clientPortOf, leadsTo, type MemberPort } from '../kit/listening.ts';
-import { knownPostgresErrors, probeAsClient } from '../patroni/inspection/client-probe.ts';
+import { knownPostgresErrors, probeAsClient } from '../postgres/inspection/client-probe.ts';
 import {
   applicationLoginsTo,
   distinctLogins,
@@ -18,8 +19,7 @@ import {
   type Login,
   maxLogins,
   postgresPortsOf,
-} from '../patroni/inspection/logins.ts';
-import type { ExaminedMember } from '../system.ts';
+} from '../postgres/inspection/logins.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
 import { activeServersOf, type HaproxyBackend, type HaproxyStatus } from './parse-stats.ts';
 

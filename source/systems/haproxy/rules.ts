@@ -1,10 +1,11 @@
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
-import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
+import { type Level, worstLevelOf } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../base/presence.ts';
-import type { Level, MemberRowBase, Reason } from '../../stack/report.ts';
-import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import { createReason, memberProblemReasons } from '../../model/member-reasons.ts';
+import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
+import type { MemberRowBase, Reason } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
 import type { BackendRole } from './configuration.ts';
 import {

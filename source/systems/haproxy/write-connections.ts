@@ -1,7 +1,7 @@
 import type { MemberAccess } from '../../engine/types.ts';
 import { resolveContainerEndpoint } from '../find/endpoints.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
-import type { RunningMember } from '../system.ts';
+import type { RunningMember } from '../kit/connection.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
 /** Returns PostgreSQL connections through each proxy's write port, as an application would use it. */

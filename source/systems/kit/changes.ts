@@ -1,7 +1,6 @@
-import type { Fact } from '../../base/events.ts';
+import type { ChangeEvent, Fact } from '../../base/events.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { ChangeEvent } from '../../stack/differences.ts';
-import type { MemberRowBase } from '../../stack/report.ts';
+import type { MemberRowBase } from '../../model/report.ts';
 
 export type ChangeEventLevel = ChangeEvent['level'];
 

@@ -1,5 +1,5 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { DoctorFacts } from '../../doctor/facts-types.ts';
+import type { DoctorFacts } from './doctor-facts.ts';
 
 export type CheckArea = 'machine' | 'containers' | SystemName;
 

@@ -1,5 +1,5 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 
 /** One cluster of a system. Its snapshot contains only this cluster and the clusters that it depends on. */
 export type Cluster = { readonly name: string; readonly snapshot: Snapshot };

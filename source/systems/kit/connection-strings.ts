@@ -1,7 +1,7 @@
 import { compareByName, isTunnel, type SystemName, withoutHostSuffix } from '../../base/topology.ts';
 import { assignReplicaNames } from '../../engine/replicas.ts';
 import type { ContainerDetails, Credentials, Endpoint, MemberAccess } from '../../engine/types.ts';
-import type { Report } from '../../stack/report.ts';
+import type { Report } from '../../model/report.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import type { ClientName, ConnectionString } from './console-types.ts';
 

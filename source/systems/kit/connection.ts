@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { Endpoint } from '../../engine/types.ts';
+import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../../engine/types.ts';
 import { explainAssumedTlsFailure, noEndpointError, toSocketError } from './failures.ts';
 import { withMemberTimeout } from './timeout.ts';
 
@@ -71,3 +71,11 @@ export function formatMemberWithAddress(name: string, endpoint: Endpoint | null)
 
 /** A repeatable query to one member. `query` never retries, rejects within the timeout, and reconnects after a failure. */
 export type Probe<T> = { query(): Promise<T>; close(): void };
+
+export type OpenProbe<Result> = (access: MemberAccess, timeoutMs: number) => Probe<Result>;
+
+/** A running member, with the engine and connection needed for further queries such as the doctor's. */
+export type RunningMember = Readonly<{ engine: Engine; access: MemberAccess; details: ContainerDetails }>;
+
+/** `details` is null for a member that is known by its address only. */
+export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details: ContainerDetails | null };

@@ -1,10 +1,9 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { DoctorFacts } from '../../doctor/facts-types.ts';
 import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
 import { readFramedOutput } from '../../engine/demux.ts';
 import type { ContainerDetails, Engine, LogRange } from '../../engine/types.ts';
-import type { PatroniRow, RedisRow } from '../../stack/report.ts';
+import type { DoctorFacts } from './doctor-facts.ts';
 import type { ReadFailureCollector } from './read-failures.ts';
 import type { MemberLogSource } from './sessions.ts';
 
@@ -43,34 +42,7 @@ export async function readCrashedContainerLogs(
   return readLogTails(engine, failing, readFailures);
 }
 
-/** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
-export function readBrokenReplicaLogs(
-  engine: Engine,
-  { stackState, containers }: Pick<DoctorFacts, 'stackState' | 'containers'>,
-  readFailures: ReadFailureCollector,
-): Promise<DoctorFacts['lastLogLines']> {
-  const rows = [...nonStreamingReplicas(stackState), ...nonReplicatingRedisNodes(stackState)];
-  const names = new Set(rows.map(({ container }) => container));
-  const broken = containers.filter(({ container }) => names.has(container.name));
-  return readLogTails(engine, broken, readFailures);
-}
-
-/** Returns the Patroni replicas that respond but are not streaming from their leader. */
-export const nonStreamingReplicas = (stackState: DoctorFacts['stackState']): readonly PatroniRow[] =>
-  (stackState?.report.patroni?.members ?? []).filter(
-    ({ name, role, state, reading }) =>
-      reading === 'ok' && name !== stackState?.report.patroni?.leader && role !== null && state !== 'streaming',
-  );
-
-/** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
-export const nonReplicatingRedisNodes = (stackState: DoctorFacts['stackState']): readonly RedisRow[] =>
-  (stackState?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
-    reading === 'ok'
-      ? role === 'slave' && link === 'down'
-      : reading === 'failed' && name !== stackState?.report.redis?.master,
-  );
-
-async function readLogTails(
+export async function readLogTails(
   engine: Engine,
   containers: readonly ContainerDetails[],
   readFailures: ReadFailureCollector,

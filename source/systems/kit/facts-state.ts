@@ -1,10 +1,9 @@
+import { clip } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { DoctorFacts } from '../../doctor/facts-types.ts';
-import type { ProbedMember } from '../../stack/snapshot.ts';
-import type { RedisFacts } from '../redis/doctor/examine.ts';
-import { findRedisReplicationSets } from '../redis/replication-sets.ts';
-import type { ProbeResults } from '../systems.ts';
+import type { ProbedMember, ProbeResults } from '../../model/by-system.ts';
 import type { CheckProblem, DoctorCheck } from './check.ts';
+import type { DoctorFacts } from './doctor-facts.ts';
+import { type CrashCause, findCrashCause } from './restart-causes.ts';
 
 /** Returns the latest probe results of a system's members, by name. Unresponsive and absent members are skipped. */
 export function probeResultsOf<S extends SystemName>(
@@ -20,13 +19,6 @@ export function probeResultsOf<S extends SystemName>(
 /** Counts a system's members, including unresponsive ones. Uses the doctor's or the monitor's count, whichever is higher. */
 export function countSystemMembers(facts: Pick<DoctorFacts, 'stackState' | SystemName>, system: SystemName): number {
   return Math.max(facts[system].length, facts.stackState?.snapshot[system]?.length ?? 0);
-}
-
-/** Groups the Redis nodes into replication sets, whose nodes hold the same data and can replace each other. */
-export function redisFactsByReplicationSet(facts: Pick<DoctorFacts, 'stackState' | 'redis'>): readonly RedisFacts[][] {
-  const { stackState, redis } = facts;
-  const sets = stackState === null ? [] : findRedisReplicationSets(stackState.snapshot);
-  return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
 }
 
 /** Converts a system's verdict reasons to doctor problems. Only the reasons that come with a suggested fix are included. */
@@ -55,3 +47,15 @@ export const inspectionCheck = (system: SystemName, what: string): DoctorCheck =
   source: 'paws-top help evidence',
   find: (facts) => fixableVerdictProblems(facts, system),
 });
+
+/** Returns a problem if the replica's last log lines match a known cause of broken replication. */
+export function diagnoseReplicationFromLog(
+  { name, container }: { readonly name: string; readonly container: string | null },
+  summary: string,
+  { lastLogLines, causes }: Pick<DoctorFacts, 'lastLogLines'> & { readonly causes: readonly CrashCause[] },
+): readonly CheckProblem[] {
+  const found = findCrashCause(lastLogLines[container ?? ''] ?? [], causes);
+  if (found === null) return [];
+  const { cause, fix, line } = found;
+  return [{ level: 'bad', subject: name, text: `${summary}: ${cause}`, how: `log: ${clip(line.trim(), 200)}`, fix }];
+}

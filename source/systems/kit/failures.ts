@@ -1,5 +1,5 @@
 import { type ErrorCode, type ProblemKind, StackError } from '../../base/errors.ts';
-import { passwordNotFoundText } from '../../base/presence.ts';
+import { passwordNotFoundText } from '../../model/presence.ts';
 
 const kindOfCode: Readonly<Record<string, ProblemKind>> = {
   ECONNREFUSED: 'refused',

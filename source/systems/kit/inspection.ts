@@ -1,13 +1,13 @@
 import type { SystemName } from '../../base/topology.ts';
 import type { DeclaredLogin } from '../../engine/project-file.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
-import type { EntryPointRow, LimitRow } from '../../stack/evidence.ts';
-import type { ReasonCode } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
-import type { ExaminedMember } from '../system.ts';
-import type { ReportsBySystem } from '../systems.ts';
+import type { ReportsBySystem } from '../../model/by-system.ts';
+import type { EntryPointRow, LimitRow } from '../../model/evidence.ts';
+import type { ReasonCode } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import type { StackState } from '../../model/view.ts';
+import type { ExaminedMember } from './connection.ts';
 import type { ReadFailureCollector } from './read-failures.ts';
-import type { StackState } from './types.ts';
 
 /** How a system is inspected: checks that are too expensive for every poll. None of them changes anything. */
 export type SystemInspection = {

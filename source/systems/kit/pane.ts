@@ -1,8 +1,9 @@
-import { formatCount, formatDuration, formatList } from '../../base/format.ts';
+import { formatCount, formatDuration, formatElapsed, formatList } from '../../base/format.ts';
+import type { Level } from '../../base/levels.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { MetricHistory, StackView } from '../../monitor/types.ts';
-import type { Level, MemberRowBase, Report } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { MemberRowBase, Report } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import type { MetricHistory, StackView } from '../../model/view.ts';
 import type { TextFilter } from '../../text/filter.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
@@ -184,3 +185,7 @@ export const latencyColumn = <Row extends { readonly latencyMs: number | null }>
 /** Formats the first few names for a title, or a dash if there are none. */
 export const formatRowNames = (rows: readonly Named[]): string =>
   rows.length === 0 ? '–' : sanitizeText(formatList(rows.map((row) => row.name)));
+
+/** Formats "not writable", with the duration if the heartbeat writes have measured it. */
+export const formatNotWritable = (ms: number | undefined): string =>
+  `not writable${ms === undefined ? '' : ` for ${formatElapsed(ms)}`}`;

@@ -1,7 +1,7 @@
 import type { SystemName } from '../../base/topology.ts';
 import type { Engine, MemberAccess } from '../../engine/types.ts';
-import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
-import type { OpenProbe } from '../system.ts';
+import type { Snapshot, StrandedClient } from '../../model/snapshot.ts';
+import type { OpenProbe } from './connection.ts';
 
 export type Session = {
   /** Unique within the member. For Postgres it is the backend pid. */

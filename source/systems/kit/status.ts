@@ -1,5 +1,6 @@
 import * as format from '../../base/format.ts';
-import type { Level, MemberRowBase } from '../../stack/report.ts';
+import type { Level } from '../../base/levels.ts';
+import type { MemberRowBase } from '../../model/report.ts';
 import { type Cell, cell } from '../../text/plain-table.ts';
 
 type SystemStatusReport = { readonly verdict: Level; readonly members: readonly MemberRowBase[] };

@@ -2,13 +2,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { ComposeProject, RunCompose } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
-import type { Report } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
-import type { PatroniConfigUndo } from '../patroni/actions/sync.ts';
-import type { RedisSwitchoverUndo } from '../redis/actions/switchover-cleanup.ts';
-
-/** The observed state of the stack at one moment. */
-export type StackState = { readonly snapshot: Snapshot; readonly report: Report };
+import type { StackState } from '../../model/view.ts';
 
 /** The target of an action: a container, a member and its container, a cluster (no container), or the whole stack. */
 export type ActionTarget = {
@@ -201,4 +195,19 @@ export type ActionController = {
   stop(): Promise<void>;
   /** Clears the progress of a finished action. */
   dismiss(): void;
+};
+
+/** A journal undo step that resets `synchronous_node_count` after a profile change has raised it temporarily. */
+export type PatroniConfigUndo = {
+  readonly op: 'patroni-settle';
+  readonly name: string;
+  /** The previous value, as a body for PATCH /config; null if it was not set. */
+  readonly patch: { readonly synchronous_node_count: number | null };
+};
+
+/** The journal's undo entry for the temporary changes made by a planned switchover. */
+export type RedisSwitchoverUndo = {
+  readonly op: 'redis-settle';
+  readonly name: string;
+  readonly priorities: readonly { readonly member: string; readonly priority: number }[];
 };

@@ -1,13 +1,11 @@
-import type { EventInput, Fact } from '../../base/events.ts';
+import type { ChangeEvent, EventInput, Fact } from '../../base/events.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import { maxOrNull } from '../../base/members.ts';
-import type { PatroniHistoryEntry } from '../../base/probe-results.ts';
-import type { ChangeEvent } from '../../stack/differences.ts';
-import type { PatroniReport } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
 import type { FactInterpretation } from '../system.ts';
 import { isSyncRole } from './rows.ts';
+import type { PatroniHistoryEntry, PatroniReport } from './types.ts';
 
 export const maintenanceModeEvent = (isOn: boolean) =>
   ({

@@ -1,5 +1,5 @@
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
-import type { BlockingSession, PostgresClientIdentity, PostgresProbeResult } from '../../base/probe-results.ts';
+import type { BlockingSession, PostgresClientIdentity, PostgresProbeResult } from '../postgres/types.ts';
 import type { PatroniMemberProblem } from './leader.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { splitEtcdClusters } from '../etcd/clusters.ts';
 import { type Cluster, dropOtherClustersHeartbeat } from '../kit/clusters.ts';
 

@@ -70,7 +70,7 @@ export const patroniDiscovery: DiscoveryRules = {
     };
   },
   async members(access) {
-    const { readMemberKeys } = await import('./probes/member-keys.ts');
+    const { readMemberKeys } = await import('./dcs/etcd/member-keys.ts');
     return (await readMemberKeys(access)).map(({ scope, group, name, api, postgres }) => ({
       name: [scope, group, name].join('/'),
       address: api.host,

@@ -1,9 +1,10 @@
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
-import { createReason } from '../../base/member-reasons.ts';
-import { parseSyncStandbyNames, patroniFailureTolerance } from '../../base/tolerance.ts';
-import type { PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
+import { createReason } from '../../model/member-reasons.ts';
+import type { Reason } from '../../model/report.ts';
+import { parseSyncStandbyNames } from '../postgres/sync-standby-names.ts';
 import { isCutOffFromDcs, type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
+import type { PatroniReport, PatroniRow } from './types.ts';
 
 type FailoverRules = { readonly syncMode: PatroniReport['syncMode']; readonly maximumLagBytes: number };
 
@@ -159,4 +160,29 @@ export function failureTolerance(
   const quorum =
     setting.mode === 'quorum' ? { needed: setting.needed, of: setting.names.length } : { needed: 1, of: voters };
   return patroniFailureTolerance({ mode, candidates: candidates.length, syncCandidates, quorum, strict });
+}
+
+/** The inputs that decide whether a Patroni cluster can elect a new leader. Only responsive members are counted. */
+export type PatroniFailoverInputs = {
+  readonly mode: 'off' | 'on' | 'quorum' | null;
+  /** Failover candidates: streaming replicas that may be promoted and are within the lag limit. */
+  readonly candidates: number;
+  /** The number of candidates that are synchronous standbys. */
+  readonly syncCandidates: number;
+  /** In quorum mode: how many standbys must confirm a commit, and out of how many. */
+  readonly quorum: { readonly needed: number; readonly of: number };
+  /** Strict mode: the leader blocks writes while no synchronous standby is available. */
+  readonly strict: boolean;
+};
+
+/**
+ * Returns how many members a Patroni cluster can lose at once (Patroni docs, replication_modes.rst). In asynchronous
+ * mode, any candidate can be promoted; in synchronous mode, only a sync standby can. In quorum mode, a candidate needs
+ * `of - needed` other voters. In strict mode, one more standby must remain to confirm commits.
+ */
+export function patroniFailureTolerance(inputs: PatroniFailoverInputs): number {
+  const { mode, candidates, syncCandidates, quorum, strict } = inputs;
+  if (mode !== 'on' && mode !== 'quorum') return candidates;
+  const elects = mode === 'on' ? syncCandidates : Math.min(syncCandidates, syncCandidates - quorum.of + quorum.needed);
+  return Math.max(0, strict ? Math.min(elects, candidates - 1) : elects);
 }

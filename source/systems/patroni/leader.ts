@@ -6,10 +6,11 @@ import {
   isKnownDown,
   type MemberAvailability,
   type MemberWithAvailability,
-} from '../../base/presence.ts';
-import type { PatroniClusterView, PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
-import { parseSyncStandbyNames } from '../../base/tolerance.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+} from '../../model/presence.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import { parseSyncStandbyNames } from '../postgres/sync-standby-names.ts';
+import type { PostgresProbeResult } from '../postgres/types.ts';
+import type { PatroniClusterView, PatroniProbeResult } from './types.ts';
 
 type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];
 

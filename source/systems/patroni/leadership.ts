@@ -1,5 +1,5 @@
 import { formatDuration, formatList } from '../../base/format.ts';
-import type { PatroniRow } from '../../stack/report.ts';
+import type { StackState } from '../../model/view.ts';
 import {
   describeDowntimeEnd,
   describeToleratedLoss,
@@ -7,11 +7,11 @@ import {
   type MemberOutage,
 } from '../kit/actions/operations.ts';
 import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
-import type { StackState } from '../kit/types.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { hasNofailoverTag } from './failover-candidates.ts';
 import { effectivePatroniSettings } from './probes/settings.ts';
 import { isSyncRole } from './rows.ts';
+import type { PatroniRow } from './types.ts';
 
 /** Returns the streaming replicas that may be promoted, except those in `excluded`. */
 const eligibleReplicas = ({ report: { patroni } }: StackState, excluded: readonly string[]): readonly PatroniRow[] =>

@@ -1,5 +1,5 @@
 import { formatList, sanitizeLine } from '../../base/format.ts';
-import type { StackState } from '../kit/types.ts';
+import type { StackState } from '../../model/view.ts';
 
 /**
  * Returns the leader's logical slots that the next leader will not have. Patroni copies only the slots in its `slots`

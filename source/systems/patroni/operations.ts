@@ -1,5 +1,6 @@
 import { formatDuration } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
+import { psqlConsole } from '../postgres/console.ts';
 import { backupAction, selectLeaderAsDumpSource } from './actions/backup.ts';
 import { editPatroniSettingAction } from './actions/edit-setting.ts';
 import { endPostgresSessionAction } from './actions/end-session.ts';
@@ -9,11 +10,11 @@ import { patroniRestartActions } from './actions/restart.ts';
 import { createRestoreAction, restoreAction, scanRestorableDump } from './actions/restore.ts';
 import { patroniSwitchoverAction } from './actions/switchover-action.ts';
 import { postgresConnectionStrings } from './connections.ts';
-import { patronictlConsole, psqlConsole } from './console.ts';
+import { patronictlConsole } from './console.ts';
+import { patroniRestartRequirements } from './dcs/etcd/stored-state.ts';
 import { describeReplicaImpact, isReplicationRestored, patroniLeadership } from './leadership.ts';
 import { effectivePatroniSettings } from './probes/settings.ts';
 import { patroniScaleDown } from './scale-down.ts';
-import { patroniRestartRequirements } from './stored-state.ts';
 
 const formatLeaseTtl = (state: Parameters<typeof effectivePatroniSettings>[0]): string =>
   formatDuration(effectivePatroniSettings(state).ttlMs);

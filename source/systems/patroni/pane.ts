@@ -1,11 +1,11 @@
-import { formatBytes, formatCount, formatElapsed, formatLag, formatRate, roleDisplayName } from '../../base/format.ts';
-import type { MetricHistory } from '../../monitor/types.ts';
-import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
+import { formatBytes, formatCount, formatLag, formatRate, roleDisplayName } from '../../base/format.ts';
+import type { MetricHistory } from '../../model/view.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { type Column, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
+  formatNotWritable,
   formatRowNames,
   type ListPeerReports,
   latencyColumn,
@@ -16,6 +16,7 @@ import {
   sparklineColumn,
 } from '../kit/pane.ts';
 import { isSyncRole } from './rows.ts';
+import type { PatroniReport, PatroniRow } from './types.ts';
 
 export const patroniPane: SystemPane = {
   title: 'Patroni',
@@ -54,10 +55,6 @@ function factsOf(patroni: PatroniReport): TextSpan[] {
       : span(`${patroni.syncMode === 'quorum' ? 'quorum' : 'sync'} ${formatRowNames(confirming)}`),
   ].filter((fact) => fact !== null);
 }
-
-/** Formats "not writable", with the duration if the heartbeat writes have measured it. */
-export const formatNotWritable = (ms: number | undefined): string =>
-  `not writable${ms === undefined ? '' : ` for ${formatElapsed(ms)}`}`;
 
 const isLeader = (row: PatroniRow): boolean => row.role === 'leader' || row.role === 'standby_leader';
 

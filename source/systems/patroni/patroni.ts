@@ -1,5 +1,3 @@
-import type { PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
-import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
 import {
   currentValueOf,
   type HasNumericField,
@@ -10,14 +8,16 @@ import {
   type RowMetric,
   rowMetric,
 } from '../kit/metrics.ts';
+import type { PatroniConfigUndo } from '../kit/types.ts';
+import type { PostgresProbeResult } from '../postgres/types.ts';
 import type { System } from '../system.ts';
-import type { PatroniConfigUndo } from './actions/sync.ts';
 import { interpretPatroniFact, patroniChanges, patroniPastEvents } from './changes.ts';
 import { splitPatroniClusters } from './clusters.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniFacts } from './doctor/examine.ts';
 import { patroniPane, patroniPeerReports } from './pane.ts';
 import { assessPatroni } from './rules.ts';
+import type { PatroniProbeResult, PatroniReport, PatroniRow } from './types.ts';
 
 const postgresMetric = <Field extends string>(
   field: Field,
@@ -49,6 +49,12 @@ type Patroni = {
   doctorFacts: PatroniFacts;
 };
 
+declare module '../../base/system-types.ts' {
+  interface CoreTypesBySystem {
+    readonly patroni: Patroni;
+  }
+}
+
 export const patroni: System<Patroni> = {
   title: 'Patroni',
   shortTitle: 'pg',
@@ -67,24 +73,24 @@ export const patroni: System<Patroni> = {
   peerReports: patroniPeerReports,
   probes: {
     patroni: async () => (await import('./probes/probe.ts')).openPatroniProbe,
-    postgres: async () => (await import('./probes/postgres.ts')).openPostgresProbe,
+    postgres: async () => (await import('../postgres/probes/probe.ts')).openPostgresProbe,
   },
-  clients: async () => (await import('./clients/clients.ts')).postgresClientQueries,
+  clients: async () => (await import('./clients.ts')).postgresClientQueries,
   hasLeaderChanged: (snapshot) => (snapshot.patroni ?? []).some(({ reading }) => (reading.value?.timeline ?? 1) > 1),
   subscribe: async (emit, onWatchEnded) =>
-    (await import('./probes/maintain-key-watches.ts')).maintainPatroniKeyWatches(emit, onWatchEnded),
+    (await import('./dcs/etcd/maintain-key-watches.ts')).maintainPatroniKeyWatches(emit, onWatchEnded),
   subscribeToFailover: async (connections, emit) =>
-    (await import('./probes/watch-leader-key.ts')).watchLeaderKey(connections, emit),
+    (await import('./dcs/etcd/watch-leader-key.ts')).watchLeaderKey(connections, emit),
   // Each member caches the etcd keys, so its reports can lag (patroni/dcs/etcd3.py, KVCache).
   reportingDelay: { ms: 2_000 },
   writes: {
     role: 'writable primary',
     writerName: 'Patroni and PostgreSQL',
-    ledger: async () => (await import('./drills/ledger.ts')).openPostgresLedgerStore,
+    ledger: async () => (await import('../postgres/drills/ledger.ts')).openPostgresLedgerStore,
     targetMs: 60_000,
     loss: 'none',
-    heartbeat: async () => (await import('./heartbeat.ts')).openPostgresHeartbeat,
-    testWrite: async () => (await import('./heartbeat.ts')).openPostgresWriteTest,
+    heartbeat: async () => (await import('../postgres/heartbeat.ts')).openPostgresHeartbeat,
+    testWrite: async () => (await import('../postgres/heartbeat.ts')).openPostgresWriteTest,
   },
   operations: async () => (await import('./operations.ts')).patroniOperations,
   inspection: async () => (await import('./inspection/inspection.ts')).patroniInspection,
@@ -95,7 +101,7 @@ export const patroni: System<Patroni> = {
       timestampClock: 'engine',
       undo: async ({ containerId, name }) => [{ op: 'start', container: containerId, name }], // the container may exit with Postgres
       run: async (target, { engine }) => ({
-        at: await (await import('./drills/crash.ts')).crashPostgres(engine.control, target),
+        at: await (await import('../postgres/drills/crash.ts')).crashPostgres(engine.control, target),
       }),
     },
     'patroni-switchover': {

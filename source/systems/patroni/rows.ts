@@ -1,8 +1,8 @@
-import { commonRowFields, isKnownDown, rowErrorFields } from '../../base/presence.ts';
 import { readingAgeMs } from '../../base/reading.ts';
-import type { PatroniRow } from '../../stack/report.ts';
+import { commonRowFields, isKnownDown, rowErrorFields } from '../../model/presence.ts';
 import { isOlderVersion } from '../kit/version.ts';
 import { findPatroniNode, type PatroniClusterRow, type PatroniNode } from './leader.ts';
+import type { PatroniRow } from './types.ts';
 
 /** Builds a member's report row from its own status, the cluster view and the leader's status. */
 export function buildPatroniRow(

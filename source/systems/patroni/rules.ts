@@ -1,16 +1,16 @@
 import { formatBytes, formatElapsed, formatList, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
-import { worstLevelOf } from '../../base/levels.ts';
+import { type Level, worstLevelOf } from '../../base/levels.ts';
+import { filterReadAtSameTime } from '../../base/reading.ts';
 import {
   hasFailoverObstacle,
   memberProblemReasons,
   nameWithRole,
   createReason as reason,
-} from '../../base/member-reasons.ts';
-import { isKnownDown, isStartingOrPending } from '../../base/presence.ts';
-import { filterReadAtSameTime } from '../../base/reading.ts';
-import type { Level, PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+} from '../../model/member-reasons.ts';
+import { isKnownDown, isStartingOrPending } from '../../model/presence.ts';
+import type { Reason } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import type { EtcdQuorumState } from '../etcd/rules.ts';
 import { findPostgresClientProblems } from './client-problems.ts';
 import {
@@ -32,6 +32,7 @@ import {
 } from './leader.ts';
 import { buildPatroniRow, isStreamDropped, isStreaming, sendLagOf } from './rows.ts';
 import { missingSyncStandbyReasons, syncModeOf } from './sync-mode.ts';
+import type { PatroniReport, PatroniRow } from './types.ts';
 
 const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */

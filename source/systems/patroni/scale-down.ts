@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { compareByName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
-import type { PatroniReport } from '../../stack/report.ts';
 import {
   type PlannedSwitchover,
   type PreparedSwitchover,
@@ -23,6 +22,7 @@ import {
   waitForSyncStandby,
 } from './actions/sync.ts';
 import { isSyncRole } from './rows.ts';
+import type { PatroniReport } from './types.ts';
 
 export const patroniScaleDown: ScaleDownRules = {
   settings: readSyncSettings,

@@ -1,7 +1,7 @@
 import * as format from '../../base/format.ts';
-import type { PatroniReport } from '../../stack/report.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
+import type { PatroniReport } from './types.ts';
 
 const numericTitles = ['TL', 'LAG', 'TPS', 'CONN'];
 

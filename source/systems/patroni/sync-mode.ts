@@ -1,9 +1,9 @@
-import { createReason } from '../../base/member-reasons.ts';
-import type { PatroniProbeResult } from '../../base/probe-results.ts';
-import { parseSyncStandbyNames } from '../../base/tolerance.ts';
-import type { PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
+import { createReason } from '../../model/member-reasons.ts';
+import type { Reason } from '../../model/report.ts';
+import { parseSyncStandbyNames } from '../postgres/sync-standby-names.ts';
 import type { PatroniClusterRow, PatroniNode } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
+import type { PatroniProbeResult, PatroniReport, PatroniRow } from './types.ts';
 
 /** Infers the sync mode. An empty `synchronous_standby_names` proves asynchronous mode only if a replica is streaming. */
 export function syncModeOf(

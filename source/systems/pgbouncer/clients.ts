@@ -1,7 +1,7 @@
 import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
 import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import type { ClientQueries, Session } from '../kit/sessions.ts';
-import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
+import { classifyPostgresError, openPostgresClient } from '../postgres/client.ts';
 import { adminConsoleDatabase } from './parse-status.ts';
 
 export const pgbouncerClientQueries: ClientQueries = {

@@ -4,7 +4,7 @@ import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeC
 import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
-import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
+import { classifyPostgresError, openPostgresClient } from '../postgres/client.ts';
 import { adminConsoleDatabase, type PgbouncerStatus, parsePgbouncerStatus } from './parse-status.ts';
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */

@@ -1,5 +1,6 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { readMemberConfig } from '../find/config.ts';
+import type { ExaminedMember } from '../kit/connection.ts';
 import {
   type EntryPoint,
   type Gauge,
@@ -9,7 +10,7 @@ import {
   type SystemInspection,
 } from '../kit/inspection.ts';
 import { clientPortOf } from '../kit/listening.ts';
-import { knownPostgresErrors, probeAsClient } from '../patroni/inspection/client-probe.ts';
+import { knownPostgresErrors, probeAsClient } from '../postgres/inspection/client-probe.ts';
 import {
   applicationLoginsTo,
   distinctLogins,
@@ -17,8 +18,7 @@ import {
   type Login,
   maxLogins,
   postgresPortsOf,
-} from '../patroni/inspection/logins.ts';
-import type { ExaminedMember } from '../system.ts';
+} from '../postgres/inspection/logins.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { findPlaintextLogins } from './logins.ts';

@@ -1,4 +1,4 @@
-import type { ChangeEvent } from '../../stack/differences.ts';
+import type { ChangeEvent } from '../../base/events.ts';
 import { createChangeEvent, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
@@ -25,6 +25,12 @@ const pgbouncerMetrics: readonly RowMetric<PgbouncerRow>[] = [
 ];
 
 type Pgbouncer = { probeResults: { pgbouncer: PgbouncerStatus }; report: PgbouncerReport };
+
+declare module '../../base/system-types.ts' {
+  interface TypesBySystem {
+    readonly pgbouncer: Pgbouncer;
+  }
+}
 
 export const pgbouncer: System<Pgbouncer> = {
   title: 'PgBouncer',

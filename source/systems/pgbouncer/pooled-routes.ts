@@ -2,10 +2,10 @@ import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.t
 import { sanitizeLine } from '../../base/format.ts';
 import type { Credentials, MemberAccess } from '../../engine/types.ts';
 import { readMemberConfig } from '../find/config.ts';
+import type { RunningMember } from '../kit/connection.ts';
 import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
-import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
-import type { RunningMember } from '../system.ts';
+import { classifyPostgresError, openPostgresClient } from '../postgres/client.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { readPgbouncerStatus } from './console.ts';
 import { pgbouncerDiscovery } from './discovery.ts';

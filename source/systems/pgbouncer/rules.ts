@@ -1,10 +1,11 @@
 import { formatDuration, formatList, plural, sanitizeLine } from '../../base/format.ts';
-import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
+import { type Level, worstLevelOf } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../base/presence.ts';
-import type { Level, MemberRowBase, PatroniReport, Reason } from '../../stack/report.ts';
-import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import { createReason, memberProblemReasons } from '../../model/member-reasons.ts';
+import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
+import type { MemberRowBase, Reason } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 
@@ -82,7 +83,7 @@ function poolReasons(node: PgbouncerNode): readonly Reason[] {
 function staleLeaderReasons(
   nodes: readonly PgbouncerNode[],
   databases: NonNullable<Snapshot['patroni']>,
-  clusters: readonly (PatroniReport | undefined)[],
+  clusters: readonly ({ readonly leader: string | null } | undefined)[],
 ): readonly Reason[] {
   const leaders = clusters.flatMap((cluster) => cluster?.leader ?? []);
   const open = nodes.flatMap((node) => {

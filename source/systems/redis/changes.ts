@@ -1,10 +1,9 @@
-import type { Fact } from '../../base/events.ts';
+import type { ChangeEvent, Fact } from '../../base/events.ts';
 import { formatList } from '../../base/format.ts';
-import type { ChangeEvent } from '../../stack/differences.ts';
-import type { RedisReport } from '../../stack/report.ts';
 import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import type { FactInterpretation } from '../system.ts';
 import { masterChangedEvent } from './sentinel/event-builders.ts';
+import type { RedisReport } from './types.ts';
 
 export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEvent[] {
   const mastersOf = (report: RedisReport) => {

@@ -1,8 +1,8 @@
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
-import type { SentinelMaster } from '../../base/probe-results.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { type Cluster, dropOtherClustersHeartbeat, firstSortedName } from '../kit/clusters.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
+import type { SentinelMaster } from './sentinel/types.ts';
 
 /**
  * Splits the snapshot into one cluster per master, with the servers and the Sentinel data of that master. Leftover

@@ -1,12 +1,13 @@
 import { formatBytes, formatCount, formatLag, formatRate, plural, roleDisplayName } from '../../base/format.ts';
+import type { Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import type { MetricHistory, StackView } from '../../monitor/types.ts';
-import type { Level, RedisReport, RedisRow, SentinelRow } from '../../stack/report.ts';
+import type { MetricHistory, StackView } from '../../model/view.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { type Column, leftAlignedColumn, rightAlignedColumn, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
+  formatNotWritable,
   type ListPeerReports,
   latencyColumn,
   memberNameColumn,
@@ -16,7 +17,8 @@ import {
   type SystemPane,
   sparklineColumn,
 } from '../kit/pane.ts';
-import { formatNotWritable } from '../patroni/pane.ts';
+import type { SentinelRow } from './sentinel/types.ts';
+import type { RedisReport, RedisRow } from './types.ts';
 
 export const redisPane: SystemPane = {
   title: 'Redis · Sentinel',

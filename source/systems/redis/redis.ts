@@ -1,14 +1,13 @@
-import type { RedisProbeResult } from '../../base/probe-results.ts';
-import type { RedisReport, RedisRow } from '../../stack/report.ts';
 import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import type { RedisSwitchoverUndo } from '../kit/types.ts';
 import type { System } from '../system.ts';
-import type { RedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
 import { diffRedisReports, interpretRedisFact } from './changes.ts';
 import { splitRedisByMaster } from './clusters.ts';
 import { redisDiscovery } from './discovery.ts';
 import type { RedisFacts } from './doctor/examine.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
 import { assessRedis } from './rules.ts';
+import type { RedisProbeResult, RedisReport, RedisRow } from './types.ts';
 
 /** The metrics recorded for each Redis member, in graph order. */
 const redisMetrics: readonly RowMetric<RedisRow>[] = [
@@ -26,6 +25,12 @@ const redisMetrics: readonly RowMetric<RedisRow>[] = [
 ];
 
 type Redis = { probeResults: { redis: RedisProbeResult }; report: RedisReport; doctorFacts: RedisFacts };
+
+declare module '../../base/system-types.ts' {
+  interface CoreTypesBySystem {
+    readonly redis: Redis;
+  }
+}
 
 export const redis: System<Redis> = {
   title: 'Redis',

@@ -1,7 +1,7 @@
 import { findMemberByAddress } from '../../base/members.ts';
-import type { RedisProbeResult } from '../../base/probe-results.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { mergeOverlappingGroups } from '../kit/clusters.ts';
+import type { RedisProbeResult } from './types.ts';
 
 /**
  * Groups the names of Redis nodes that hold the same data. Nodes belong together if one replicates from the other, if

@@ -1,8 +1,7 @@
 import { findMemberByAddress } from '../../base/members.ts';
-import { commonRowFields, type MemberWithAvailability } from '../../base/presence.ts';
-import type { RedisProbeResult } from '../../base/probe-results.ts';
-import type { RedisRow } from '../../stack/report.ts';
-import type { ProbedMember } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import { commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
+import type { RedisProbeResult, RedisRow } from './types.ts';
 
 export type RedisNode = MemberWithAvailability<ProbedMember<RedisProbeResult>>;
 

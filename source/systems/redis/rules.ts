@@ -1,16 +1,17 @@
 import { formatBytes, formatList } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
-import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../base/presence.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
-import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
+import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
+import type { Reason, ReasonCode } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import { buildRedisRow, type RedisNode, redisLagBytes } from './rows.ts';
 import { describeStuckFailover, type SentinelConsensus } from './sentinel/rules.ts';
 import { assessRedisCluster } from './shards.ts';
+import type { RedisReport } from './types.ts';
 
 /** Replication lag above this many bytes is reported. */
 const maxLagBytes = 16 * 2 ** 20;

@@ -1,14 +1,14 @@
 import { formatList, plural } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../base/presence.ts';
-import type { RedisClusterView } from '../../base/probe-results.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import { compareByName } from '../../base/topology.ts';
-import type { Reason, RedisReport } from '../../stack/report.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
+import { createReason, memberProblemReasons } from '../../model/member-reasons.ts';
+import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
+import type { Reason } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { buildRedisRow, type RedisNode } from './rows.ts';
+import type { RedisClusterView, RedisReport } from './types.ts';
 
 /** A master and the replicas that hold the same hash slots. */
 type Shard = { readonly master: RedisNode | null; readonly replicas: readonly RedisNode[]; readonly slots: number };

@@ -1,6 +1,7 @@
 import type { SystemName } from '../../base/topology.ts';
+import type { StackState } from '../../model/view.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
-import type { Action, ActionScope, ActionTarget, StackState } from '../../systems/kit/types.ts';
+import type { Action, ActionScope, ActionTarget } from '../../systems/kit/types.ts';
 import { fuzzySearch } from '../../text/filter.ts';
 import type { ActionMenuItem, RowTarget } from './action-types.ts';
 

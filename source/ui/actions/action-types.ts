@@ -53,13 +53,3 @@ export type ActionMenuItem = {
   readonly unavailableReason: string | null;
   readonly skipped: readonly { readonly target: ActionTarget; readonly unavailableReason: string }[];
 };
-
-/** The intents of the keys that change the stack or leave the UI for a console. */
-export type ActionIntent =
-  /** Toggles a row's mark, copies a connection string, or opens the actions, profiles, connection strings or doctor. */
-  | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' }
-  /** Opens the first available action in `actions`. `on` overrides the selected targets; `input` skips the prompt. */
-  | Readonly<{ ui: 'act'; actions: readonly string[]; on?: readonly ActionTarget[]; input?: string }>
-  /** Asks the running action to stop at its next safe point. */
-  | { readonly ui: 'action-stop' }
-  | { readonly ui: 'console'; readonly of: 'shell' | 'client' };

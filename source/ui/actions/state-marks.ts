@@ -1,4 +1,4 @@
-import type { StackView } from '../../monitor/types.ts';
+import type { StackView } from '../../model/view.ts';
 import type { PaneId } from '../../systems/kit/pane.ts';
 import { targetOfRow } from '../detail/targets.ts';
 import { type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';

@@ -1,8 +1,8 @@
 import { hangingIndentSpans, paintLine, type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd } from '../../text/text.ts';
 import type { ActionLayer } from '../actions/action-types.ts';
-import { drawMenu, type Menu } from '../frame/menu.ts';
-import type { ScreenModel } from '../frame/screen.ts';
+import { drawMenu } from '../frame/menu.ts';
+import type { Menu, ScreenModel } from '../frame/screen.ts';
 
 type Layer = Extract<ActionLayer, { kind: 'connections' }>;
 

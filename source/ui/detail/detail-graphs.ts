@@ -1,7 +1,7 @@
 import { formatBytes, formatCount, formatPercent, formatRate, missingValue } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
+import type { StackView, GraphSpan as TimeSpan } from '../../model/view.ts';
 import { metricRowKeyOf, metricValuesOf, trackedMetrics } from '../../monitor/tracked-metrics.ts';
-import type { StackView, GraphSpan as TimeSpan } from '../../monitor/types.ts';
 import type { MetricDefinition, MetricUnit } from '../../systems/kit/metrics.ts';
 import type { TextFilter } from '../../text/filter.ts';
 import { type Plot, plotGraph } from '../../text/graph.ts';

@@ -1,9 +1,9 @@
 import { formatDuration } from '../../base/format.ts';
 import { type Reading, readingAgeMs } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import type { StackView } from '../../model/view.ts';
 import type { MetricRowKind } from '../../monitor/tracked-metrics.ts';
-import type { StackView } from '../../monitor/types.ts';
-import type { ProbedMember } from '../../stack/snapshot.ts';
 import { parseMemberRowKey } from '../../systems/kit/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';

@@ -1,6 +1,6 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { StackView } from '../../monitor/types.ts';
-import type { ProbedMember } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import type { StackView } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { type PaneId, parseMemberRowKey } from '../../systems/kit/pane.ts';
 import type { RowTarget } from '../actions/action-types.ts';

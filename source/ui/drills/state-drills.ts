@@ -1,7 +1,16 @@
 import { formatList } from '../../base/format.ts';
 import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
-import type { DrillConfirmationError, Layer, LayerOfKind, ScreenLayout, UiState } from '../layers.ts';
-import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
+import {
+  clampIndex,
+  closeTopLayer,
+  type DrillConfirmationError,
+  type Layer,
+  type LayerOfKind,
+  replaceTopLayer,
+  type ScreenLayout,
+  toggleLayer,
+  type UiState,
+} from '../layers.ts';
 
 type Confirm = LayerOfKind<'confirm'>;
 
@@ -109,6 +118,3 @@ export function setHealDialogStage(state: UiState, stage: 'healing' | 'done', me
   const layers = state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, message } : layer));
   return { ...state, layers };
 }
-
-/** Intents of the drill keys: open the menu or running drill, choose the selected drill, or heal all faults. */
-export type DrillIntent = { readonly ui: 'break' | 'choose' | 'heal' };

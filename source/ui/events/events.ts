@@ -1,7 +1,7 @@
 import { sortEventsByTime } from '../../base/events.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
+import type { Reason } from '../../model/report.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
-import type { Reason } from '../../stack/report.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { frameInnerSize } from '../../text/box.ts';
 import { applyFilter, createTextFilter, type TextFilter } from '../../text/filter.ts';

@@ -14,8 +14,7 @@ import { drawHelpScreen } from '../palette/help.ts';
 import { drawCommandPalette, drawSortMenu } from '../palette/menu.ts';
 import { drawSessionDetails, drawSessionsScreen } from '../sessions/sessions.ts';
 import { drawDialog } from './dialogs.ts';
-import type { Menu } from './menu.ts';
-import type { AreaSize, RenderedScreen, ScreenModel } from './screen.ts';
+import type { AreaSize, Menu, RenderedScreen, ScreenModel } from './screen.ts';
 
 /** Draws the top layer, together with the part of the lower layers that it leaves visible. */
 export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {

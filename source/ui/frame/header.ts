@@ -1,8 +1,8 @@
 import { formatBytes, formatDuration, formatPercent } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import type { StackView } from '../../monitor/types.ts';
+import type { Reason, Report } from '../../model/report.ts';
+import type { StackView } from '../../model/view.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
-import type { Reason, Report } from '../../stack/report.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { levelMark, levelSpans, viewAgeMs } from '../../systems/kit/pane.ts';
 import type { System } from '../../systems/system.ts';

@@ -1,8 +1,8 @@
 import type { StackComponent } from '../../base/events.ts';
-import type { StackView } from '../../monitor/types.ts';
+import type { Incident } from '../../model/incident.ts';
+import type { Reason } from '../../model/report.ts';
+import type { StackView } from '../../model/view.ts';
 import { isWriteTarget, systemSupportedBy } from '../../stack/components.ts';
-import type { Incident } from '../../stack/incidents.ts';
-import type { Reason } from '../../stack/report.ts';
 import type { Spans } from '../../text/spans.ts';
 
 type LinkView = Pick<StackView, 'snapshot' | 'incidents'>;

@@ -1,14 +1,7 @@
 import { paintLeftAndRight, paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
-import type { ScreenModel } from './screen.ts';
-
-/** A menu at the bottom of the screen: its lines, the number of choices, and a lookup from line to choice. */
-export type Menu = {
-  readonly lines: readonly string[];
-  readonly choices: number;
-  readonly choiceAt: (line: number) => number | null;
-};
+import type { Menu, ScreenModel } from './screen.ts';
 
 export function drawMenu(
   title: Spans,

@@ -1,4 +1,6 @@
-import type { PlaybackControls, StackView, TimePosition } from '../../monitor/types.ts';
+import type { LogPipeline } from '../../logs/types.ts';
+import type { StackView } from '../../model/view.ts';
+import type { PlaybackControls, TimePosition } from '../../monitor/types.ts';
 import type { Doctor } from '../../systems/kit/check.ts';
 import type { ConnectionString } from '../../systems/kit/console-types.ts';
 import type { DrillPlan, DrillProgress, DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
@@ -6,7 +8,7 @@ import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Action, ActionProgress } from '../../systems/kit/types.ts';
 import type { Theme } from '../../text/theme.ts';
 import type { ScreenLayout, UiState } from '../layers.ts';
-import type { LogsModel } from '../logs/log-types.ts';
+import type { LogFilterMenuLayer, LogLayer } from '../logs/log-types.ts';
 
 /** Code that is loaded lazily, after the first frame. Each field is null until it is loaded. */
 export type LazyUiParts = {
@@ -68,3 +70,17 @@ export type RenderedScreen = { readonly lines: readonly string[]; readonly layou
 
 /** The size of the area between header and footer. */
 export type AreaSize = { readonly columns: number; readonly lines: number };
+
+/** A menu at the bottom of the screen: its lines, the number of choices, and a lookup from line to choice. */
+export type Menu = {
+  readonly lines: readonly string[];
+  readonly choices: number;
+  readonly choiceAt: (line: number) => number | null;
+};
+
+/** The log data and the functions that draw it. It is loaded when the first log is opened. */
+export type LogsModel = {
+  readonly logs: LogPipeline;
+  readonly screen: (layer: LogLayer, model: ScreenModel, body: AreaSize) => RenderedScreen;
+  readonly menu: (layer: LogFilterMenuLayer, model: ScreenModel, room: number) => Menu;
+};

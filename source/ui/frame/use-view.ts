@@ -1,5 +1,6 @@
 import { useEffect, useReducer, useRef, useSyncExternalStore } from 'react';
-import type { MonitorStore, StackView } from '../../monitor/types.ts';
+import type { StackView } from '../../model/view.ts';
+import type { MonitorStore } from '../../monitor/types.ts';
 
 /** Returns the latest view or, while the display is paused, the view from when the pause began. */
 export function useStackView(store: MonitorStore, isPaused: boolean): StackView | null {

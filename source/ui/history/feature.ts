@@ -1,16 +1,22 @@
 import { useEffect, useEffectEvent } from 'react';
 import { toProblem } from '../../base/errors.ts';
-import type { KeyIntent } from '../../keys/types.ts';
+import type { HistoryIntent, KeyIntent } from '../../keys/types.ts';
 import { eventObservedAt } from '../../monitor/time-steps.ts';
 import type { RecordingControls, TimePosition, TimeTravel } from '../../monitor/types.ts';
 import { withoutStatusMessage, withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import type { PlaybackState } from '../frame/screen.ts';
-import type { ScreenLayout, UiState } from '../layers.ts';
-import { activeFilterText, closeTopLayer, eventIdFromRowKey, selectedEventKey, toggleLayer } from '../layers.ts';
+import {
+  activeFilterText,
+  closeTopLayer,
+  eventIdFromRowKey,
+  type ScreenLayout,
+  selectedEventKey,
+  toggleLayer,
+  type UiState,
+} from '../layers.ts';
 import { withoutLogMessage } from '../logs/state-logs.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
-import type { HistoryIntent } from './state-history.ts';
 import { blockedIntentReason, canControlPlayback, isHistoryLayerOnTop, withDisplayedTime } from './state-history.ts';
 
 /** Browses the stack's history, replays recordings and makes new ones. */

@@ -41,10 +41,3 @@ const replayRefusals: Readonly<Partial<Record<KeyIntent['ui'], string>>> = {
   refresh: 'cannot poll the members in a replay',
   record: 'cannot record during a replay',
 };
-
-export type HistoryIntent =
-  | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }
-  /** Return to the live view, go to the selected event, play or pause, show the drill report, or start or stop recording. */
-  | { readonly ui: 'now' | 'go' | 'play' | 'report' | 'record' }
-  /** Doubles or halves the playback speed. */
-  | { readonly ui: 'speed'; readonly by: 1 | -1 };

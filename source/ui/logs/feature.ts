@@ -1,7 +1,7 @@
 import { useEffect } from 'react';
+import { type LogIntent, simpleLogIntents } from '../../keys/types.ts';
 import type { Feature, KeyHandler } from '../feature.ts';
 import type { LogEffects } from './log-effects.ts';
-import type { LogIntent } from './log-types.ts';
 import { findLogLayer, isLogIntentEnabled, reduceLogIntent } from './state-logs.ts';
 import { useRedrawOnLogLines, useRedrawOnSearchResult } from './use-log-frames.ts';
 
@@ -12,11 +12,6 @@ const logKeyHandler: KeyHandler<LogIntent> = {
 };
 
 /** The log intents that take no argument. */
-// biome-ignore format: one name per line adds nothing
-export const simpleLogIntents = [
-  'logs', 'log-jump', 'log-follow', 'log-stamps', 'log-wrap', 'log-raw', 'log-ansi', 'log-only', 'log-levels',
-  'log-services', 'log-time', 'log-marker', 'log-clear', 'log-mark', 'log-copy', 'log-save', 'toggle', 'all',
-] as const;
 const logIntents: readonly LogIntent['ui'][] = [...simpleLogIntents, 'log-hit', 'log-context', 'log-shift'];
 
 /** Shows the logs of the selected service, or of all services. */

@@ -2,8 +2,8 @@ import { logSourceName } from '../../logs/source-names.ts';
 import { type LogPipeline, logLevels } from '../../logs/types.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
-import { drawMenu, type Menu } from '../frame/menu.ts';
-import type { ScreenModel } from '../frame/screen.ts';
+import { drawMenu } from '../frame/menu.ts';
+import type { Menu, ScreenModel } from '../frame/screen.ts';
 import type { LogFilterMenuLayer } from './log-types.ts';
 import { findLogLayer } from './state-logs.ts';
 

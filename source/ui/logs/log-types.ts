@@ -1,8 +1,4 @@
-import type { LogLevel, LogLineId, LogPipeline } from '../../logs/types.ts';
-import type { Menu } from '../frame/menu.ts';
-import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
-import type { LogDialogLayer } from '../layers.ts';
-import type { simpleLogIntents } from './feature.ts';
+import type { LogLevel, LogLineId } from '../../logs/types.ts';
 
 export type TimestampStyle = 'none' | 'time' | 'full' | 'relative';
 
@@ -62,14 +58,8 @@ export type LogLayout = {
   ms(line: LogLineId): number | null;
 };
 
-/** The log data and the functions that draw it. It is loaded when the first log is opened. */
-export type LogsModel = {
-  readonly logs: LogPipeline;
-  readonly screen: (layer: LogLayer, model: ScreenModel, body: AreaSize) => RenderedScreen;
-  readonly menu: (layer: LogFilterMenuLayer, model: ScreenModel, room: number) => Menu;
-};
-
-export type LogIntent =
-  /** Go to the next (1) or previous (-1) match, show more or less context, or scroll right or left. */
-  | { readonly ui: 'log-hit' | 'log-context' | 'log-shift'; readonly by: 1 | -1 }
-  | { readonly ui: (typeof simpleLogIntents)[number] };
+/** A dialog above a log. `error` is the validation error for the typed text. */
+export type LogDialogLayer =
+  /** A checkbox menu. `changed` is true once the user has toggled an item; Enter then only closes the menu. */
+  | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
+  | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly error: string | null };

@@ -4,7 +4,7 @@ import { levelMark } from '../../systems/kit/pane.ts';
 import { drawFrame, frameInnerSize } from '../../text/box.ts';
 import { paintLine, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, LogsModel, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import { createFilteredLogView, type FilteredLogView } from './filtered-log-view.ts';
@@ -14,7 +14,7 @@ import { type LogPage, layOutLogPage } from './log-page.ts';
 import { createLogPainter } from './log-painter.ts';
 import { createTimestampFormatter } from './log-timestamp.ts';
 import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
-import type { LogLayer, LogsModel } from './log-types.ts';
+import type { LogLayer } from './log-types.ts';
 
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({
   logs,

@@ -1,6 +1,6 @@
 import type { StackEvent } from '../../base/events.ts';
 import { displayName } from '../../base/replicas.ts';
-import type { StackView } from '../../monitor/types.ts';
+import type { StackView } from '../../model/view.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { selectedPaneAndKey, targetOfRow } from '../detail/targets.ts';
 import { eventIdFromRowKey, type ScreenLayout, selectedEventKey, type UiState } from '../layers.ts';

@@ -1,8 +1,7 @@
-import type { KeyIntent } from '../../keys/types.ts';
+import type { KeyIntent, LogIntent } from '../../keys/types.ts';
 import { type LogLineId, logLevels } from '../../logs/types.ts';
-import type { LogDialogLayer, ScreenLayout, UiState } from '../layers.ts';
-import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
-import type { LogDisplayOptions, LogFilterMenuLayer, LogIntent, LogLayer, LogLayout } from './log-types.ts';
+import { clampIndex, closeTopLayer, replaceTopLayer, type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
+import type { LogDialogLayer, LogDisplayOptions, LogFilterMenuLayer, LogLayer, LogLayout } from './log-types.ts';
 
 type Prompt = Extract<LogDialogLayer, { typed: string }>;
 

@@ -1,8 +1,8 @@
 import { formatAge, formatBytes, formatDuration, formatPercent } from '../../base/format.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
-import type { StackView } from '../../monitor/types.ts';
+import type { ContainerRow } from '../../model/report.ts';
+import type { StackView } from '../../model/view.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
-import type { ContainerRow } from '../../stack/report.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import { historyPointsPerFiveMinutes, type Pane, viewAgeMs } from '../../systems/kit/pane.ts';
 import { applyFilter } from '../../text/filter.ts';

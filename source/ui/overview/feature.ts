@@ -1,5 +1,6 @@
 import { useEffect } from 'react';
-import type { Monitor, StackView } from '../../monitor/types.ts';
+import type { StackView } from '../../model/view.ts';
+import type { Monitor } from '../../monitor/types.ts';
 import { pruneRowMarks } from '../actions/state-marks.ts';
 import { withoutStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';

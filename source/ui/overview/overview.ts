@@ -1,5 +1,5 @@
 import { worstLevelOf } from '../../base/levels.ts';
-import type { StackView } from '../../monitor/types.ts';
+import type { StackView } from '../../model/view.ts';
 import { narrowReportToCluster } from '../../stack/clusters.ts';
 import { levelMark, type PaneContent, type PaneId } from '../../systems/kit/pane.ts';
 import { drawFrame, type FrameStyle, frameInnerSize } from '../../text/box.ts';

@@ -1,6 +1,6 @@
 import { isOptionalPane, systemPanes, timelinePaneNumber } from '../../keys/panes.ts';
 import type { KeyBinding } from '../../keys/types.ts';
-import type { StackView } from '../../monitor/types.ts';
+import type { StackView } from '../../model/view.ts';
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import { containersPane } from './containers.ts';
 import { timelinePane } from './timeline.ts';

@@ -1,7 +1,7 @@
 import { eventAttributionSuffix, type StackEvent, sortEventsByTime } from '../../base/events.ts';
 import { formatElapsed, plural } from '../../base/format.ts';
+import type { Incident } from '../../model/incident.ts';
 import { formatIncident, formatIncidentBrief } from '../../stack/incident-text.ts';
-import type { Incident } from '../../stack/incidents.ts';
 import type { Pane } from '../../systems/kit/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, spansWidth, type TextSpan } from '../../text/spans.ts';

@@ -1,36 +1,14 @@
 import { toProblem } from '../../base/errors.ts';
 import type { KeyIntent } from '../../keys/types.ts';
-import type { SessionsState, SessionView } from '../../systems/kit/sessions.ts';
+import type { SessionView } from '../../systems/kit/sessions.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
 import { replaceTopLayer, toggleLayer, type UiState } from '../layers.ts';
+import type { SessionDetailLayer, SessionListLayer } from './session-types.ts';
 
 export const sessionViews: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys'];
 const largeListRows = 100;
-const subsets = ['all', 'running', 'waiting', 'blocking'] as const;
-
-/** The sessions list. `session` is the key of the selected row, or null for the first. */
-export type SessionListLayer = {
-  readonly kind: 'sessions';
-  readonly view: SessionView;
-  readonly onlyMatches: (typeof subsets)[number];
-  readonly session: string | null;
-  readonly filter: string;
-};
-
-/** A snapshot of one row, taken when its details were opened. `fetched` holds the query and plan loaded later. */
-export type SessionDetailLayer = {
-  readonly kind: 'session';
-  readonly view: SessionView;
-  readonly sessionsState: SessionsState;
-  readonly key: string;
-  readonly fetched: { readonly query?: string; readonly plan?: string };
-  readonly top: number;
-};
-
-export type SessionIntent =
-  | { readonly ui: 'sessions' | 'session-open' | 'session-only' | 'session-explain' }
-  | { readonly ui: 'session-view'; readonly by: 1 | -1 };
+const subsets: readonly SessionListLayer['onlyMatches'][] = ['all', 'running', 'waiting', 'blocking'];
 
 const listOf = ({ layers }: UiState): SessionListLayer | undefined => layers.find((layer) => layer.kind === 'sessions');
 const isAvailable = ({ sessions }: UiState): boolean => sessions;

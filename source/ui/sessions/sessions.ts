@@ -5,7 +5,8 @@ import { drawListWithDetails } from '../frame/list-with-details.ts';
 import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import { frameStyleFor } from '../overview/layout.ts';
-import { type SessionDetailLayer, type SessionListLayer, sessionViews } from './feature.ts';
+import { sessionViews } from './feature.ts';
+import type { SessionDetailLayer, SessionListLayer } from './session-types.ts';
 import type { RowDetails } from './tab.ts';
 import { sessionTabs } from './tabs.ts';
 

@@ -8,7 +8,7 @@ import {
   type SortOrder,
   type TableSection,
 } from '../../text/table.ts';
-import type { SessionDetailLayer, SessionListLayer } from './feature.ts';
+import type { SessionDetailLayer, SessionListLayer } from './session-types.ts';
 
 /** The details of one row. Facts with empty text are not shown. */
 export type RowDetails = {

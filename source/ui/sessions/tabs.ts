@@ -21,7 +21,7 @@ import {
 import { span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
-import type { SessionListLayer } from './feature.ts';
+import type { SessionListLayer } from './session-types.ts';
 import {
   clientColumn,
   contentWidthColumn,

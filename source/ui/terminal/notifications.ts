@@ -1,5 +1,6 @@
-import type { MonitorStore, StackView } from '../../monitor/types.ts';
-import type { Level } from '../../stack/report.ts';
+import type { Level } from '../../base/levels.ts';
+import type { StackView } from '../../model/view.ts';
+import type { MonitorStore } from '../../monitor/types.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { verdictReasonsOf } from '../frame/header.ts';
 import type { Clock } from '../frame/use-view.ts';

@@ -9,7 +9,7 @@ import {
   type ProfilePlanInput,
 } from '../../../source/actions/profile/plan-input.ts';
 import { type ComposeFile, parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { stackStateOf } from '../../drills/stack-state.ts';
 import * as h from '../../helpers/snapshots.ts';
 

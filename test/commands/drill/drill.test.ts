@@ -5,8 +5,9 @@ import { defaultFlags } from '../../../source/commands/flags.ts';
 import { emptyDrillFacts } from '../../../source/drills/facts.ts';
 import { planDrill } from '../../../source/drills/plan.ts';
 import type { DrillRunner } from '../../../source/drills/runner.ts';
+import type { StackState } from '../../../source/model/view.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { DrillMonitor, StackState } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillMonitor } from '../../../source/systems/kit/drills/types.ts';
 import { redisFailover } from '../../helpers/drill-reports.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 

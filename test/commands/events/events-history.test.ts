@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type EventHistorySources, reconstructPastEvents } from '../../../source/commands/events/events-history.ts';
 import { incidentsFromDrills } from '../../../source/commands/events/events-incidents.ts';
 import type { EngineEvent } from '../../../source/engine/types.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { DrillReport, JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { eventOf } from '../../helpers/events.ts';

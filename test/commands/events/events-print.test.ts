@@ -6,8 +6,8 @@ import { followEvents, formatTimelineLines, printPastEvents } from '../../../sou
 import { createTextEventFormat, jsonEventFormat } from '../../../source/commands/events/events-text.ts';
 import { openPipeWriter } from '../../../source/commands/logs/logs-output.ts';
 import type { DiscoveredStack } from '../../../source/engine/types.ts';
+import type { Incident } from '../../../source/model/incident.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
-import type { Incident } from '../../../source/stack/incidents.ts';
 import { eventOf } from '../../helpers/events.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';

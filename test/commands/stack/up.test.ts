@@ -12,7 +12,8 @@ import { loadComposeProject } from '../../../source/engine/compose/compose.ts';
 import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
-import type { ActionDependencies, StackState } from '../../../source/systems/kit/types.ts';
+import type { StackState } from '../../../source/model/view.ts';
+import type { ActionDependencies } from '../../../source/systems/kit/types.ts';
 import { containerWith } from '../../engine/containers.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 

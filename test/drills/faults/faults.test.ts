@@ -3,7 +3,8 @@ import type { SystemName } from '../../../source/base/topology.ts';
 import { type FaultContext, prepareFault } from '../../../source/drills/faults/faults.ts';
 import { bindRequestFaults } from '../../../source/drills/request-faults.ts';
 import type { ContainerControl, ContainerDetails } from '../../../source/engine/types.ts';
-import type { DrillTarget, Fault, StackState } from '../../../source/systems/kit/drills/types.ts';
+import type { StackState } from '../../../source/model/view.ts';
+import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 

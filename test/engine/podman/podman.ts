@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Report } from '../../../source/stack/report.ts';
+import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { createMachine, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
 import { docker } from '../../helpers/stack.ts';

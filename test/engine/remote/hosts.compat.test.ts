@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../../source/stack/report.ts';
+import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { createSite, type Site, terminalOn } from './site.ts';
 import { deploy } from './three-hosts.ts';

@@ -1,6 +1,6 @@
 // @module-tag heavy
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../../source/stack/report.ts';
+import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { type Machine, plainShell } from '../../helpers/machine.ts';
 import { openTerminal } from '../../helpers/pty.ts';

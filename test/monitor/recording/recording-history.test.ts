@@ -1,5 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
+import type { MetricHistory } from '../../../source/model/view.ts';
 import { createMetricHistory } from '../../../source/monitor/history.ts';
 import {
   encodeRecord,
@@ -7,9 +9,7 @@ import {
   recordingHeaderLine,
   recordKinds,
 } from '../../../source/monitor/recording/recording-file.ts';
-import type { MetricHistory } from '../../../source/monitor/types.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
 import { openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
 

@@ -3,10 +3,10 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { openRecording } from '../../../source/monitor/recording/recording.ts';
 import type { SnapshotHistory } from '../../../source/monitor/types.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { now } from '../../helpers/snapshots.ts';
 import { eventAt, healthySnapshotAfter, openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import {
   createSnapshotDecoder,
   createSnapshotEncoder,
   type SnapshotFrame,
 } from '../../../source/monitor/recording/snapshot-codec.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import * as situations from '../../helpers/situations.ts';
 import { healthySnapshot, now, withChanges } from '../../helpers/snapshots.ts';
 

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { createSnapshotHistory } from '../../../source/monitor/recording/snapshot-history.ts';
 import { assessSnapshot as assess } from '../../../source/stack/assess.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { simulatedSnapshot } from '../../helpers/simulated.ts';
 import { stopped, withChanges } from '../../helpers/snapshots.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { withChanges, withMemberStatus } from '../../helpers/situations.ts';
 import { etcdId, healthySnapshot } from '../../helpers/snapshots.ts';
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
-import { passwordNotFoundText } from '../../../source/base/presence.ts';
-import type { Report } from '../../../source/stack/report.ts';
+import { passwordNotFoundText } from '../../../source/model/presence.ts';
+import type { Report } from '../../../source/model/report.ts';
 import {
   etcdService,
   foreignStack,

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Report } from '../../../source/stack/report.ts';
+import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';

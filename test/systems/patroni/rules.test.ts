@@ -17,7 +17,7 @@ const reason = (code: string, member?: string, values = /./): object =>
   expect.objectContaining({ code: `patroni.${code}`, ...(member && { member }), text: expect.stringMatching(values) });
 const all = ['patroni1', 'patroni2', 'patroni3'];
 /** The status that other members report after `name` was promoted. */
-const promoted = (name: string) => (status: import('../../../source/base/probe-results.ts').PatroniProbeResult) => ({
+const promoted = (name: string) => (status: import('../../../source/systems/patroni/types.ts').PatroniProbeResult) => ({
   timeline: 8,
   cluster: status.cluster && {
     ...status.cluster,
@@ -628,7 +628,7 @@ describe('problems reported by the members', () => {
 });
 
 describe("Patroni's synchronous mode setting", () => {
-  const set = (settings: import('../../../source/base/probe-results.ts').PatroniSettings) =>
+  const set = (settings: import('../../../source/systems/patroni/types.ts').PatroniSettings) =>
     ['patroni1', 'patroni2', 'patroni3'].map((name) => h.withMemberStatus('patroni', name, () => ({ settings })));
   const on = h.patroniSettings;
   /** Replicas stream, but Patroni has not named a sync standby. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { narrowReportToCluster } from '../../../source/stack/clusters.ts';
 import { eventsBetween } from '../../../source/stack/differences.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { silent, withChanges, withMemberStatus } from '../../helpers/situations.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 

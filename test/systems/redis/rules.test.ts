@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { RedisProbeResult, SentinelMaster } from '../../../source/base/probe-results.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
+import type { SentinelMaster } from '../../../source/systems/redis/sentinel/types.ts';
+import type { RedisProbeResult } from '../../../source/systems/redis/types.ts';
 import { matchingCode } from '../../helpers/code-matchers.ts';
 import * as h from '../../helpers/snapshots.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RedisClusterView } from '../../../source/base/probe-results.ts';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { Snapshot } from '../../../source/stack/snapshot.ts';
+import type { RedisClusterView } from '../../../source/systems/redis/types.ts';
 import { matchingCode } from '../../helpers/code-matchers.ts';
 import { healthySnapshot, redisAddress, silent, stopped, withChanges } from '../../helpers/snapshots.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
-import type { StackView } from '../../../source/monitor/types.ts';
+import type { StackView } from '../../../source/model/view.ts';
 import type { PaneId } from '../../../source/systems/kit/pane.ts';
 import { markedOrSelectedTargets } from '../../../source/ui/detail/targets.ts';
 import { emptyLayout, initialUiState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';

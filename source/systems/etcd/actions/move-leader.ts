@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
-import type { EtcdProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { openEtcdGateway } from '../probes/gateway.ts';
 import { parseEtcdStatus } from '../probes/responses.ts';
+import type { EtcdProbeResult } from '../types.ts';
 
 const statusTimeoutMs = 1_000;
 /** etcd itself limits the transfer to one election timeout, 1 s by default. */

@@ -1,5 +1,4 @@
 import { StackError } from '../../../base/errors.ts';
-import type { EtcdPeer } from '../../../base/probe-results.ts';
 import { optionValue } from '../../find/command.ts';
 import { configWithoutFiles } from '../../find/config.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
@@ -10,6 +9,7 @@ import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { etcdDiscovery } from '../discovery.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
+import type { EtcdPeer } from '../types.ts';
 import { callEtcdMember } from './space.ts';
 
 const callTimeoutMs = 5_000;

@@ -4,10 +4,11 @@ import { basename } from 'node:path';
 import type { Writable } from 'node:stream';
 import { type ErrorCode, StackError } from '../../../base/errors.ts';
 import { formatBytes } from '../../../base/format.ts';
+import type { StackState } from '../../../model/view.ts';
 import { respondingMemberNames } from '../../kit/actions/targets.ts';
 import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, StackState } from '../../kit/types.ts';
+import type { Action } from '../../kit/types.ts';
 import type { EtcdGateway } from '../probes/gateway.ts';
 
 /** A member that sends no data for this long is considered hung, in ms. */

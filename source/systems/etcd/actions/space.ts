@@ -1,5 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
+import type { StackState } from '../../../model/view.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import {
   createMemberTarget,
@@ -9,7 +10,7 @@ import {
 } from '../../kit/actions/targets.ts';
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies, ActionRunContext, StackState } from '../../kit/types.ts';
+import type { Action, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { etcdLeadership } from '../leadership.ts';
 import { openEtcdGateway } from '../probes/gateway.ts';
 

@@ -1,6 +1,6 @@
 import { formatBytes, formatDuration, formatList, plural } from '../../../base/format.ts';
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { inspectionCheck, probeResultsOf } from '../../kit/facts-state.ts';
 import { etcdRejoinFix } from '../../kit/restart-causes.ts';
 import type { SystemDoctor } from '../../system.ts';

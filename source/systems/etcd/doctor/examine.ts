@@ -1,15 +1,14 @@
 import { StackError } from '../../../base/errors.ts';
-import type { EtcdPeer } from '../../../base/probe-results.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../../engine/types.ts';
 import { extractCommands, optionValue } from '../../find/command.ts';
-import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { openMemberHttpClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
-import type { ExaminedMember } from '../../system.ts';
 import { openEtcdGateway } from '../probes/gateway.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
+import type { EtcdPeer } from '../types.ts';
 
 /** With fewer fsyncs than this, a single slow one at startup would determine the 99th percentile. */
 const minFsyncSamples = 100;

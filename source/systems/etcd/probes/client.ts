@@ -1,7 +1,6 @@
 import { noop } from 'cockatiel';
 import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
 import type { StackError } from '../../../base/errors.ts';
-import type { EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
 import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
 import {
   createPersistentProbe,
@@ -17,6 +16,7 @@ import {
   toSocketError,
 } from '../../kit/failures.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
+import type { EtcdPeer, EtcdProbeResult } from '../types.ts';
 import { checkTcpReachable, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
 import { memberListRefreshMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
 

@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
-import type { EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { openMemberHttpClient } from '../../kit/http.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
+import type { EtcdPeer, EtcdProbeResult } from '../types.ts';
 import { memberListRefreshMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
 
 /**

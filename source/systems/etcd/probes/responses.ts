@@ -1,7 +1,7 @@
 import type { StackError } from '../../../base/errors.ts';
-import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
 import { createProbeError, missingPasswordError } from '../../kit/failures.ts';
 import { arrayOrEmpty, isUnknownRecord, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
+import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../types.ts';
 
 /** How often the member list is refreshed. It rarely changes, so it is not requested on every poll. */
 export const memberListRefreshMs = 5000;

@@ -1,7 +1,7 @@
 import type { PushNotification } from '../../../base/events.ts';
 import { mostFrequent } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import type { LeaderKeyWatch } from '../../patroni/probes/watch-leader-key.ts';
+import type { FailoverSubscription } from '../../system.ts';
 import { type EtcdGateway, openEtcdGateway } from './gateway.ts';
 import { parseEtcdStatus } from './responses.ts';
 
@@ -22,7 +22,7 @@ export type EtcdLeaderStatus = { readonly memberId: string; readonly leaderId: s
 export async function watchEtcdLeader(
   access: readonly MemberAccess[],
   emit: (push: PushNotification) => void,
-): Promise<LeaderKeyWatch> {
+): Promise<FailoverSubscription> {
   const etcd = reachableEtcdMembers(access);
   const reader = createEtcdElectionTracker(namesOf(etcd), emit);
   const polls = etcd.map((connection) => poll(openEtcdGateway(connection), connection.member.name, reader));

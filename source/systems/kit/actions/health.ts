@@ -1,5 +1,6 @@
 import type { SystemName } from '../../../base/topology.ts';
-import type { ActionRunContext, ActionTarget, StackState } from '../types.ts';
+import type { StackState } from '../../../model/view.ts';
+import type { ActionRunContext, ActionTarget } from '../types.ts';
 import type { SystemOperations } from './operations.ts';
 import { containerRowOfTarget, listedMemberOfTarget, memberOfTarget } from './targets.ts';
 

@@ -1,7 +1,8 @@
 import { formatList } from '../../../base/format.ts';
-import type { Report } from '../../../stack/report.ts';
+import type { Report } from '../../../model/report.ts';
+import type { StackState } from '../../../model/view.ts';
 import type { ConnectionStringsBuilder } from '../connection-strings.ts';
-import type { Action, ActionChoice, ActionDependencies, ActionRunContext, StackState } from '../types.ts';
+import type { Action, ActionChoice, ActionDependencies, ActionRunContext } from '../types.ts';
 import type { ColdStartRequirements } from './cold-start.ts';
 import type { SystemConsole } from './console.ts';
 import type { ScaleDownRules } from './scale-down.ts';

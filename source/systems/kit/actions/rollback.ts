@@ -1,8 +1,9 @@
 import { errorCodeOf, StackError, toProblem } from '../../../base/errors.ts';
 import type { Engine, MemberAccess } from '../../../engine/types.ts';
+import type { StackState } from '../../../model/view.ts';
 import type { RunUndo } from '../../system.ts';
 import { pollUntil } from '../poll.ts';
-import type { ActionDependencies, ActionRunContext, StackState, SystemUndo } from '../types.ts';
+import type { ActionDependencies, ActionRunContext, SystemUndo } from '../types.ts';
 import type { PreparedSwitchover } from './scale-down.ts';
 import { findMemberAccess } from './targets.ts';
 

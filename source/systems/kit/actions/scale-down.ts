@@ -1,8 +1,9 @@
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import type { Reason } from '../../../stack/report.ts';
+import type { Reason } from '../../../model/report.ts';
+import type { StackState } from '../../../model/view.ts';
 import type { UnknownRecord } from '../fields.ts';
-import type { ActionDependencies, ActionUndo, StackState } from '../types.ts';
+import type { ActionDependencies, ActionUndo } from '../types.ts';
 
 /** One step of a profile change. Steps run in order, and each must meet its condition before the next begins. */
 export type ProfileChangeStep = {

@@ -1,5 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import type { ActionRunContext, StackState } from '../types.ts';
+import type { StackState } from '../../../model/view.ts';
+import type { ActionRunContext } from '../types.ts';
 import type { LeadershipOperations, SwitchoverContext } from './operations.ts';
 
 /** Patroni needs one or two `loop_wait` cycles to make another replica the synchronous standby. */

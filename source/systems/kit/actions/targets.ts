@@ -2,8 +2,9 @@ import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import type { ContainerRow } from '../../../stack/report.ts';
-import type { ActionDependencies, ActionTarget, StackState } from '../types.ts';
+import type { ContainerRow } from '../../../model/report.ts';
+import type { StackState } from '../../../model/view.ts';
+import type { ActionDependencies, ActionTarget } from '../types.ts';
 import type { LeadershipOperations } from './operations.ts';
 
 type ContainerTarget = Pick<ActionTarget, 'container'>;

@@ -1,7 +1,8 @@
 import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
-import type { Report } from '../../../stack/report.ts';
+import type { Report } from '../../../model/report.ts';
+import type { StackState } from '../../../model/view.ts';
 import type { PredictionInput } from './prediction-steps.ts';
-import type { DowntimePrediction, Drill, DrillExpectation, DrillFacts, MeasuredSystem, StackState } from './types.ts';
+import type { DowntimePrediction, Drill, DrillExpectation, DrillFacts, MeasuredSystem } from './types.ts';
 
 /** A system's drill definitions, and the hooks that drills use to plan and predict. */
 export type DrillSupport = {

@@ -1,6 +1,7 @@
 import type { SystemName } from '../../../base/topology.ts';
+import type { StackState } from '../../../model/view.ts';
 import { isNetworkDegradation } from './fault-kinds.ts';
-import type { DowntimePrediction, Drill, DrillFacts, Fault, StackState } from './types.ts';
+import type { DowntimePrediction, Drill, DrillFacts, Fault } from './types.ts';
 
 /** One step that must finish before writes resume. Steps are sequential, so their times (ms) add up. */
 export type PredictionStep = {

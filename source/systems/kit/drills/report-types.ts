@@ -1,4 +1,4 @@
-import type { StrandedClient } from '../../../stack/snapshot.ts';
+import type { StrandedClient } from '../../../model/snapshot.ts';
 import type { ClientRemedy } from '../sessions.ts';
 import type { WriteCounts } from './ledger-types.ts';
 import type { DowntimePrediction, DrillPlan, MeasuredSystem } from './types.ts';

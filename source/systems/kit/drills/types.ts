@@ -1,10 +1,10 @@
 import type { HealthCheckedApp } from '../../../base/app.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { Engine, MemberAccess, NetworkAttachment } from '../../../engine/types.ts';
-import type { ActionUndo, ContainerUndo, StackState } from '../types.ts';
+import type { StackState } from '../../../model/view.ts';
+import type { ActionUndo, ContainerUndo } from '../types.ts';
 import type { DrillProgress, LimitsBySystem } from './report-types.ts';
 
-export type { StackState } from '../types.ts';
 export type * from './ledger-types.ts';
 export type * from './report-types.ts';
 

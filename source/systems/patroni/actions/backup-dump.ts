@@ -3,8 +3,8 @@ import { createGzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
 import { writeFileAtomically } from '../../kit/atomic-file.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
-import { createDumpScanner, type DumpSummary } from './dump-summary.ts';
-import { execInPostgresContainer, lastErrorLine, type PostgresExecTarget } from './postgres-leader.ts';
+import { createDumpScanner, type DumpSummary } from '../../postgres/backup/dump-summary.ts';
+import { execInPostgresContainer, lastErrorLine, type PostgresExecTarget } from '../../postgres/backup/exec.ts';
 
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const idleTimeoutMs = 60_000;

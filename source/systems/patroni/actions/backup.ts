@@ -1,12 +1,13 @@
 import { basename } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
+import type { StackState } from '../../../model/view.ts';
 import type { DumpOperations } from '../../kit/actions/operations.ts';
 import { checkOutputPath, resolveUserPath } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionChoice, StackState } from '../../kit/types.ts';
+import type { Action, ActionChoice } from '../../kit/types.ts';
+import type { DumpSummary } from '../../postgres/backup/dump-summary.ts';
 import { dumpLeaderToFile, pgDumpallArgv } from './backup-dump.ts';
-import type { DumpSummary } from './dump-summary.ts';
 import { findPostgresLeader } from './postgres-leader.ts';
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };

@@ -6,7 +6,7 @@ import { stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
 import { pollUntil } from '../../kit/poll.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
-import { queryPostgresOnce } from '../probes/query-once.ts';
+import { queryPostgresOnce } from '../../postgres/query-once.ts';
 import { patroniAccessOf } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';
 

@@ -1,5 +1,6 @@
+import type { StackState } from '../../../model/view.ts';
 import { createActionPreview } from '../../kit/preview.ts';
-import type { Action, ActionRunContext, StackState } from '../../kit/types.ts';
+import type { Action, ActionRunContext } from '../../kit/types.ts';
 import { formatPatroniRequest, patroniAccessList, sendPatroniChange } from './rest.ts';
 
 const requestTimeoutMs = 10_000;

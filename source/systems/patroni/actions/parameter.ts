@@ -1,6 +1,6 @@
 import type { MemberAccess } from '../../../engine/types.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { queryPostgresOnce } from '../probes/query-once.ts';
+import { queryPostgresOnce } from '../../postgres/query-once.ts';
 
 /** A configuration parameter of one Postgres server (PostgreSQL documentation, view pg_settings). */
 export type PostgresParameter = {

@@ -1,8 +1,9 @@
+import type { StackState } from '../../../model/view.ts';
 import { waitUntilHealthy } from '../../kit/actions/health.ts';
 import { createMemberTarget } from '../../kit/actions/targets.ts';
 import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview } from '../../kit/preview.ts';
-import type { Action, StackState } from '../../kit/types.ts';
+import type { Action } from '../../kit/types.ts';
 import { patroniLeadership } from '../leadership.ts';
 import { fetchPatroniJson, formatPatroniRequest, patroniAccessOf, sendPatroniChange } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';

@@ -1,11 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
+import type { StackState } from '../../../model/view.ts';
 import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { createMemberTarget, formatTargetNames, sortForShutdown } from '../../kit/actions/targets.ts';
 import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview } from '../../kit/preview.ts';
-import type { Action, ActionRunContext, ActionTarget, StackState } from '../../kit/types.ts';
+import type { Action, ActionRunContext, ActionTarget } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
 import { fetchPatroniJson, formatPatroniRequest, patroniAccessOf, sendPatroniChange } from './rest.ts';
 

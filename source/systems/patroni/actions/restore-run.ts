@@ -3,19 +3,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
-import { removeRestoreLeftovers } from './restore-cleanup.ts';
-import { fileFingerprint, readDumpChunks, type ScannedDump } from './restore-file.ts';
-import { newRestoreRunId, temporaryRestoreNames } from './restore-names.ts';
-import { type PsqlTarget, runPsql } from './restore-psql.ts';
-import { createDumpRewriter } from './restore-rewrite.ts';
-import { minFreeDiskBytes, readFreeDiskBytes, readRestoreServerInfo } from './restore-server.ts';
+import { removeRestoreLeftovers } from '../../postgres/backup/restore-cleanup.ts';
+import { fileFingerprint, readDumpChunks, type ScannedDump } from '../../postgres/backup/restore-file.ts';
+import { newRestoreRunId, temporaryRestoreNames } from '../../postgres/backup/restore-names.ts';
+import { type PsqlTarget, runPsql } from '../../postgres/backup/restore-psql.ts';
+import { createDumpRewriter } from '../../postgres/backup/restore-rewrite.ts';
+import { minFreeDiskBytes, readFreeDiskBytes, readRestoreServerInfo } from '../../postgres/backup/restore-server.ts';
 import {
   finishInPlaceRestoreSql,
   type RestorePlan,
   restoreSetupSql,
   swapDatabasesSql,
   terminateSessionsSql,
-} from './restore-sql.ts';
+} from '../../postgres/backup/restore-sql.ts';
 import { incompleteRestoreMessage, listPartlyRestoredDatabases, restoreUndoStep } from './restore-undo.ts';
 
 /** Generous, because psql reads no input while an index on a large table is being built. */

@@ -1,11 +1,11 @@
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { SystemUndo } from '../../kit/types.ts';
+import { removeRestoreLeftovers } from '../../postgres/backup/restore-cleanup.ts';
+import { incompleteRestoreSetting } from '../../postgres/backup/restore-names.ts';
+import { type PsqlTarget, queryJsonWithPsql } from '../../postgres/backup/restore-psql.ts';
 import type { RunUndo } from '../../system.ts';
 import { postgresExecTargets } from './postgres-leader.ts';
-import { removeRestoreLeftovers } from './restore-cleanup.ts';
-import { incompleteRestoreSetting } from './restore-names.ts';
-import { type PsqlTarget, queryJsonWithPsql } from './restore-psql.ts';
 
 /** `systemId` identifies the cluster later, even if the leader has changed. */
 export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => ({

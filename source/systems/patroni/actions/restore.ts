@@ -6,18 +6,18 @@ import { inPlaceChoice } from '../../kit/actions/operations.ts';
 import { resolveUserPath } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies } from '../../kit/types.ts';
-import { isReplicationRestored } from '../leadership.ts';
-import { backupUnavailableReason } from './backup.ts';
-import { findPostgresLeader, postgresExecTargets } from './postgres-leader.ts';
-import { restoreVersionProblem, type ScannedDump, scanDumpFile } from './restore-file.ts';
-import { restorePsqlArgv } from './restore-psql.ts';
-import { restoreDump } from './restore-run.ts';
+import { restoreVersionProblem, type ScannedDump, scanDumpFile } from '../../postgres/backup/restore-file.ts';
+import { restorePsqlArgv } from '../../postgres/backup/restore-psql.ts';
 import {
   estimateRestoreBytes,
   type RestoreServerInfo,
   readFreeDiskBytes,
   readRestoreServerInfo,
-} from './restore-server.ts';
+} from '../../postgres/backup/restore-server.ts';
+import { isReplicationRestored } from '../leadership.ts';
+import { backupUnavailableReason } from './backup.ts';
+import { findPostgresLeader, postgresExecTargets } from './postgres-leader.ts';
+import { restoreDump } from './restore-run.ts';
 
 /** Returns `names` without `template1` and without those in `others`, sanitised for display. */
 const namesNotIn = (names: readonly string[], others: readonly string[]): readonly string[] =>

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { PatroniProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
+import type { PatroniProbeResult } from '../types.ts';
 import { patroniRejectionError, requestPatroniWithTimeout, withPatroniClient } from './rest.ts';
 
 /** Patroni waits up to 2 × max(10, loop_wait) s for the result before it responds (patroni/api.py, poll_failover_result). */

@@ -2,6 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import type { UnknownRecord } from '../../kit/fields.ts';
 import { pollUntil } from '../../kit/poll.ts';
+import type { PatroniConfigUndo } from '../../kit/types.ts';
 import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
 import { fetchPatroniJson, patroniAccessList, patroniAccessOf, sendPatroniChange } from './rest.ts';
@@ -81,14 +82,6 @@ async function tryEachMember<T>(
   }
   throw lastError;
 }
-
-/** A journal undo step that resets `synchronous_node_count` after a profile change has raised it temporarily. */
-export type PatroniConfigUndo = {
-  readonly op: 'patroni-settle';
-  readonly name: string;
-  /** The previous value, as a body for PATCH /config; null if it was not set. */
-  readonly patch: { readonly synchronous_node_count: number | null };
-};
 
 /** Creates an undo step from the current value. @throws StackError if no member answers */
 export async function createPatroniConfigUndo(access: readonly MemberAccess[]): Promise<PatroniConfigUndo> {

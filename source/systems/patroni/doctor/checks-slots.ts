@@ -1,6 +1,6 @@
 import { formatBytes, formatDuration } from '../../../base/format.ts';
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { recordOrEmpty } from '../../kit/fields.ts';
 import { describeSlotLoss, slotsLostByFailover } from '../logical-slots.ts';
 import type { PatroniFacts } from './examine.ts';

@@ -1,8 +1,8 @@
-import { clip } from '../../../base/format.ts';
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
-import { nonStreamingReplicas } from '../../kit/facts-logs.ts';
-import { type CrashCause, findCrashCause } from '../../kit/restart-causes.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import { diagnoseReplicationFromLog } from '../../kit/facts-state.ts';
+import type { CrashCause } from '../../kit/restart-causes.ts';
+import type { PatroniRow } from '../types.ts';
 
 const postgresSource = 'postgresql.org: src/backend';
 
@@ -59,14 +59,9 @@ function findStreamingFailures({ stackState, lastLogLines }: DoctorFacts): reado
   );
 }
 
-/** Returns a problem if the replica's last log lines match a known cause of broken replication. */
-export function diagnoseReplicationFromLog(
-  { name, container }: { readonly name: string; readonly container: string | null },
-  summary: string,
-  { lastLogLines, causes }: Pick<DoctorFacts, 'lastLogLines'> & { readonly causes: readonly CrashCause[] },
-): readonly CheckProblem[] {
-  const found = findCrashCause(lastLogLines[container ?? ''] ?? [], causes);
-  if (found === null) return [];
-  const { cause, fix, line } = found;
-  return [{ level: 'bad', subject: name, text: `${summary}: ${cause}`, how: `log: ${clip(line.trim(), 200)}`, fix }];
-}
+/** Returns the Patroni replicas that respond but are not streaming from their leader. */
+export const nonStreamingReplicas = (stackState: DoctorFacts['stackState']): readonly PatroniRow[] =>
+  (stackState?.report.patroni?.members ?? []).filter(
+    ({ name, role, state, reading }) =>
+      reading === 'ok' && name !== stackState?.report.patroni?.leader && role !== null && state !== 'streaming',
+  );

@@ -1,5 +1,5 @@
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import { isOlderVersion } from '../../kit/version.ts';
 import type { PatroniFacts } from './examine.ts';

@@ -1,11 +1,11 @@
 import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
-import type { PatroniSettings } from '../../../base/probe-results.ts';
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { countSystemMembers, fixableVerdictProblems, probeResultsOf } from '../../kit/facts-state.ts';
 import { isUnknownRecord } from '../../kit/fields.ts';
 import { hasNofailoverTag } from '../failover-candidates.ts';
 import { parsePatroniSettings } from '../probes/settings.ts';
+import type { PatroniSettings } from '../types.ts';
 import type { PatroniFacts } from './examine.ts';
 
 const docs = 'https://patroni.readthedocs.io/en/latest';

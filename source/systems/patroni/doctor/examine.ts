@@ -1,19 +1,19 @@
 import { sanitizeLine } from '../../../base/format.ts';
 import type { Engine, MemberAccess } from '../../../engine/types.ts';
 import { readMemberConfig } from '../../find/config.ts';
-import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { openMemberHttpClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
-import type { ExaminedMember, SystemDoctor } from '../../system.ts';
+import { type PostgresFacts, readPostgresFacts } from '../../postgres/doctor-facts.ts';
+import type { SystemDoctor } from '../../system.ts';
 import { patroniDiscovery } from '../discovery.ts';
 import { parsePatroniStatus } from '../probes/probe.ts';
 import { patroniChecks } from './checks.ts';
 import { patroniSlotChecks } from './checks-slots.ts';
-import { patroniReplicationChecks } from './checks-streams.ts';
+import { nonStreamingReplicas, patroniReplicationChecks } from './checks-streams.ts';
 import { patroniWalChecks } from './checks-wal.ts';
-import { readPostgresFacts } from './examine-postgres.ts';
 
 /** Examines a member's REST API, its Postgres and, if `testsPatronictl` is set, patronictl. Returns null if none of them answers. */
 export async function examinePatroniMember(
@@ -116,30 +116,14 @@ export type PatroniFacts = {
   /** From the configuration in etcd, or else from the member's own file; null if neither provides it. */
   readonly usesRewind: boolean | null;
   /** Read with SQL; null if Postgres does not answer. */
-  readonly postgres: {
-    readonly inRecovery: boolean;
-    readonly dataChecksums: boolean;
-    readonly walLogHints: boolean;
-    readonly archiveFailing: boolean;
-    /** Values as SHOW prints them, with units. */
-    readonly settings: Readonly<Record<string, string>>;
-    readonly slots: readonly {
-      readonly name: string;
-      readonly active: boolean;
-      readonly walStatus: string | null;
-      readonly heldBytes: number | null;
-      /** Approximate time when the slot was last read, in epoch ms; null if unknown. */
-      readonly since: number | null;
-    }[];
-    /** The maximum WAL that a slot may retain; null if unlimited. */
-    readonly slotLimitBytes: number | null;
-  } | null;
+  readonly postgres: PostgresFacts | null;
   /** The result of `patronictl version` in the container; null if it was not run. */
   readonly patronictl: { readonly works: boolean; readonly lastOutputLine: string } | null;
 };
 
 export const patroniDoctor: SystemDoctor<PatroniFacts> = {
   checks: [...patroniChecks, ...patroniReplicationChecks, ...patroniWalChecks, ...patroniSlotChecks],
+  brokenReplicas: nonStreamingReplicas,
   read: (member, { members, readFailures }) =>
     examinePatroniMember(member, isFirstOfImage(member, members), readFailures),
 };

@@ -1,4 +1,5 @@
-import type { Drill, DrillExpectation, DrillFacts, StackState } from '../../kit/drills/types.ts';
+import type { StackState } from '../../../model/view.ts';
+import type { Drill, DrillExpectation, DrillFacts } from '../../kit/drills/types.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
 

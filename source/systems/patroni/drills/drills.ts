@@ -1,5 +1,5 @@
 import { compareByName } from '../../../base/topology.ts';
-import type { PatroniReport } from '../../../stack/report.ts';
+import type { StackState } from '../../../model/view.ts';
 import {
   type DrillSupport,
   expectNewLeader,
@@ -11,9 +11,9 @@ import {
   nothingToUndo,
   optionalNameToList,
 } from '../../kit/drills/drill-support.ts';
-import type { StackState } from '../../kit/drills/types.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
+import type { PatroniReport } from '../types.ts';
 import { adaptPatroniDrill } from './adapt.ts';
 import { maxDemotionDelayMs, predictPatroniDowntime } from './predict.ts';
 
@@ -145,7 +145,7 @@ export const patroniDrills: DrillSupport = {
   blockers: findDrillObstacles,
   adapt: adaptPatroniDrill,
   preInjectionFacts: async (access) => ({
-    leaseLeftMs: await (await import('../probes/leader-key.ts')).readLeaderLeaseLeftMs(access),
+    leaseLeftMs: await (await import('../dcs/etcd/leader-key.ts')).readLeaderLeaseLeftMs(access),
   }),
   predict: predictPatroniDowntime,
   stopsByMs: (state) => maxDemotionDelayMs(effectivePatroniSettings(state)),

@@ -1,6 +1,4 @@
 import { plural } from '../../../base/format.ts';
-import type { PatroniSettings } from '../../../base/probe-results.ts';
-import { parseSyncStandbyNames } from '../../../base/tolerance.ts';
 import {
   assessEtcdFaultImpact,
   defaultElectionTimeoutMs,
@@ -19,9 +17,11 @@ import {
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
+import { parseSyncStandbyNames } from '../../postgres/sync-standby-names.ts';
 import { describeSlotLoss } from '../logical-slots.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
+import type { PatroniSettings } from '../types.ts';
 
 type PredictionSettings = ReturnType<typeof effectivePatroniSettings>;
 

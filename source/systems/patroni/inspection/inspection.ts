@@ -1,6 +1,6 @@
 import { plural } from '../../../base/format.ts';
-import type { PatroniReport } from '../../../stack/report.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
 import {
   type EntryPoint,
   type FailoverObstacle,
@@ -12,14 +12,10 @@ import {
   type SystemFindings,
   type SystemInspection,
 } from '../../kit/inspection.ts';
-import type { ExaminedMember } from '../../system.ts';
-import { patroniDiscovery } from '../discovery.ts';
-import { hasNofailoverTag } from '../failover-candidates.ts';
-import { withPostgresClient } from '../probes/query-once.ts';
-import { findCandidateObstacle } from './candidates.ts';
-import { type CatalogLogin, type LeaderFacts, readLeaderFacts } from './catalogs.ts';
-import { knownPostgresErrors, outcomeOfReadOnly, probeAsClient } from './client-probe.ts';
-import { findHbaRejection, type RemoteClient } from './hba.ts';
+import { findCandidateObstacle } from '../../postgres/inspection/candidates.ts';
+import { type CatalogLogin, type LeaderFacts, readLeaderFacts } from '../../postgres/inspection/catalogs.ts';
+import { knownPostgresErrors, outcomeOfReadOnly, probeAsClient } from '../../postgres/inspection/client-probe.ts';
+import { findHbaRejection, type RemoteClient } from '../../postgres/inspection/hba.ts';
 import {
   applicationLoginsTo,
   distinctLogins,
@@ -28,7 +24,11 @@ import {
   maxLogins,
   postgresPortsOf,
   sourceAddressOf,
-} from './logins.ts';
+} from '../../postgres/inspection/logins.ts';
+import { withPostgresClient } from '../../postgres/query-once.ts';
+import { patroniDiscovery } from '../discovery.ts';
+import { hasNofailoverTag } from '../failover-candidates.ts';
+import type { PatroniReport } from '../types.ts';
 import { readPatroniSettings } from './settings.ts';
 
 /** PostgreSQL stops assigning transaction IDs shortly before this age (manual, "Preventing Transaction ID Wraparound"). */

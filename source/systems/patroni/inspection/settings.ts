@@ -1,7 +1,7 @@
 import type { MemberAccess } from '../../../engine/types.ts';
 import { type LeaderSettings, probeTimeoutMs } from '../../kit/inspection.ts';
+import { withPostgresClient } from '../../postgres/query-once.ts';
 import { fetchPatroniJson } from '../actions/rest.ts';
-import { withPostgresClient } from '../probes/query-once.ts';
 
 /** Text settings are left out, because they hold each member's own paths and addresses, and may hold secrets. */
 const settingsQuery = `select name, current_setting(name) as value from pg_settings

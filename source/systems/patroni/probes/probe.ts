@@ -1,11 +1,5 @@
 import { startCountdown } from '../../../base/countdown.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type {
-  PatroniClusterView,
-  PatroniHistoryEntry,
-  PatroniProbeResult,
-  PatroniSettings,
-} from '../../../base/probe-results.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
@@ -23,6 +17,7 @@ import {
   type UnknownRecord,
 } from '../../kit/fields.ts';
 import { openMemberHttpClient } from '../../kit/http.ts';
+import type { PatroniClusterView, PatroniHistoryEntry, PatroniProbeResult, PatroniSettings } from '../types.ts';
 import { parsePatroniSettings } from './settings.ts';
 
 const slowEveryMs = 10_000;

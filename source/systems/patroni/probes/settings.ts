@@ -1,7 +1,7 @@
-import type { PatroniSettings } from '../../../base/probe-results.ts';
-import type { StackState } from '../../kit/drills/types.ts';
+import type { StackState } from '../../../model/view.ts';
 import { isUnknownRecord, numberOrNull, recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { isOlderVersion } from '../../kit/version.ts';
+import type { PatroniSettings } from '../types.ts';
 
 /**
  * Parses the body of `/config`, which holds only explicit settings. Returns null if it is not an object (502: the DCS

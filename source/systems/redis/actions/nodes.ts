@@ -1,6 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
-import type { RedisProbeResult } from '../../../base/probe-results.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { arrayOrEmpty, numberOrNull, stringOrEmpty } from '../../kit/fields.ts';
@@ -9,6 +8,7 @@ import { parseRedisInfo } from '../probes/probe.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { readSoleMasterName } from '../sentinel/failover.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
+import type { RedisProbeResult } from '../types.ts';
 
 const timeoutMs = 1_000;
 

@@ -2,6 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import { mostFrequent } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { pollUntil, retryOnce } from '../../kit/poll.ts';
+import type { RedisSwitchoverUndo } from '../../kit/types.ts';
 import {
   demoteToReplica,
   findMonitoredRedisNodes,
@@ -17,13 +18,7 @@ import {
   setReplicaPriority,
 } from './nodes.ts';
 
-type Priorities = readonly { readonly member: string; readonly priority: number }[];
-/** The journal's undo entry for the temporary changes made by a planned switchover. */
-export type RedisSwitchoverUndo = {
-  readonly op: 'redis-settle';
-  readonly name: string;
-  readonly priorities: Priorities;
-};
+type Priorities = RedisSwitchoverUndo['priorities'];
 
 /** Builds the undo entry from each Redis server's `replica-priority`. @throws StackError if a server does not answer */
 export async function createRedisSwitchoverUndo(access: readonly MemberAccess[]): Promise<RedisSwitchoverUndo> {

@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../base/format.ts';
+import type { OpenProbe } from '../../kit/connection.ts';
 import { arrayOrEmpty, numberOrZero } from '../../kit/fields.ts';
 import type { ClientQueries, RefusalCounter } from '../../kit/sessions.ts';
-import type { OpenProbe } from '../../system.ts';
 import { createRedisCommandProbe, parseInfoReply } from '../probes/client.ts';
 import { openRedisSession } from '../probes/session.ts';
 import { openLargestKeysProbe } from './keys.ts';

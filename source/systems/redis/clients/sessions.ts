@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
 import { hostOfAddress } from '../../../base/members.ts';
 import { redactRedisCommand } from '../../../base/redact/arguments.ts';
+import type { OpenProbe } from '../../kit/connection.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import type { Session, SlowCommand } from '../../kit/sessions.ts';
-import type { OpenProbe } from '../../system.ts';
 import { createRedisCommandProbe, parseInfoReply, parseKeyValuePairs } from '../probes/client.ts';
 
 /** CLIENT LIST blocks the server while it builds the list, which takes about 1 ms for this many clients. */

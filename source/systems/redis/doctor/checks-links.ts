@@ -1,8 +1,8 @@
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
-import { nonReplicatingRedisNodes } from '../../kit/facts-logs.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import { diagnoseReplicationFromLog } from '../../kit/facts-state.ts';
 import type { CrashCause } from '../../kit/restart-causes.ts';
-import { diagnoseReplicationFromLog } from '../../patroni/doctor/checks-streams.ts';
+import type { RedisRow } from '../types.ts';
 
 const replication = 'redis src/replication.c';
 
@@ -110,3 +110,11 @@ function findBrokenReplicationLinks({ stackState, lastLogLines }: DoctorFacts): 
     return [{ level: 'bad', subject: row.name, text, how, fix }];
   });
 }
+
+/** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
+export const nonReplicatingRedisNodes = (stackState: DoctorFacts['stackState']): readonly RedisRow[] =>
+  (stackState?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
+    reading === 'ok'
+      ? role === 'slave' && link === 'down'
+      : reading === 'failed' && name !== stackState?.report.redis?.master,
+  );

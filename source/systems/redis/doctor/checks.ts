@@ -1,14 +1,10 @@
 import { formatDuration, formatList } from '../../../base/format.ts';
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
-import {
-  countSystemMembers,
-  fixableVerdictProblems,
-  probeResultsOf,
-  redisFactsByReplicationSet,
-} from '../../kit/facts-state.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import { countSystemMembers, fixableVerdictProblems, probeResultsOf } from '../../kit/facts-state.ts';
 import type { SystemDoctor } from '../../system.ts';
-import { redisReplicationLinkChecks } from './checks-links.ts';
+import { findRedisReplicationSets } from '../replication-sets.ts';
+import { nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';
 import { type RedisFacts, readRedisFacts } from './examine.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
@@ -158,6 +154,14 @@ function findWritableReplicas(redis: readonly RedisFacts[]): readonly CheckProbl
 
 export const redisDoctor: SystemDoctor<RedisFacts> = {
   checks: [...redisChecks, ...redisReplicationLinkChecks],
+  brokenReplicas: nonReplicatingRedisNodes,
   read: ({ access }, { readFailures }) =>
     readFailures.attempt(`Settings of ${access.member.name}`, () => readRedisFacts(access)),
 };
+
+/** Groups the Redis nodes into replication sets, whose nodes hold the same data and can replace each other. */
+function redisFactsByReplicationSet(facts: Pick<DoctorFacts, 'stackState' | 'redis'>): readonly RedisFacts[][] {
+  const { stackState, redis } = facts;
+  const sets = stackState === null ? [] : findRedisReplicationSets(stackState.snapshot);
+  return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
+}

@@ -1,5 +1,6 @@
 import { optionValue } from '../../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
 import { numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import {
   type EntryPoint,
@@ -10,7 +11,6 @@ import {
   type SystemFindings,
   type SystemInspection,
 } from '../../kit/inspection.ts';
-import type { ExaminedMember } from '../../system.ts';
 import { redisDiscovery } from '../discovery.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { findCandidateObstacle } from './candidates.ts';

@@ -1,6 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { Snapshot } from '../../../stack/snapshot.ts';
+import type { Snapshot } from '../../../model/snapshot.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
 import { errorMessageOf } from '../../kit/failures.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import {
@@ -10,7 +11,6 @@ import {
   probePassed,
   type SystemInspection,
 } from '../../kit/inspection.ts';
-import type { ExaminedMember } from '../../system.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { knownRedisErrors, skipIfNotPermitted, withRedisSession } from './client-probe.ts';
 import { findDeniedCommand, supportsAclDryrun } from './sentinel-rights.ts';

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import type { Snapshot } from '../../../stack/snapshot.ts';
+import type { Snapshot } from '../../../model/snapshot.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import type { LeaderSettings } from '../../kit/inspection.ts';
 import type { RedisCommand } from '../probes/client.ts';

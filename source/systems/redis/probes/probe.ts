@@ -1,8 +1,8 @@
-import type { RedisClusterView, RedisProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import { numberOrNull, numberOrZero } from '../../kit/fields.ts';
+import type { RedisClusterView, RedisProbeResult } from '../types.ts';
 import {
   openRedisClient,
   parseInfoReply,

@@ -1,9 +1,10 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
+import type { StackState } from '../../../model/view.ts';
 import { findMemberAccess, respondingMemberNames } from '../../kit/actions/targets.ts';
 import { stringOrEmpty } from '../../kit/fields.ts';
 import { createActionPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies, StackState } from '../../kit/types.ts';
+import type { Action, ActionDependencies } from '../../kit/types.ts';
 import { openRedisSession } from '../probes/session.ts';
 
 const queryTimeoutMs = 2_000;

@@ -1,6 +1,4 @@
-import type { Fact } from '../../../base/events.ts';
-import type { ChangeEvent } from '../../../stack/differences.ts';
-import type { SentinelReport } from '../../../stack/report.ts';
+import type { ChangeEvent, Fact } from '../../../base/events.ts';
 import { createChangeEvent, pairRowsByName } from '../../kit/changes.ts';
 import type { FactInterpretation } from '../../system.ts';
 import {
@@ -9,6 +7,7 @@ import {
   masterDownFlagEvent,
   sentinelTiltEvent,
 } from './event-builders.ts';
+import type { SentinelReport } from './types.ts';
 
 /** Lists changes in the Sentinels' view of the master (identity, s_down, o_down) and in their ability to fail over. */
 export function diffSentinelReports(old: SentinelReport, now: SentinelReport): ChangeEvent[] {

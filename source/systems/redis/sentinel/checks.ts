@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { formatDuration, formatList } from '../../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
-import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { sentinelQuorumChecks } from './checks-votes.ts';

@@ -1,6 +1,6 @@
+import type { ChangeEvent } from '../../../base/events.ts';
 import { formatList } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import type { ChangeEvent } from '../../../stack/differences.ts';
 import { createChangeEvent, eventFactFields } from '../../kit/changes.ts';
 
 export type SentinelDownFlag = 'sdown' | 'odown';

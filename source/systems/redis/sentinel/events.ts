@@ -1,6 +1,5 @@
 import type { PushNotification } from '../../../base/events.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { SentinelMaster } from '../../../base/probe-results.ts';
 import type { Member } from '../../../base/topology.ts';
 import { createChangeEvent } from '../../kit/changes.ts';
 import {
@@ -12,6 +11,7 @@ import {
   sentinelTiltEvent,
 } from './event-builders.ts';
 import { masterEventFormatters, splitSentinelMessage } from './messages.ts';
+import type { SentinelMaster } from './types.ts';
 
 export type SentinelEvent = NonNullable<PushNotification['event']>;
 

@@ -1,8 +1,8 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
-import type { ExaminedMember } from '../../system.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { redisReplyToObject } from './probe.ts';

@@ -1,4 +1,3 @@
-import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
@@ -10,6 +9,7 @@ import {
   type RedisCommand,
   translateRedisError,
 } from '../probes/client.ts';
+import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from './types.ts';
 
 const quorumCheckIntervalMs = 5000;
 

@@ -1,19 +1,21 @@
 import { formatDuration, formatList, plural, sanitizeLine } from '../../../base/format.ts';
 import { worstLevelOf } from '../../../base/levels.ts';
-import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
+import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
+import type { ProbedMember } from '../../../model/by-system.ts';
+import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../../model/member-reasons.ts';
 import {
   addMemberAvailability,
   commonRowFields,
   isKnownDown,
   isStartingOrPending,
   type MemberWithAvailability,
-} from '../../../base/presence.ts';
-import type { RedisProbeResult, SentinelPeer, SentinelProbeResult } from '../../../base/probe-results.ts';
-import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
-import type { Reason, ReasonCode, SentinelReport, SentinelRow } from '../../../stack/report.ts';
-import type { ProbedMember, Snapshot } from '../../../stack/snapshot.ts';
-import type { StackState } from '../../kit/drills/types.ts';
+} from '../../../model/presence.ts';
+import type { Reason, ReasonCode } from '../../../model/report.ts';
+import type { Snapshot } from '../../../model/snapshot.ts';
+import type { StackState } from '../../../model/view.ts';
+import type { RedisProbeResult } from '../types.ts';
+import type { SentinelPeer, SentinelProbeResult, SentinelReport, SentinelRow } from './types.ts';
 
 type RedisMember = ProbedMember<RedisProbeResult>;
 type SentinelNode = MemberWithAvailability<ProbedMember<SentinelProbeResult>>;

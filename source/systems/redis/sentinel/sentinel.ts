@@ -1,5 +1,3 @@
-import type { SentinelProbeResult } from '../../../base/probe-results.ts';
-import type { SentinelReport } from '../../../stack/report.ts';
 import { latencyMetric } from '../../kit/metrics.ts';
 import type { System } from '../../system.ts';
 import { splitRedisByMaster } from '../clusters.ts';
@@ -8,6 +6,7 @@ import { sentinelPeerReports } from '../pane.ts';
 import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
 import type { SentinelFacts } from './examine.ts';
 import { assessSentinel, type SentinelConsensus } from './rules.ts';
+import type { SentinelProbeResult, SentinelReport } from './types.ts';
 
 type Sentinel = {
   probeResults: { sentinel: SentinelProbeResult };
@@ -15,6 +14,12 @@ type Sentinel = {
   shared: SentinelConsensus;
   doctorFacts: SentinelFacts;
 };
+
+declare module '../../../base/system-types.ts' {
+  interface CoreTypesBySystem {
+    readonly sentinel: Sentinel;
+  }
+}
 
 export const sentinel: System<Sentinel> = {
   title: 'Sentinel',

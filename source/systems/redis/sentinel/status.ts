@@ -1,7 +1,7 @@
 import * as format from '../../../base/format.ts';
-import type { SentinelReport, SentinelRow } from '../../../stack/report.ts';
 import { cell, rightAlignedCell } from '../../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../../kit/status.ts';
+import type { SentinelReport, SentinelRow } from './types.ts';
 
 const masterStatusOf = ({ odown, sdown }: SentinelRow) =>
   odown ? 'o_down' : sdown ? 's_down' : sdown === null ? null : 'up';

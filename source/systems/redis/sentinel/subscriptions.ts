@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
-import type { SentinelMaster } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import { openRedisClient } from '../probes/client.ts';
 import { createSentinelEventReader, type SentinelEvent } from './events.ts';
 import { parseSentinelStatus, sentinelStatusCommands } from './probe.ts';
+import type { SentinelMaster } from './types.ts';
 import { maintainSentinelSubscription } from './watch.ts';
 
 const timeoutMs = 1_000;

@@ -3,7 +3,7 @@ import type { PushNotification } from '../../../base/events.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { errorMessageOf } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
-import type { LeaderKeyWatch } from '../../patroni/probes/watch-leader-key.ts';
+import type { FailoverSubscription } from '../../system.ts';
 import { openRedisClient, type RedisClient } from '../probes/client.ts';
 import { createSentinelDeduplicator, interpretSentinelMessage } from './messages.ts';
 
@@ -20,7 +20,7 @@ const retryMs = 1_000;
 export async function watchSentinelFailover(
   access: readonly MemberAccess[],
   emit: (push: PushNotification) => void,
-): Promise<LeaderKeyWatch> {
+): Promise<FailoverSubscription> {
   const redis = access.filter(({ member }) => member.system === 'redis').map(({ member }) => member);
   const closing = new AbortController();
   const sentinels = new Map<string, string>();

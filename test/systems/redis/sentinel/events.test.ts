@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { SentinelMaster } from '../../../../source/base/probe-results.ts';
 import { createSentinelEventReader } from '../../../../source/systems/redis/sentinel/events.ts';
+import type { SentinelMaster } from '../../../../source/systems/redis/sentinel/types.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { matchingCode } from '../../../helpers/code-matchers.ts';
 

@@ -1,0 +1,3 @@
+export const alertReceiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command'] as const;
+
+export type AlertReceiverKind = (typeof alertReceiverKinds)[number];

@@ -1,0 +1,76 @@
+import { formatList } from '../base/format.ts';
+import type { Level } from '../base/levels.ts';
+import type { SystemName } from '../base/topology.ts';
+import type { ProbedMember } from './by-system.ts';
+import { isStartingOrPending, type MemberWithAvailability, memberProblemOf } from './presence.ts';
+import type { Reason, ReasonCode } from './report.ts';
+import type { Snapshot } from './snapshot.ts';
+
+type AnyMember = MemberWithAvailability<ProbedMember<unknown>>;
+
+export function createReason(code: ReasonCode, level: Level, member: string | null, text: string): Reason {
+  const system = code.split('.', 1)[0] as Reason['system'];
+  return { system, ...(member === null ? {} : { member }), level, code, text };
+}
+
+/** Formats a member's name with its role: `patroni2 (leader)`. */
+export const nameWithRole = (name: string, role: string | null): string => (role === null ? name : `${name} (${role})`);
+
+export type MemberReasonOptions<M> = {
+  readonly system: SystemName;
+  readonly role: (member: M) => string | null;
+  /** True if no member of the system can be read; an unresponsive member is then `unknown` instead of `degraded`. */
+  readonly isSystemUnknown: boolean;
+  /** How many more members may fail. It is appended to the reason for the first failed member; null omits it. */
+  readonly canLose: number | null;
+  /** Collective name for members that do not form a cluster, such as `the Sentinels`. */
+  readonly groupName?: string;
+  /** Returns a custom level, message ending and code for a member such as the leader; null to use the defaults. */
+  readonly override?: (member: M) => (Pick<Reason, 'level'> & { ending: string; code?: ReasonCode }) | null;
+};
+
+/** Returns one verdict reason for each member that does not respond normally. */
+export function memberProblemReasons<M extends AnyMember>(
+  members: readonly M[],
+  options: MemberReasonOptions<M>,
+): readonly Reason[] {
+  let isToleranceShown = options.canLose === null;
+  const failing = members.flatMap((member) => {
+    const problem = isStartingOrPending(member) ? null : memberProblemOf(member);
+    if (problem === null) return [];
+    const code: ReasonCode = `${options.system}.member-${problem[0]}`;
+    const text = `${nameWithRole(member.name, options.role(member))} ${problem[1]}`;
+    const special = options.override?.(member) ?? null;
+    if (special !== null) return createReason(special.code ?? code, special.level, member.name, text + special.ending);
+    const isUnknown = options.isSystemUnknown && member.presence !== 'gone';
+    const showsTolerance = !isToleranceShown && !isUnknown && member.presence !== 'current';
+    isToleranceShown ||= showsTolerance;
+    const ending = showsTolerance ? toleranceSuffix(options.canLose, options.groupName) : '';
+    return createReason(code, isUnknown ? 'unknown' : 'degraded', member.name, text + ending);
+  });
+  return [...failing, ...startupReasons(options.system, members, options.isSystemUnknown)];
+}
+
+/** Returns one reason for all members that are starting, and one for all members that have not been polled yet. */
+function startupReasons(system: SystemName, members: readonly AnyMember[], isUnknown: boolean): readonly Reason[] {
+  return (['starting', 'pending'] as const).flatMap((presence) => {
+    const names = members.filter((member) => member.presence === presence).map((member) => member.name);
+    if (names.length === 0) return [];
+    const [member, is, has] = names.length === 1 ? [names[0] ?? null, 'is', 'has'] : [null, 'are', 'have'];
+    const level = isUnknown ? 'unknown' : 'degraded';
+    const list = formatList(names);
+    return presence === 'starting'
+      ? createReason(`${system}.member-starting`, level, member, `${list} ${is} starting`)
+      : createReason(`${system}.member-not-polled`, 'unknown', member, `${list} ${has} not been polled yet`);
+  });
+}
+
+const toleranceSuffix = (canLose: number | null, group = 'the cluster'): string =>
+  canLose ? `; ${group} can lose ${canLose} more` : `; ${group} cannot lose another member`;
+
+/** Whether the last inspection found a failover obstacle or a recurring error in a member. */
+export const hasFailoverObstacle = ({ evidence }: Snapshot, system: SystemName, name: string): boolean =>
+  evidence?.reasons.some(
+    ({ code, member }) =>
+      member === name && (code === `${system}.failover-obstacle` || code === `${system}.recurring-error`),
+  ) ?? false;

@@ -1,0 +1,151 @@
+import { type ErrorFields, errorCodeOf } from '../base/errors.ts';
+import { formatDuration, sanitizeLine } from '../base/format.ts';
+import { type Reading, readingAgeMs } from '../base/reading.ts';
+import type { Container } from '../base/topology.ts';
+import type { ProbedMember } from './by-system.ts';
+import type { MemberRowBase } from './report.ts';
+import type { Snapshot } from './snapshot.ts';
+
+/**
+ * A member's availability, which decides whether its reported status is trusted.
+ * current: responded recently. late: a response is overdue; its last status is still used, but it is not healthy.
+ * pending: not polled yet. starting: its container is starting. refusing: its container runs but refuses connections.
+ * silent: does not respond to us, but may still serve others. gone: certainly down (stopped, paused or missing).
+ */
+export type MemberAvailability = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
+
+/** A member with its container and its availability (`presence`), as input for the verdict rules. */
+export type MemberWithAvailability<P extends ProbedMember<unknown>> = P & {
+  readonly containerInfo: Container | null;
+  readonly presence: MemberAvailability;
+  /** The member's current or recent status; null if it is too old to be trusted. */
+  readonly status: NonNullable<P['reading']['value']> | null;
+  readonly silentMs: number | null;
+};
+
+export function addMemberAvailability<P extends ProbedMember<unknown>>(
+  members: readonly P[],
+  snapshot: Snapshot,
+): readonly MemberWithAvailability<P>[] {
+  const byContainer = new Map(snapshot.containers.map((row) => [row.name, row]));
+  return members.map((member) => {
+    const containerInfo = byContainer.get(member.container) ?? null;
+    const presence = classifyAvailability(member.reading, containerInfo);
+    const isTrusted = presence === 'current' || presence === 'late';
+    const status = (isTrusted ? member.reading.value : null) as MemberWithAvailability<P>['status'];
+    return { ...member, containerInfo, presence, status, silentMs: readingAgeMs(member.reading, snapshot.at) };
+  });
+}
+
+/** Determines a member's availability from its reading and its container. `container` is null if it is unknown. */
+export function classifyAvailability(reading: Reading<unknown>, container: Container | null): MemberAvailability {
+  if (reading.status === 'absent' || (container !== null && container.state !== 'running')) return 'gone';
+  if (reading.status === 'ok') return reading.value === null ? 'pending' : 'current';
+  // The last response, if there is one, is from before the container last started.
+  if (container?.health === 'starting' && (reading.at === null || reading.at < (container.startedAt ?? 0)))
+    return 'starting';
+  if (reading.status === 'stale') return reading.value === null ? 'pending' : 'late';
+  const kind = reading.problem?.kind;
+  return kind === 'refused' || kind === 'closed' ? 'refusing' : 'silent';
+}
+
+/** Whether the member is known to be down: its container is not running or it refuses connections. */
+export const isKnownDown = (member: { readonly presence: MemberAvailability }): boolean =>
+  member.presence === 'gone' || member.presence === 'refusing';
+
+/** Whether the member is not expected to respond yet, because it is starting or has not been polled. */
+export const isStartingOrPending = (member: { readonly presence: MemberAvailability }): boolean =>
+  member.presence === 'starting' || member.presence === 'pending';
+
+/** The last part of a reason code (`down` in `etcd.member-down`), and the text that follows the member's name. */
+type MemberProblem = readonly [code: string, text: string];
+
+/** Returns the problem of a member that has been polled; null if the member is healthy. */
+export function memberProblemOf(member: MemberWithAvailability<ProbedMember<unknown>>): MemberProblem | null {
+  const isClosed = member.reading.problem?.kind === 'closed';
+  switch (member.presence) {
+    case 'current':
+      return member.containerInfo?.health === 'unhealthy' ? ['unhealthy', 'answers, but its health check fails'] : null;
+    case 'gone':
+      return ['down', describeContainerProblem(member.containerInfo)];
+    case 'refusing':
+      return ['refusing', isClosed ? 'closes connections without answering' : 'refuses connections'];
+    default:
+      return describeUnresponsive(member.reading, member.silentMs);
+  }
+}
+
+/** Text to follow the name of a member that requires a password when none was discovered. */
+export const passwordNotFoundText = 'requires a password, but none was found';
+
+function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | null): MemberProblem {
+  const message = sanitizeLine(problem?.message ?? '');
+  // Problems in old recordings have no error code, so the message is checked too.
+  const lacksPassword = problem?.code === 'unauthorized.no-password' || message.endsWith('and none was found');
+  switch (problem?.kind) {
+    case 'unauthorized':
+      return ['unauthorized', lacksPassword ? passwordNotFoundText : `rejected the credentials: ${message}`];
+    case 'garbage':
+      return ['error', `sent an invalid response: ${message}`];
+    case 'unreachable':
+      return ['unreachable', `is unreachable from this machine: ${message}`];
+    case 'rejected':
+      return ['error', `rejected the status query: ${message}`];
+    case 'timeout':
+    case undefined:
+      if (silentMs === null) return ['unresponsive', 'has never answered'];
+      return ['unresponsive', `has not answered for ${formatDuration(silentMs)}`];
+    default:
+      return ['error', `cannot be polled: ${message}`];
+  }
+}
+
+/** Describes why a container is not running, as text to follow its name. */
+export function describeContainerProblem(container: Container | null): string {
+  const exit = container?.exitCode == null ? '' : ` (exit ${container.exitCode})`;
+  switch (container?.state) {
+    case 'exited':
+      return `is stopped${exit}`;
+    case 'paused':
+      return 'is paused';
+    case 'restarting':
+      return `keeps restarting${exit}`;
+    case 'created':
+      return 'has not been started';
+    case 'dead':
+      return `is dead${exit}`;
+    case 'removing':
+      return 'is being removed';
+    case 'running':
+      return 'cannot be polled';
+    default:
+      return 'is missing: its container does not exist';
+  }
+}
+
+/** Returns the fields that all rows of a system's member table have in common. */
+export function commonRowFields(member: MemberWithAvailability<ProbedMember<unknown>>, now: number): MemberRowBase {
+  return {
+    name: member.name,
+    reading: member.reading.status,
+    ageMs: member.silentMs,
+    ...rowErrorFields(member.reading, member.containerInfo, now),
+    container: member.container,
+    via: member.via,
+  };
+}
+
+/** Explains why a reading is not ok, or returns no fields. A container that is not running is reported first. */
+export function rowErrorFields(reading: Reading<unknown>, container: Container | null, now: number): ErrorFields {
+  const { status, problem, at } = reading;
+  if (status === 'ok') return {};
+  if (container !== null && container.state !== 'running') {
+    const exit = container.state === 'exited' && container.exitCode !== null ? ` (${container.exitCode})` : '';
+    const ago = container.finishedAt == null ? '' : ` ${formatDuration(now - container.finishedAt)} ago`;
+    const state = container.state === 'missing' ? 'is missing' : `${container.state}${exit}${ago}`;
+    return { error: `container ${state}`, code: `not-running.${container.state}` };
+  }
+  if (problem !== null) return { error: sanitizeLine(problem.message), code: errorCodeOf(problem) };
+  if (at === null) return { error: 'not polled yet', code: 'precondition.not-polled' };
+  return { error: 'the response is overdue', code: 'timeout.late' };
+}

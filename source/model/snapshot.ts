@@ -1,0 +1,71 @@
+import { type ErrorCode, errorCodeOf, type Problem, StackError } from '../base/errors.ts';
+import type { HeartbeatState } from '../base/heartbeat.ts';
+import type { Reading } from '../base/reading.ts';
+import type { Container, DashboardServer, SystemName } from '../base/topology.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
+import type { HostStatus } from '../engine/types.ts';
+import type { BySystem, MembersBySystem } from './by-system.ts';
+import type { Evidence } from './evidence.ts';
+
+/** A client that is still connected to the former leader and has no connection to the current leader. */
+export type StrandedClient = {
+  readonly client: string;
+  readonly system: string;
+  readonly connections: number;
+  readonly member: string;
+  readonly leader: string;
+  /** The client was seen trying to write to the former leader. */
+  readonly writes?: true;
+};
+
+/** A fault or a temporary change whose undo has not been confirmed: an entry that was left in the fault journal. */
+export type UnhealedFault = {
+  readonly what: string;
+  /** Epoch ms; null if unknown. */
+  readonly since: number | null;
+  /** Why the last attempt to undo it failed. */
+  readonly error?: string;
+  readonly code?: ErrorCode;
+};
+
+export type EngineConnectionStatus = {
+  readonly state: 'connected' | 'reconnecting';
+  /** `Docker 20.10.24`, `Podman 5.2`; null before the first answer. */
+  readonly version: string | null;
+  /** When the connection entered this state, in epoch ms. */
+  readonly since: number;
+  readonly problem: Problem | null;
+  /** The state of each engine if there are several, as long as at least one responds. */
+  readonly hosts?: readonly HostStatus[];
+};
+
+/**
+ * Everything known at one moment: immutable, JSON-serialisable and free of secrets. The UI and `status --json` show the
+ * report derived from it, and a recording is a sequence of snapshots. Each system's members are under the system's name.
+ */
+export type Snapshot = {
+  readonly schema: 1;
+  /** Epoch ms. */
+  readonly at: number;
+  readonly intervalMs: number;
+  readonly engine: EngineConnectionStatus;
+  readonly stack: string;
+  readonly profile: string | null;
+  readonly containers: readonly (Container & { readonly usage: Reading<ResourceUsageSample> })[];
+  /** Absent if no client is stranded or the check has not run. */
+  readonly stranded?: readonly StrandedClient[];
+  readonly unhealed?: readonly UnhealedFault[];
+  /** Absent if the `observe` monitoring containers are not running. */
+  readonly graphs?: DashboardServer;
+  /** Maps client addresses, as the members report them, to container names. */
+  readonly clients?: Readonly<Record<string, string>>;
+  /** The result of the last inspection; absent if there has been none. */
+  readonly evidence?: Evidence;
+  /** Results of the heartbeat writes; absent if none are sent. */
+  readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
+} & BySystem<MembersBySystem>;
+
+/** @throws StackError `usage` if a project file or `--cluster` is invalid, so that the stack does not just look missing */
+export function assertValidProjectFiles({ engine: { problem } }: Snapshot): void {
+  if (problem?.kind === 'usage') throw new StackError(errorCodeOf(problem), problem.message);
+}

@@ -1,0 +1,121 @@
+import { startCountdown } from '../../../../base/countdown.ts';
+import { StackError } from '../../../../base/errors.ts';
+import type { MemberAccess } from '../../../../engine/types.ts';
+import {
+  type EtcdGateway,
+  etcdPrefixRange,
+  fromBase64,
+  openEtcdGateway,
+  toBase64,
+} from '../../../etcd/probes/gateway.ts';
+import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../kit/fields.ts';
+import { openMemberHttpClient } from '../../../kit/http.ts';
+
+/** The location and contents of Patroni's leader key in etcd (patroni/dcs/__init__.py). */
+export type PatroniLeaderKey = {
+  /** The prefix of the `leader`, `sync`, `failover` and `history` keys, such as `/service/paws/`. */
+  readonly prefix: string;
+  /** Patroni's name for the leader; null if no member holds the key. */
+  readonly leader: string | null;
+  /** Decimal id of the key's lease; null if it has none. */
+  readonly lease: string | null;
+  /** The etcd revision at which the key was read, and the cluster id. Revisions are only comparable within a cluster. */
+  readonly revision: string;
+  readonly cluster: string;
+};
+
+const gatewaysOf = (access: readonly MemberAccess[]): readonly EtcdGateway[] =>
+  access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null).map(openEtcdGateway);
+
+/**
+ * Returns the time left on the leader key's lease in ms, or null if no etcd member reports it within 500 ms. etcd
+ * rounds down to whole seconds, so up to 1000 ms more may be left.
+ */
+export async function readLeaderLeaseLeftMs(access: readonly MemberAccess[]): Promise<number | null> {
+  const gateways = gatewaysOf(access);
+  const timeoutMs = 500;
+  const close = () => {
+    for (const gateway of gateways) gateway.close();
+  };
+  const stop = startCountdown(timeoutMs, close);
+  try {
+    const scope = await fetchPatroniScope(access, timeoutMs);
+    return await Promise.any(
+      gateways.map(async (gateway) => {
+        const { lease } = await readLeaderKey(gateway, scope, timeoutMs);
+        if (lease === null) throw new StackError('rejected.no-lease', `${gateway.subject} has no leader lease`);
+        const answer = await gateway.call('/v3/lease/timetolive', { ID: lease }, timeoutMs);
+        const seconds = numberOrNull(answer.TTL);
+        // etcd omits a zero TTL from the JSON, and reports -1 for an expired lease.
+        if (seconds !== null && seconds < 0) throw new StackError('rejected.no-lease', 'the leader lease has expired');
+        return 1_000 * (seconds ?? 0);
+      }),
+    );
+  } catch {
+    return null;
+  } finally {
+    stop();
+    close();
+  }
+}
+
+/** Fetches Patroni's scope (cluster name) from any member. @throws StackError if none reports it within the timeout */
+export async function fetchPatroniScope(access: readonly MemberAccess[], timeoutMs: number): Promise<string> {
+  const members = access.filter(({ member }) => member.system === 'patroni');
+  const requests = members.map(async ({ endpoint, tls, member }) => {
+    if (endpoint === null) throw new StackError('unreachable', `${member.name} is unreachable`);
+    const client = openMemberHttpClient(endpoint, tls, member.name);
+    try {
+      const { body } = await client.get('/patroni', AbortSignal.timeout(timeoutMs));
+      const scope = stringOrEmpty(recordOrEmpty(recordOrEmpty(body).patroni).scope);
+      if (scope === '') throw new StackError('garbage', `${member.name} did not report its scope`);
+      return scope;
+    } finally {
+      client.close();
+    }
+  });
+  return Promise.any(requests).catch(() => {
+    throw new StackError('unreachable.no-scope', 'no Patroni member reported its scope (cluster name)');
+  });
+}
+
+/** Reads the leader key. If it is not under Patroni's default prefix, searches for the actual prefix. @throws StackError */
+export async function readLeaderKey(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<PatroniLeaderKey> {
+  const read = (at: string) => gateway.call('/v3/kv/range', { key: toBase64(`${at}leader`) }, timeoutMs);
+  let prefix = `/service/${scope}/`;
+  let answer = await read(prefix);
+  if (arrayOrEmpty(answer.kvs).length === 0) {
+    prefix = await findPrefix(gateway, scope, timeoutMs);
+    answer = await read(prefix);
+  }
+  const kv = recordOrEmpty(arrayOrEmpty(answer.kvs)[0]);
+  const lease = stringOrEmpty(kv.lease);
+  return {
+    prefix,
+    leader: fromBase64(kv.value) || null,
+    lease: lease === '' || lease === '0' ? null : lease,
+    revision: stringOrEmpty(recordOrEmpty(answer.header).revision),
+    cluster: etcdClusterIdOf(answer),
+  };
+}
+
+/** Returns the decimal id of the etcd cluster that sent the response. */
+export const etcdClusterIdOf = (answer: UnknownRecord): string =>
+  stringOrEmpty(recordOrEmpty(answer.header).cluster_id);
+
+/**
+ * Scans all keys for `/scope/initialize`, which exists even while there is no leader. The scan is paginated, because a
+ * shared etcd may hold very many keys. `timeoutMs` applies to each page.
+ */
+async function findPrefix(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<string> {
+  const range = { ...etcdPrefixRange('/'), keys_only: true, limit: '1000' };
+  for (;;) {
+    const answer = await gateway.call('/v3/kv/range', range, timeoutMs);
+    const keys = arrayOrEmpty(answer.kvs).map((kv) => stringOrEmpty(recordOrEmpty(kv).key));
+    const found = keys.map(fromBase64).find((key) => key.endsWith(`/${scope}/initialize`));
+    if (found !== undefined) return found.slice(0, -'initialize'.length);
+    if (answer.more !== true)
+      throw new StackError('rejected.no-patroni-keys', `${gateway.subject} has no keys for Patroni cluster ${scope}`);
+    range.key = Buffer.concat([Buffer.from(keys.at(-1) ?? '', 'base64'), Buffer.of(0)]).toString('base64');
+  }
+}

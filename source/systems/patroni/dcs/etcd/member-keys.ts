@@ -1,0 +1,47 @@
+import type { MemberAccess } from '../../../../engine/types.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../../etcd/probes/gateway.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty } from '../../../kit/fields.ts';
+import { parseEtcdJsonValue } from './patroni-keys.ts';
+
+const timeoutMs = 500;
+
+/** A member's key in etcd (patroni/ha.py, touch_member). URLs: `http://db1:8008/patroni`, `postgres://db1:5432/postgres`. */
+export type PatroniMemberKey = {
+  readonly scope: string;
+  /** The Citus group; null without Citus. */
+  readonly group: string | null;
+  readonly name: string;
+  readonly api: URL;
+  readonly postgres: URL | null;
+};
+
+/** A serializable read is served locally and needs no quorum. */
+const range = { ...etcdPrefixRange('/service/'), serializable: true };
+
+/** Reads the members of all Patroni clusters under the default namespace. Returns an empty array if no etcd answers. */
+export async function readMemberKeys(access: readonly MemberAccess[]): Promise<readonly PatroniMemberKey[]> {
+  const connections = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
+  const requests = connections.map(async (connection) => {
+    const gateway = openEtcdGateway(connection);
+    try {
+      return arrayOrEmpty((await gateway.call('/v3/kv/range', range, timeoutMs)).kvs).map(recordOrEmpty);
+    } finally {
+      gateway.close();
+    }
+  });
+  const keys = await Promise.any(requests).catch(() => []);
+  return keys.flatMap(({ key, value }) => {
+    const [, scope, group = null, name] = memberKey.exec(fromBase64(key)) ?? [];
+    if (scope === undefined || name === undefined) return [];
+    return parseMember(fromBase64(value)).map((urls) => ({ scope, group, name, ...urls }));
+  });
+}
+
+/** `/service/SCOPE/members/NAME`; with Citus `/service/SCOPE/GROUP/members/NAME` (patroni/dcs/__init__.py). */
+const memberKey = /^\/service\/([^/]+)(?:\/(\d+))?\/members\/([^/]+)$/;
+
+function parseMember(text: string): readonly Pick<PatroniMemberKey, 'api' | 'postgres'>[] {
+  const { api_url, conn_url } = recordOrEmpty(parseEtcdJsonValue(text));
+  const api = URL.parse(stringOrEmpty(api_url));
+  return api === null ? [] : [{ api, postgres: URL.parse(stringOrEmpty(conn_url)) }];
+}

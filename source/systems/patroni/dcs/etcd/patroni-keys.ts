@@ -1,0 +1,177 @@
+import type { PushNotification } from '../../../../base/events.ts';
+import { findMemberByAddress } from '../../../../base/members.ts';
+import { compareByName, type Member } from '../../../../base/topology.ts';
+import { fromBase64 } from '../../../etcd/probes/gateway.ts';
+import {
+  arrayOrEmpty,
+  isUnknownRecord,
+  recordOrEmpty,
+  stringOrEmpty,
+  timeOrNull,
+  type UnknownRecord,
+} from '../../../kit/fields.ts';
+import { maintenanceModeEvent } from '../../changes.ts';
+
+/** Which etcd member reported a change, and when (monotonic ms). For a late report, `lateSince` is the earliest possible time. */
+export type KeyChangeOrigin = { readonly at: number; readonly from: string; readonly lateSince?: number };
+
+type Event = NonNullable<PushNotification['event']>;
+
+/**
+ * Translates changes of Patroni's keys into events (patroni/dcs/__init__.py). Each change must be passed once, in
+ * order. `members` is called each time, because the membership can change.
+ */
+export function createKeyChangeTranslator(
+  { prefix, leader }: { readonly prefix: string; readonly leader: string | null },
+  members: () => readonly Member[],
+  emit: (push: PushNotification) => void,
+) {
+  const nameOf = (name: string) => findMemberByAddress(members(), name)?.name ?? name;
+  let holder = leader;
+  let lastLeader = leader;
+  let sync: string | null = null;
+  let config: unknown = null;
+  let historyLength: number | null = null;
+
+  function emitChange(code: `patroni.${string}`, text: string, origin: KeyChangeOrigin, event: Partial<Event>): void {
+    const { at, from, lateSince } = origin;
+    const kind = event.mark === 'detected' || event.mark === 'elected' ? event.mark : 'note';
+    emit({
+      kind,
+      system: 'patroni',
+      at,
+      source: 'etcd',
+      text,
+      event: { source: 'patroni', by: from, subject: null, level: 'info', code, text, ...event },
+      ...(kind === 'elected' && event.subject != null ? { leader: event.subject } : {}),
+      ...(lateSince === undefined ? {} : { lateSince }),
+    });
+  }
+
+  function onLeaderKey(value: string | null, origin: KeyChangeOrigin): void {
+    if (value === holder) return;
+    if (value === null) {
+      const formerLeader = nameOf(holder ?? '');
+      holder = null;
+      emitChange('patroni.leader-lost', `${formerLeader} lost the leader key`, origin, {
+        subject: formerLeader,
+        level: 'bad',
+        mark: 'detected',
+        implies: [{ topic: 'patroni.leader', value: null }],
+      });
+      return;
+    }
+    const name = nameOf(value);
+    const text = `${name} holds the leader key${value === lastLeader ? ' again' : ''}`;
+    holder = value;
+    lastLeader = value;
+    const fact = { topic: 'patroni.leader', value: name };
+    emitChange('patroni.leader-changed', text, origin, { subject: name, mark: 'elected', fact });
+  }
+
+  function onSyncKey(value: string, origin: KeyChangeOrigin): void {
+    const standby = stringOrEmpty(recordOrEmpty(parseEtcdJsonValue(value)).sync_standby);
+    if (standby === sync) return;
+    const before = namesOf(sync ?? '', nameOf).join(', ');
+    sync = standby;
+    const names = namesOf(standby, nameOf);
+    const fact = { topic: 'patroni.sync', value: names.join(', ') || null };
+    if (fact.value === null)
+      emitChange('patroni.sync-standby-lost', 'no sync standby', origin, { level: 'warning', fact });
+    else {
+      const summary = `${names.join(' and ')} ${names.length === 1 ? 'is now the sync standby' : 'are now sync standbys'}`;
+      const text = `sync standby ${before === '' ? '' : `${before} → `}${fact.value}`;
+      emitChange('patroni.sync-standby-changed', summary, origin, { text, fact });
+    }
+  }
+
+  function onFailoverKey(value: string, origin: KeyChangeOrigin): void {
+    const { leader: from, member: to } = recordOrEmpty(parseEtcdJsonValue(value));
+    if (stringOrEmpty(from) === '' && stringOrEmpty(to) === '') return; // the request was withdrawn
+    const newLeader = stringOrEmpty(to) === '' ? 'any member' : nameOf(stringOrEmpty(to));
+    const text = `leader change requested${stringOrEmpty(from) === '' ? '' : ` from ${nameOf(stringOrEmpty(from))}`} to ${newLeader}`;
+    // The key does not record who requested the failover.
+    emitChange('patroni.switchover-requested', text, origin, { by: null, mark: 'cause' });
+  }
+
+  function onHistoryKey(value: string, origin: KeyChangeOrigin): void {
+    const entries = arrayOrEmpty(parseEtcdJsonValue(value)).map(arrayOrEmpty);
+    const before = historyLength;
+    historyLength = entries.length;
+    for (const [timeline, , , time, next] of before === null ? entries.slice(-1) : entries.slice(before)) {
+      if (typeof timeline !== 'number') continue;
+      const at = timeOrNull(time);
+      emitChange('patroni.timeline-changed', `timeline ${timeline} → ${timeline + 1}`, origin, {
+        subject: stringOrEmpty(next) === '' ? null : nameOf(stringOrEmpty(next)),
+        fact: { topic: 'patroni.timeline', value: `${timeline + 1}` },
+        ...(at === null ? {} : { at }),
+      });
+    }
+  }
+
+  function onConfigKey(value: string, origin: KeyChangeOrigin): void {
+    const before = config;
+    config = parseEtcdJsonValue(value);
+    const [wasPaused, isPaused] = [recordOrEmpty(before).pause === true, recordOrEmpty(config).pause === true];
+    if (wasPaused !== isPaused) {
+      const { code, text, ...event } = maintenanceModeEvent(isPaused);
+      emitChange(code, text, origin, event);
+    }
+    const changed = changedPaths(before, config).filter((name) => name !== 'pause');
+    // Report only the names, because values may contain secrets.
+    if (before !== null && changed.length > 0)
+      emitChange('patroni.config-changed', `configuration changed: ${changed.join(', ')}`, origin, { by: null });
+  }
+
+  const readers: Readonly<Record<string, (value: string, origin: KeyChangeOrigin) => void>> = {
+    leader: onLeaderKey,
+    sync: onSyncKey,
+    failover: onFailoverKey,
+    history: onHistoryKey,
+    config: onConfigKey,
+  };
+
+  return {
+    read(event: UnknownRecord, origin: KeyChangeOrigin): void {
+      const kv = recordOrEmpty(event.kv);
+      const key = fromBase64(kv.key).slice(prefix.length);
+      if (event.type === 'DELETE') {
+        if (key === 'leader') onLeaderKey(null, origin);
+        return;
+      }
+      readers[key]?.(fromBase64(kv.value), origin);
+    },
+    /** Records the initial values without emitting events. */
+    seed(kvs: readonly UnknownRecord[]): void {
+      for (const kv of kvs) {
+        const key = fromBase64(kv.key).slice(prefix.length);
+        const value = fromBase64(kv.value);
+        if (key === 'sync') sync = stringOrEmpty(recordOrEmpty(parseEtcdJsonValue(value)).sync_standby);
+        if (key === 'history') historyLength = arrayOrEmpty(parseEtcdJsonValue(value)).length;
+        if (key === 'config') config = parseEtcdJsonValue(value);
+      }
+    },
+  };
+}
+
+function namesOf(names: string, nameOf: (name: string) => string): readonly string[] {
+  const members = names === '' ? [] : names.split(',').map((name) => ({ name: nameOf(name) }));
+  return members.toSorted(compareByName).map(({ name }) => name);
+}
+
+/** Returns the dotted paths of the leaf values that differ. */
+function changedPaths(a: unknown, b: unknown, path = ''): readonly string[] {
+  if (!isUnknownRecord(a) || !isUnknownRecord(b))
+    return JSON.stringify(a) === JSON.stringify(b) || path === '' ? [] : [path];
+  const names = [...new Set([...Object.keys(a), ...Object.keys(b)])];
+  return names.flatMap((name) => changedPaths(a[name], b[name], path === '' ? name : `${path}.${name}`));
+}
+
+/** Parses the JSON value of an etcd key. Returns null if the key is missing or was not written by Patroni. */
+export function parseEtcdJsonValue(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}

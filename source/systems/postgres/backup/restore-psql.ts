@@ -1,0 +1,86 @@
+import { once } from 'node:events';
+import { StackError } from '../../../base/errors.ts';
+import type { Engine } from '../../../engine/types.ts';
+import { execInPostgresContainer, lastErrorLine, type PostgresExecTarget } from './exec.ts';
+
+export const restorePsqlArgv = [
+  ...['psql', '--no-psqlrc', '--quiet', '--no-password', '--set=ON_ERROR_STOP=1', '--set=VERBOSITY=terse'],
+  ...['--no-align', '--tuples-only', '--file=-'],
+] as const;
+
+const pgOptions = [
+  // Keep statements with password hashes out of the server log, even if they fail or are slow.
+  ...['log_min_error_statement=panic', 'log_statement=none', 'log_min_duration_statement=-1'],
+  ...['log_duration=off', 'client_min_messages=warning'],
+  // A database's own settings, which the dump restores before its tables, must not stop the restore.
+  ...['default_transaction_read_only=off', 'statement_timeout=0', 'idle_in_transaction_session_timeout=0'],
+]
+  .map((setting) => `-c ${setting}`)
+  .join(' ');
+
+/** psql also exits with 0 when its input is truncated, so this line confirms that the whole script ran. */
+const endMark = 'paws-top: end of script';
+
+export type PsqlTarget = { readonly engine: Engine; readonly leader: PostgresExecTarget };
+
+type PsqlOptions = {
+  readonly database?: string;
+  readonly applicationName?: string;
+  /** How long psql may go without reading input or exiting. The default allows for the checkpoint of a DROP DATABASE. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+};
+
+/**
+ * Runs a script in the member's container, stopping at the first error, and returns its output. After an abort or
+ * timeout, psql runs on until its current statement ends. @throws StackError; `rejected` if psql reported an error
+ */
+export async function runPsql(
+  { engine, leader }: PsqlTarget,
+  script: string | Buffer | AsyncIterable<Buffer>,
+  { database = 'postgres', applicationName = 'paws-top', timeoutMs = 120_000, signal }: PsqlOptions = {},
+): Promise<string> {
+  const env = { PGOPTIONS: pgOptions, PGAPPNAME: applicationName, PGDATABASE: database };
+  const psql = await execInPostgresContainer({ engine }, leader, 'exec "$@"', restorePsqlArgv, env);
+  const [stuck, ended] = [new AbortController(), new AbortController()];
+  const timer = setTimeout(() => stuck.abort(), timeoutMs);
+  let output = '';
+  let failure: unknown;
+  psql.stdio.setEncoding('utf8').on('data', (text: string) => {
+    output += text;
+  });
+  psql.stdio.on('error', (error) => {
+    failure ??= error;
+  });
+  for (const event of ['end', 'close']) psql.stdio.once(event, () => ended.abort());
+  const stop = AbortSignal.any([stuck.signal, ended.signal, ...(signal === undefined ? [] : [signal])]);
+  try {
+    for await (const piece of typeof script === 'string' || Buffer.isBuffer(script) ? [script] : script) {
+      if (stop.aborted) break;
+      if (!psql.stdio.write(piece)) await once(psql.stdio, 'drain', { signal: stop }).catch(() => {}); // thrown below
+      timer.refresh();
+    }
+    if (!stop.aborted) psql.stdio.end(`\n\\echo ${endMark}\n`);
+    if (!stop.aborted) await once(stop, 'abort');
+  } finally {
+    clearTimeout(timer);
+    psql.stdio.destroy();
+  }
+  const subject = `psql on ${leader.member}`;
+  const code = psql.exitCode();
+  if (code === 0 && output.endsWith(`${endMark}\n`)) return output.slice(0, -endMark.length - 1).trim();
+  if (signal?.aborted && signal.reason instanceof StackError) throw signal.reason;
+  if (signal?.aborted) throw new StackError('precondition.interrupted', 'interrupted');
+  if (stuck.signal.aborted)
+    throw new StackError('timeout.psql', `${subject} made no progress for ${timeoutMs / 1_000} s`);
+  if (code !== null && code > 128) throw new StackError('closed.psql-killed', `${subject} was killed (exit ${code})`);
+  if (code === null || code === 0) throw new StackError('closed.psql', `${subject} ended early`, { cause: failure });
+  const prefix = typeof script === 'string' || Buffer.isBuffer(script) ? '' : 'line $1: ';
+  const reason = lastErrorLine(psql.stderrTail()).replace(/^psql:\S*?:(\d+): /, prefix);
+  throw new StackError('rejected.sql-error', `${subject}: ${reason}`);
+}
+
+/** Runs a query that returns one JSON value. @throws StackError */
+export async function queryJsonWithPsql<T>(server: PsqlTarget, query: string, signal?: AbortSignal): Promise<T> {
+  return JSON.parse(await runPsql(server, `${query};`, { timeoutMs: 15_000, signal })) as T;
+}

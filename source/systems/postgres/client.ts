@@ -1,0 +1,179 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { Client } from 'pg';
+import type { StackError } from '../../base/errors.ts';
+import { requiresTls, type SslMode } from '../../base/ssl-modes.ts';
+import type { Endpoint, MemberAccess, TlsSetting } from '../../engine/types.ts';
+import { passwordNotFoundText } from '../../model/presence.ts';
+import type { ProbeConnection } from '../kit/connection.ts';
+import {
+  createProbeError,
+  errorMessageOf,
+  missingPasswordError,
+  systemErrorCodeOf,
+  tlsNotOfferedCode,
+} from '../kit/failures.ts';
+import { memberTlsOptions } from '../kit/tls.ts';
+
+type Statement = string | { readonly name: string; readonly text: string };
+
+export type PostgresClient = ProbeConnection & {
+  /** Connects on the first call. */
+  ready(): Promise<unknown>;
+  /** Runs one statement. A named statement is prepared only once. Rejects with pg's error, whose `code` is the SQLSTATE. */
+  query<Row>(statement: Statement, values?: readonly string[]): Promise<readonly Row[]>;
+  /** Subscribes to the server's notices of severity WARNING or higher. */
+  onWarning(listener: (text: string) => void): void;
+  /** Calls the listener when the server or the network closes the connection. */
+  onEnd(listener: () => void): void;
+};
+
+type PostgresLogin = Pick<NonNullable<MemberAccess['postgres']>, 'credentials' | 'database' | 'pooled' | 'certificate'>;
+
+/** Opens one Postgres connection. `close` destroys its sockets at once. Behind a pooler, statements are not prepared. */
+export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): PostgresClient {
+  const { pooled = false, certificate = true } = login;
+  // Manage the sockets here, because pg cannot close a connection immediately and cannot treat TLS as optional.
+  const sockets: Socket[] = [];
+  const warningListeners: ((text: string) => void)[] = [];
+  const endListeners: (() => void)[] = [];
+  let ended = false;
+  let closed = false;
+  const trackSocket = (socket: Socket) => {
+    // Ignore errors between queries. The next query detects that the connection is closed.
+    socket.on('error', () => undefined);
+    sockets.push(socket);
+    if (closed) socket.destroy();
+  };
+
+  async function open(tls: TlsSetting): Promise<Client> {
+    const client = newClient(login, await openPostgresSocket(endpoint, tls, trackSocket));
+    client.on('error', () => undefined);
+    client.on('notice', ({ code, message }) => {
+      // Filter by code, because the severity is localised. Informational notices have the success code 00000.
+      if (code !== '00000') for (const listener of warningListeners) listener(message ?? 'a warning');
+    });
+    await client.connect();
+    client.once('end', () => {
+      ended = true;
+      for (const listener of endListeners) listener();
+    });
+    return client;
+  }
+
+  let connected: Promise<Client> | null = null;
+  const mode = endpoint.ssl?.mode ?? 'prefer';
+  const openWithFallback = (tls: TlsSetting): Promise<Client> =>
+    open(tls).catch((error: unknown) => {
+      const next = closed ? null : tlsFallback(mode, tls, certificate, error);
+      if (next === null) throw error;
+      return openWithFallback(next);
+    });
+  const ready = () => (connected ??= openWithFallback(mode === 'disable' || mode === 'allow' ? false : certificate));
+  return {
+    ready,
+    async query<Row>(statement: Statement, values: readonly string[] = []) {
+      const config =
+        typeof statement === 'string' ? { text: statement } : pooled ? { text: statement.text } : statement;
+      const { rows } = await (await ready()).query({ ...config, values: [...values] });
+      return rows as Row[];
+    },
+    onWarning: (listener) => void warningListeners.push(listener),
+    onEnd: (listener) => void endListeners.push(listener),
+    isDead: () => ended,
+    close() {
+      closed = true;
+      for (const socket of sockets) socket.destroy();
+    },
+  };
+}
+
+/** Returns the TLS mode to try after the server refused `tried`, or null. Never retries a server that failed verification. */
+function tlsFallback(mode: SslMode, tried: TlsSetting, best: TlsSetting, error: unknown): TlsSetting | null {
+  // The server rejected the client certificate (for example, because of its CA). Retry without it, because a
+  // certificate is needed only if pg_hba.conf requires one.
+  if (typeof tried === 'object' && /_ALERT_/.test(systemErrorCodeOf(error))) return true;
+  // As in libpq, `allow` falls back to TLS, and `prefer` falls back to plaintext after `hostssl … reject`.
+  if (!tried) return mode === 'allow' && /^(28000|08P01)$/.test(systemErrorCodeOf(error)) ? best : null;
+  const isTlsRejected = systemErrorCodeOf(error) === '28000' && /SSL (on|encryption)$/.test(errorMessageOf(error));
+  return mode === 'prefer' && isTlsRejected ? false : null;
+}
+
+function newClient({ credentials: { username, password }, database, pooled }: PostgresLogin, socket: Socket): Client {
+  return new Client({
+    user: username ?? 'postgres',
+    // Pass a function, so that pg never looks for a password in the environment or in ~/.pgpass.
+    password: () => {
+      if (password === null) throw new Error(passwordNotFoundText);
+      return password;
+    },
+    database,
+    ssl: false,
+    application_name: 'paws-top',
+    keepAlive: true,
+    // If the role or database suppressed warnings, a write that no standby confirmed would look acknowledged.
+    ...(pooled ? {} : { options: '-c client_min_messages=warning' }),
+    stream: () => alreadyConnected(socket),
+  });
+}
+
+/** pg calls `connect` on the socket and waits for the event, so simulate both for an already connected socket. */
+function alreadyConnected(socket: Socket): Socket {
+  socket.connect = () => {
+    setImmediate(() => socket.emit('connect'));
+    return socket;
+  };
+  return socket;
+}
+
+/** Maps SQLSTATE classes (PostgreSQL manual, appendix A) and pg's own password errors to a StackError. */
+export function classifyPostgresError(error: unknown, subject: string): StackError | null {
+  const code = systemErrorCodeOf(error);
+  const text = errorMessageOf(error);
+  if (text === passwordNotFoundText) return missingPasswordError(subject, error);
+  if (/^28/.test(code) || /SASL|password/i.test(text)) return createProbeError('unauthorized', subject, error, text);
+  if (/^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)) return createProbeError('rejected', subject, error, text);
+  if (/terminated|not queryable|Client was closed/i.test(text)) return createProbeError('closed', subject, error);
+  return code === '' ? createProbeError('garbage', subject, error, text) : null;
+}
+
+/** The SSLRequest message (PostgreSQL manual, "Message Formats"). The server replies with one byte, S or N. */
+const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
+
+/**
+ * Connects to Postgres or a pooler, with TLS if the server offers it. Fails if sslmode requires TLS and the server has
+ * none. `onSocket` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
+ */
+async function openPostgresSocket(
+  endpoint: Endpoint,
+  tls: TlsSetting,
+  onSocket: (socket: Socket) => void,
+): Promise<Socket> {
+  const { host, port, ssl } = endpoint;
+  const socket = connect({ host, port, noDelay: true });
+  onSocket(socket);
+  await once(socket, 'connect');
+  if (!tls) return socket;
+  socket.write(sslRequest);
+  const answer = await firstByte(socket);
+  if (answer === 'N' && requiresTls(ssl?.mode)) {
+    const error = new Error(`the server does not offer TLS, which sslmode ${ssl?.mode} requires`);
+    throw Object.assign(error, { code: tlsNotOfferedCode });
+  }
+  if (answer === 'N') return socket;
+  if (answer !== 'S') throw new Error('not the PostgreSQL protocol');
+  const secured = connectTls({ socket, ...memberTlsOptions(tls, endpoint) });
+  onSocket(secured);
+  await once(secured, 'secureConnect');
+  return secured;
+}
+
+function firstByte(socket: Socket): Promise<string> {
+  return new Promise((resolve, reject) => {
+    // The server sends nothing more until the client continues.
+    socket.once('data', (chunk: Buffer) => resolve(chunk.subarray(0, 1).toString('latin1')));
+    socket.once('error', reject);
+    socket.once('close', () => reject(new Error('Connection terminated unexpectedly')));
+  });
+}

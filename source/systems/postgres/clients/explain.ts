@@ -1,0 +1,72 @@
+import { StackError } from '../../../base/errors.ts';
+import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberWithAddress } from '../../kit/connection.ts';
+import { createProbeError, systemErrorCodeOf } from '../../kit/failures.ts';
+import { stringOrEmpty } from '../../kit/fields.ts';
+import type { Session } from '../../kit/sessions.ts';
+import { classifyPostgresError, openPostgresClient } from '../client.ts';
+import { queryPostgresOnce } from '../query-once.ts';
+import { truncatedQueryConditionSql } from './sessions.ts';
+
+const fullStatementQuery = `
+select statement, ${truncatedQueryConditionSql('statement')} as cut
+from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bool and starts_with(query, $2)), $2) as statement`;
+
+/** Fetches the full text of a query that the list truncated. That works only until the session starts another query. */
+async function fetchStatement(access: MemberAccess, { id, statement }: Session) {
+  const { text = '', partial = false } = statement ?? {};
+  const [row] = await queryPostgresOnce(access, fullStatementQuery, [id, text, String(partial)]);
+  const fullText = stringOrEmpty(row?.statement);
+  if (row?.cut === true) return { text: fullText, cut: 'PostgreSQL truncated the query (track_activity_query_size)' };
+  return { text: fullText, cut: partial && fullText === text ? 'the full query is no longer available' : null };
+}
+
+export async function fetchFullQueryText(access: MemberAccess, session: Session): Promise<string> {
+  const { text, cut } = await fetchStatement(access, session);
+  return `${redactSql(text, cut !== null)}${cut === null ? '' : `\n… ${cut}`}`;
+}
+
+const plannable =
+  /^(?:[\s(]|--.*\n|\/\*(?:(?!\*\/)[\s\S])*\*\/)*(select|insert|update|delete|merge|with|values|table)\b/i;
+const sessionLimitsSql = `select set_config('lock_timeout', '300', true), set_config('statement_timeout', '2000', true),
+  set_config('plan_cache_mode', 'force_generic_plan', true), set_config('role', $1, true)`;
+
+/**
+ * Returns the plan of a session's query without executing it. Runs as the session's user in a read-only transaction
+ * that is never committed, with a short lock timeout. Parameter values are unknown, so the plan is generic.
+ */
+export async function explainSessionQuery(access: MemberAccess, session: Session): Promise<string> {
+  const { text, cut } = await fetchStatement(access, session);
+  if (cut !== null) throw new StackError('rejected.truncated-query', cut);
+  if (!plannable.test(text))
+    throw new StackError('rejected.no-plan', 'only queries that read or write rows have a plan');
+  const { postgres, member } = access;
+  const subject = formatMemberWithAddress(`Postgres on ${member.name}`, null);
+  if (postgres === null) throw createProbeError('unreachable', subject);
+  const probe = createPersistentProbe({
+    subject,
+    endpoint: postgres.endpoint,
+    timeoutMs: 4_000,
+    open: (to) => openPostgresClient(to, { ...postgres, database: session.database }),
+    async query(client) {
+      await client.query('begin read only');
+      await client.query(sessionLimitsSql, [session.user]);
+      // A named statement uses the extended protocol, which rejects a second statement appended to the first.
+      await client.query({ name: 'paws-top-explain', text: `prepare explained as ${text}` });
+      const [row] = await client.query<{ length: number }>(
+        "select cardinality(parameter_types) as length from pg_prepared_statements where name = 'explained'",
+      );
+      const values = Array.from({ length: row?.length ?? 0 }, () => 'null').join();
+      const lines = await client.query<{ 'QUERY PLAN': string }>(`explain execute explained${values && `(${values})`}`);
+      return redactPlan(lines.map((line) => line['QUERY PLAN']).join('\n'), text);
+    },
+    classifyError(error) {
+      if (error instanceof Error) error.message = redactSqlError(error.message, text);
+      return systemErrorCodeOf(error) === '55P03'
+        ? new StackError('rejected.locked', 'cannot explain the query: EXPLAIN timed out waiting for a lock')
+        : classifyPostgresError(error, subject);
+    },
+  });
+  return probe.query().finally(() => probe.close());
+}

@@ -1,0 +1,94 @@
+import { redactSql } from '../../../base/redact/sql.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
+import type { Session } from '../../kit/sessions.ts';
+import { classifyPostgresError, openPostgresClient } from '../client.ts';
+
+type ActivityRow = {
+  readonly [Column in 'id' | 'user' | 'database' | 'application' | 'state' | 'query']: string | null;
+} & {
+  readonly address: string | null;
+  readonly port: number | null;
+  readonly age_ms: number | null;
+  readonly transaction_ms: number | null;
+  readonly partial: boolean | null;
+  readonly truncated: boolean | null;
+  readonly since_ms: number | null;
+  readonly waits: string | null;
+  readonly blocked_by: readonly string[];
+};
+
+/** True in SQL if a query may be truncated. PostgreSQL cuts between characters, up to four bytes before the limit. */
+export const truncatedQueryConditionSql = (column: string): string =>
+  `octet_length(${column}) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4`;
+
+/**
+ * For PostgreSQL 12–18. Calls pg_blocking_pids only for waiting sessions, because each call briefly blocks the lock manager
+ * (see the manual). Autovacuum workers are included because they can block sessions too.
+ */
+const sessionsQuery = {
+  name: 'paws-top-sessions',
+  text: `
+select pid::text as id, usename as user, datname as database, application_name as application,
+  host(client_addr) as address, client_port as port, state,
+  extract(epoch from clock_timestamp() - backend_start)::float8 * 1000 as age_ms,
+  extract(epoch from clock_timestamp() - xact_start)::float8 * 1000 as transaction_ms,
+  extract(epoch from clock_timestamp() - case state when 'active' then query_start else state_change end)::float8 * 1000
+    as since_ms,
+  case when state = 'active' and wait_event_type <> 'Client' then wait_event_type || ' ' || wait_event end as waits,
+  case when wait_event_type = 'Lock' then pg_blocking_pids(pid)::text[] else '{}' end as blocked_by,
+  left(query, 2000) as query, length(query) > 2000 as partial, ${truncatedQueryConditionSql('query')} as truncated
+from pg_stat_activity
+where backend_type in ('client backend', 'autovacuum worker') and application_name <> 'paws-top'`,
+};
+
+/** Polls the sessions of a Patroni member's Postgres, excluding those of paws-top. */
+export function openSessionsProbe(access: MemberAccess, timeoutMs: number): Probe<readonly Session[]> {
+  const { postgres } = access;
+  const endpoint = postgres?.endpoint ?? null;
+  const subject = formatMemberWithAddress(`Postgres on ${access.member.name}`, endpoint);
+  const login = postgres ?? { credentials: { username: null, password: null }, database: 'postgres' };
+  const toSessions = createSessionMapper();
+  return createPersistentProbe({
+    subject,
+    endpoint,
+    timeoutMs,
+    open: (to) => openPostgresClient(to, login),
+    query: async (client) => toSessions(await client.query<ActivityRow>(sessionsQuery)),
+    classifyError: (error) => classifyPostgresError(error, subject),
+  });
+}
+
+/** Most statements are the same as in the previous poll, so the mapper caches their redacted text. */
+function createSessionMapper(): (rows: readonly ActivityRow[]) => readonly Session[] {
+  let previous = new Map<string, string>();
+  return (rows) => {
+    const current = new Map<string, string>();
+    const sessions = rows.map((row) => {
+      const isTruncated = row.partial === true || row.truncated === true;
+      const key = `${isTruncated} ${row.query ?? ''}`;
+      const query = current.get(key) ?? previous.get(key) ?? redactSql(row.query ?? '', isTruncated);
+      current.set(key, query);
+      return sessionOf(row, query);
+    });
+    previous = current;
+    return sessions;
+  };
+}
+
+const sessionOf = (row: ActivityRow, query: string): Session => ({
+  id: row.id ?? '',
+  user: row.user ?? '',
+  database: row.database ?? '',
+  application: row.application ?? '',
+  address: row.address,
+  port: row.port,
+  ageMs: row.age_ms ?? 0,
+  transactionMs: row.transaction_ms ?? undefined,
+  state: row.state ?? 'active', // autovacuum workers have no state
+  sinceMs: Math.max(0, row.since_ms ?? 0),
+  waits: row.waits,
+  blockedBy: [...new Set(row.blocked_by)],
+  query,
+  statement: { text: row.query ?? '', partial: row.partial === true },
+});

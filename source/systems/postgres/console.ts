@@ -1,0 +1,31 @@
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import { noCredentials } from '../find/discovery-types.ts';
+import type { SystemConsole } from '../kit/actions/console.ts';
+import { containerPortOf } from '../kit/connection-strings.ts';
+
+export const psqlConsole: SystemConsole = {
+  clients: ['psql'],
+  command: ({ access, details, client }) => ({
+    argv: [client],
+    env: libpqEnv(access, details),
+    name: client,
+    exitHint: '\\q or Ctrl+D',
+    hasOwnExitStatus: true,
+  }),
+};
+
+/** Returns libpq variables for a TCP connection that tries loopback first, then the container's addresses. */
+export function libpqEnv({ postgres }: MemberAccess, details: ContainerDetails): Readonly<Record<string, string>> {
+  const { username, password } = postgres?.credentials ?? noCredentials;
+  const certificateFiles = postgres?.certificate?.files;
+  const addresses = details.networks.map(({ address }) => address).filter((address) => address !== null);
+  return {
+    PGHOST: ['127.0.0.1', ...addresses].join(','),
+    PGPORT: String(containerPortOf(postgres?.endpoint ?? null, details, 5432)),
+    PGDATABASE: postgres?.database ?? 'postgres',
+    PGCONNECT_TIMEOUT: '3',
+    ...(certificateFiles === undefined ? {} : { PGSSLCERT: certificateFiles.cert, PGSSLKEY: certificateFiles.key }),
+    ...(username === null ? {} : { PGUSER: username }),
+    ...(password === null ? {} : { PGPASSWORD: password }),
+  };
+}

@@ -1,0 +1,85 @@
+import type {
+  HeartbeatConnection,
+  HeartbeatOutcome,
+  OpenHeartbeatConnection,
+  OpenWriteTest,
+} from '../kit/heartbeat.ts';
+import type { PostgresClient } from './client.ts';
+import { dropLegacyTable, openMemberPostgresClient } from './drills/ledger.ts';
+import {
+  createTestWriteMarkerStore,
+  isPostgresWritable,
+  type MarkerWriteResult,
+  type TestWriteMarker,
+} from './markers.ts';
+
+/** A marker is overwritten in place, so every value must have the same length. */
+const valueDigits = 16;
+
+/** Keeps one marker per process, `NAME:VALUE`. Each write returns the previous value, which reveals a lost write. */
+export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => {
+  const client = openMemberPostgresClient(access);
+  const markers = createTestWriteMarkerStore(client);
+  const prefix = `${encodeURIComponent(name)}:`;
+
+  async function create(text: string): Promise<MarkerWriteResult> {
+    const created = await markers.create('heartbeat', text);
+    if (created.outcome !== 'acked') return created;
+    // The write counts as acknowledged even if the marker cannot be made readable.
+    await markers
+      .list('heartbeat', prefix)
+      .then((own) => makeReadable(client, own))
+      .catch(() => {});
+    return created;
+  }
+
+  return {
+    check: () => isPostgresWritable(client),
+    async write(value): Promise<HeartbeatOutcome> {
+      const text = `${prefix}${String(value).padStart(valueDigits, '0')}`;
+      const replaced = await markers.replace('heartbeat', prefix, text);
+      const result = replaced.previous === null ? await create(text) : replaced;
+      if (result.outcome !== 'acked') return result.isForbidden ? { ...result, forbidden: true } : result;
+      const before = result.previous == null ? null : Number(result.previous.slice(prefix.length));
+      return { outcome: 'acked', before };
+    },
+    async sweep(isAbandoned) {
+      for (const marker of await markers.list('heartbeat', '')) {
+        const [owner = '', value] = marker.text.split(':');
+        const isOwn = marker.text.startsWith(prefix);
+        if (!isOwn && (await isAbandoned(decodeURIComponent(owner), Number(value)))) await markers.delete([marker]);
+      }
+      await sweepLegacyTable(client, isAbandoned);
+    },
+    remove: async () => markers.delete(await markers.list('heartbeat', prefix)),
+    isDead: () => client.isDead?.() ?? false,
+    onEnd: client.onEnd,
+    close: () => client.close(),
+  };
+};
+
+/** Lets all roles read the markers, unless that would fire an event trigger. pg_dump fails on unreadable large objects. */
+async function makeReadable(client: PostgresClient, markers: readonly TestWriteMarker[]): Promise<void> {
+  if ((await client.query("select from pg_catalog.pg_event_trigger where evtenabled <> 'D'")).length > 0) return;
+  for (const { oid } of markers) await client.query(`grant select on large object ${Number(oid)} to public`);
+}
+
+/** Drops the table left by a killed paws-top 0.1.0. It never deletes single rows, as logical replication would publish that. */
+async function sweepLegacyTable(
+  client: PostgresClient,
+  isAbandoned: Parameters<HeartbeatConnection['sweep']>[0],
+): Promise<void> {
+  await dropLegacyTable(client, 'heartbeat', async () => {
+    const rows = await client.query<{ id: string; beat: string }>('select id, beat from paws_top.heartbeat');
+    return (await Promise.all(rows.map(({ id, beat }) => isAbandoned(id, Number(beat))))).every(Boolean);
+  });
+}
+
+export const openPostgresWriteTest: OpenWriteTest = (access) => {
+  const client = openMemberPostgresClient(access);
+  return {
+    ready: () => client.ready().then(() => true),
+    write: createTestWriteMarkerStore(client).probe,
+    close: () => client.close(),
+  };
+};

@@ -1,0 +1,41 @@
+/** Checks whether a standby could serve the leader's clients. Patroni does not, and would promote it all the same. */
+import { findMemberByAddress } from '../../../base/members.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { type FailoverObstacle, probeTimeoutMs } from '../../kit/inspection.ts';
+import { withPostgresClient } from '../query-once.ts';
+import { findHbaRejection, mayReadHbaRules, type RemoteClient, readHbaRules } from './hba.ts';
+
+type LocalSettings = { readonly is_read_only: boolean; readonly may_read_hba: boolean };
+
+/** Roles and their settings are replicated, so only what each server has in its own files can differ. */
+const localSettingsQuery = `select ${mayReadHbaRules} as may_read_hba,
+  current_setting('default_transaction_read_only')::boolean and exists (select from pg_settings
+    where name = 'default_transaction_read_only' and source in ('configuration file', 'command line')) as is_read_only`;
+
+/** `clients` are those that the leader accepts. @throws StackError */
+export const findCandidateObstacle = (
+  access: MemberAccess,
+  clients: readonly RemoteClient[],
+): Promise<FailoverObstacle | null> =>
+  withPostgresClient(access, probeTimeoutMs, async (client) => {
+    const member = access.member.name;
+    const [settings] = await client.query<LocalSettings>(localSettingsQuery);
+    if (settings?.is_read_only) {
+      return {
+        member,
+        text: 'would reject writes after a promotion: default_transaction_read_only is on in its configuration',
+        fix: 'Remove the setting and reload, because a standby is read-only without it. Or tag the member nofailover.',
+      };
+    }
+    const rules = settings?.may_read_hba ? await readHbaRules(client) : null;
+    const rejection = clients
+      .filter(({ address }) => findMemberByAddress([access.member], address) === null)
+      .map((each) => rules && findHbaRejection(rules, each))
+      .find((text) => text !== null);
+    if (rejection === undefined) return null;
+    return {
+      member,
+      text: `would reject a client after a promotion: ${rejection}`,
+      fix: "Give it the leader's pg_hba.conf rules, in postgresql.pg_hba of Patroni's configuration, and reload.",
+    };
+  });

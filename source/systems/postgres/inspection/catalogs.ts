@@ -1,0 +1,119 @@
+import {
+  arrayOrEmpty,
+  numberOrNull,
+  numberOrZero,
+  recordOrEmpty,
+  stringOrEmpty,
+  stringOrNull,
+} from '../../kit/fields.ts';
+import type { PostgresClient } from '../client.ts';
+import { type HbaRule, mayReadHbaRules, type RemoteClient, readHbaRules } from './hba.ts';
+import type { Login } from './logins.ts';
+
+/** What the catalogs say about a new session of a role in a database. */
+export type CatalogLogin = Omit<Login, 'password'> & {
+  /** Why PostgreSQL would reject the login, in its own words; null if it would not. */
+  readonly rejection: string | null;
+  /** Where default_transaction_read_only is turned on, named as in pg_settings.source; null if it is off. */
+  readonly readOnlySource: string | null;
+};
+
+export type LeaderFacts = {
+  readonly logins: readonly CatalogLogin[];
+  /** Applications and standbys that are connected from other hosts. */
+  readonly clients: readonly RemoteClient[];
+  /** Null if the rules in effect are unknown. */
+  readonly hbaRules: readonly HbaRule[] | null;
+  readonly transactionIdAge: number;
+  readonly retainedWalBytes: number;
+  readonly retainedWalLimitBytes: number | null;
+  /** Null if archiving is off, or if the role may not list the archive status. */
+  readonly unarchivedWalBytes: number | null;
+};
+
+/**
+ * For PostgreSQL 12–18; needs no privileges. The logins are those in $1 and those of the applications' sessions. If
+ * there are none, the owner of the only user database stands in for them, or else our own login. The most specific
+ * setting wins: role in database, role, database, all roles (PostgreSQL manual, ALTER ROLE). VALID UNTIL applies only to
+ * passwords, so a session that began later shows that the role logs in without one. Clients exclude sessions in the
+ * database postgres, where monitoring agents connect to their own member only, and standbys that are not in $2.
+ */
+const factsQuery = `
+with sessions as (select usesysid as role, datid as db, application_name, backend_start from pg_stat_activity
+    where backend_type = 'client backend' and application_name <> 'paws-top'),
+  own as (select r.oid as role, d.oid as db from pg_roles r, pg_database d
+    where rolname = current_user and datname = current_database()),
+  used as (select role, db from sessions where application_name !~ '^(Patroni|psql$|pg_)' except select * from own
+    union select r.oid, d.oid from json_to_recordset($1::json) as login(role text, database text)
+      join pg_roles r on rolname = role join pg_database d on datname = database),
+  databases as (select datdba as role, oid as db from pg_database
+    where datallowconn and not datistemplate and datname <> 'postgres'),
+  likely as (select * from used union all select role, db from databases join pg_roles on oid = role
+    where rolcanlogin and not exists (select from used) and (select count(*) from databases) = 1),
+  logins as (select * from likely union all select * from own where not exists (select from likely))
+select (select json_agg(json_build_object('role', rolname, 'database', datname,
+    'rejection', case
+      when not rolcanlogin then format('role "%s" is not permitted to log in', rolname)
+      when not datallowconn then format('database "%s" is not currently accepting connections', datname)
+      when rolvaliduntil < now()
+        and not exists (select from sessions where role = r.oid and backend_start > rolvaliduntil)
+        then format('the password has expired for role "%s"', rolname)
+      when rolsuper then null
+      when not has_database_privilege(r.oid, d.oid, 'connect') then format('permission denied for database "%s"', datname)
+      when rolconnlimit between 0 and (select count(*) from sessions where role = r.oid)
+        then format('too many connections for role "%s"', rolname)
+      when datconnlimit between 0 and (select count(*) from sessions where db = d.oid)
+        then format('too many connections for database "%s"', datname) end,
+    'readOnlySource', (select case when split_part(setting, '=', 2)::boolean then
+        case when setrole <> 0 then 'user' when setdatabase <> 0 then 'database' else 'global' end end
+      from pg_db_role_setting, unnest(setconfig) as setting
+      where setrole in (0, r.oid) and setdatabase in (0, d.oid) and setting like 'default_transaction_read_only=%'
+      order by setrole desc, setdatabase desc limit 1)) order by rolname, datname)
+  from logins join pg_roles r on r.oid = role join pg_database d on d.oid = db) as logins,
+  (select json_agg(client) from (select distinct usename as role, datname as database, host(client_addr) as address
+    from pg_stat_activity where not client_addr <<= any ('{127.0.0.0/8, ::1}') and case backend_type
+      when 'client backend' then datname <> 'postgres' and application_name !~ '^(paws-top$|Patroni|psql$|pg_)'
+      when 'walsender' then datname is null and application_name in (select json_array_elements_text($2::json)) end
+    order by 1, 2, 3 limit 200) as client) as clients,
+  ${mayReadHbaRules} as may_read_hba,
+  (select max(age(datfrozenxid)) from pg_database) as transaction_id_age,
+  (select max(pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn))::float8 from pg_replication_slots
+    where not pg_is_in_recovery()) as retained_wal,
+  nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size', true)), -1)::float8 as retained_wal_limit,
+  current_setting('archive_mode') <> 'off'
+    and has_function_privilege('pg_ls_archive_statusdir()', 'execute') as lists_archive`;
+
+const unarchivedQuery = `select count(*)::float8 * pg_size_bytes(current_setting('wal_segment_size')) as bytes
+  from pg_ls_archive_statusdir() where name like '%.ready'`;
+
+export async function readLeaderFacts(
+  client: PostgresClient,
+  configured: readonly Login[],
+  members: readonly string[],
+): Promise<LeaderFacts> {
+  const names = JSON.stringify(configured.map(({ role, database }) => ({ role, database })));
+  const row = recordOrEmpty((await client.query(factsQuery, [names, JSON.stringify(members)]))[0]);
+  const [unarchived] = row.lists_archive === true ? await client.query<{ bytes: number }>(unarchivedQuery) : [];
+  return {
+    logins: arrayOrEmpty(row.logins)
+      .map(recordOrEmpty)
+      .map((login) => ({
+        role: stringOrEmpty(login.role),
+        database: stringOrEmpty(login.database),
+        rejection: stringOrNull(login.rejection),
+        readOnlySource: stringOrNull(login.readOnlySource),
+      })),
+    clients: arrayOrEmpty(row.clients)
+      .map(recordOrEmpty)
+      .map(({ role, database, address }) => ({
+        role: stringOrEmpty(role),
+        database: stringOrNull(database),
+        address: stringOrEmpty(address),
+      })),
+    hbaRules: row.may_read_hba === true ? await readHbaRules(client) : null,
+    transactionIdAge: numberOrZero(row.transaction_id_age),
+    retainedWalBytes: numberOrZero(row.retained_wal),
+    retainedWalLimitBytes: numberOrNull(row.retained_wal_limit),
+    unarchivedWalBytes: unarchived?.bytes ?? null,
+  };
+}

@@ -1,0 +1,122 @@
+import { StackError } from '../../../base/errors.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { errorMessageOf, systemErrorCodeOf } from '../../kit/failures.ts';
+import {
+  type EntryPoint,
+  type KnownError,
+  notProbed,
+  type ProbeOutcome,
+  probeFailed,
+  probePassed,
+  probeTimeoutMs,
+} from '../../kit/inspection.ts';
+import { withPostgresClient } from '../query-once.ts';
+import { formatLogin, type Login } from './logins.ts';
+
+type Postgres = NonNullable<MemberAccess['postgres']>;
+type SessionState = { readonly in_recovery: boolean; readonly read_only_source: string | null };
+
+/** pg_settings is slow to read, so it is only read in a read-only session. */
+const sessionQuery = `select pg_is_in_recovery() as in_recovery,
+  case when not pg_is_in_recovery() and current_setting('transaction_read_only') = 'on'
+    then (select source from pg_settings where name = 'default_transaction_read_only') end as read_only_source`;
+
+export type ClientProbe = {
+  readonly access: MemberAccess;
+  /** The connection settings, whose login is replaced by `login`. */
+  readonly postgres: Postgres;
+  readonly login: Login;
+  /** `any` if it is unknown whether the entry point is meant to reach the primary. */
+  readonly wants: EntryPoint['purpose'] | 'any';
+  /** Whether applications are known to use this password here. If not, a rejected login proves nothing. */
+  readonly isPasswordInUse: boolean;
+};
+
+/** A rejected login adds a line to the server's log, so one that proves nothing is not repeated for this long. */
+const rejectionMemoryMs = 600_000;
+const rejections = new Map<string, { readonly until: number; readonly outcome: ProbeOutcome }>();
+
+/** Opens a new connection and checks that it could write, without writing. @throws StackError */
+export async function probeAsClient({ access, postgres, login, wants, isPasswordInUse }: ClientProbe) {
+  const key = JSON.stringify([postgres.endpoint?.host, postgres.endpoint?.port, formatLogin(login)]);
+  for (const [other, { until }] of rejections) if (until < performance.now()) rejections.delete(other);
+  const remembered = rejections.get(key);
+  if (remembered !== undefined) return remembered.outcome;
+  const { role: username, password, database } = login;
+  const own = { ...access, postgres: { ...postgres, database, credentials: { username, password } } };
+  try {
+    const [state] = await withPostgresClient(own, probeTimeoutMs, (client) => client.query<SessionState>(sessionQuery));
+    if (state?.in_recovery) return wants === 'writes' ? probeFailed(reachesStandbyText) : readsOnly(null);
+    return wants === 'reads' ? probePassed : outcomeOfReadOnly(state?.read_only_source ?? null, database);
+  } catch (error) {
+    if (!(error instanceof StackError) || !isAboutOurLogin(error, isPasswordInUse)) throw error;
+    const outcome = notProbed(`paws-top cannot log in: ${errorMessageOf(error.cause)}`);
+    rejections.set(key, { until: performance.now() + rejectionMemoryMs, outcome });
+    return outcome;
+  }
+}
+
+const reachesStandbyText = 'the connection reaches a standby, which rejects writes';
+const readsOnly = (detail: string | null): ProbeOutcome => ({ result: 'ok', purpose: 'reads', detail });
+
+/** Judges a session by the source of its default_transaction_read_only. A read-only role is deliberate. */
+export function outcomeOfReadOnly(source: string | null, database: string): ProbeOutcome {
+  if (source === null) return probePassed;
+  if (source === 'user' || source === 'database user') return readsOnly('the role is read-only');
+  if (source === 'session') return probeFailed('default_transaction_read_only was left on by an earlier client');
+  const scope = source === 'database' ? `the database ${database}` : 'the whole server';
+  return probeFailed(`default_transaction_read_only is on for ${scope}`);
+}
+
+/** pg_hba.conf and certificate rules (SQLSTATE 28000) may treat paws-top's address differently from the application's. */
+function isAboutOurLogin({ kind, code, cause }: StackError, isPasswordInUse: boolean): boolean {
+  const text = errorMessageOf(cause);
+  if (/not permitted to log in/.test(text)) return !isPasswordInUse;
+  if (systemErrorCodeOf(cause) === '28000' || code === 'unauthorized.no-password') return true;
+  return !isPasswordInUse && (kind === 'unauthorized' || /no such user|login rejected|bouncer config error/.test(text));
+}
+
+/** The server's messages are from src/backend/utils/init/postinit.c and miscinit.c. */
+export const knownPostgresErrors: readonly KnownError[] = [
+  {
+    pattern: /default_transaction_read_only is on for the database/,
+    cause: 'the database is read-only',
+    fix: 'Unless that is intended, run: ALTER DATABASE name RESET default_transaction_read_only. Then reconnect the clients.',
+  },
+  {
+    pattern: /left on by an earlier client/,
+    cause: 'a pooled connection is read-only',
+    fix: 'Run RECONNECT in PgBouncer. With transaction pooling, clients must use BEGIN READ ONLY instead of SET.',
+  },
+  {
+    pattern: /default_transaction_read_only/,
+    cause: 'new sessions are read-only',
+    fix: 'Find the setting: select source, sourcefile from pg_settings where name = $$default_transaction_read_only$$',
+  },
+  {
+    pattern: /too many connections for (role|database)/,
+    cause: 'a CONNECTION LIMIT is reached',
+    mayBeIntended: true,
+    fix: 'End idle sessions, or raise the limit: ALTER ROLE name CONNECTION LIMIT …, or ALTER DATABASE name CONNECTION LIMIT …',
+  },
+  {
+    pattern: /too many clients|connection slots are reserved/,
+    cause: 'max_connections is reached',
+    fix: 'End idle sessions, or raise max_connections and restart PostgreSQL.',
+  },
+  {
+    pattern: /password authentication failed|SASL authentication failed|password has expired/,
+    cause: "the application's password is rejected",
+    fix: "Correct the password in the application or on the server, and check the role's VALID UNTIL.",
+  },
+  {
+    pattern: /pg_hba\.conf/,
+    cause: "the application's address is not allowed",
+    fix: "Unless that is intended, add a rule to postgresql.pg_hba in Patroni's configuration, and reload.",
+  },
+  {
+    pattern: /not permitted to log in|permission denied for database|not currently accepting connections/,
+    cause: 'the application is locked out',
+    fix: 'Restore access: ALTER ROLE name LOGIN, GRANT CONNECT ON DATABASE …, or ALTER DATABASE name ALLOW_CONNECTIONS true.',
+  },
+];

@@ -1,0 +1,76 @@
+/** Applies pg_hba.conf to other clients' addresses, from which paws-top cannot connect itself. */
+import { BlockList, isIP } from 'node:net';
+import type { PostgresClient } from '../client.ts';
+
+/** A row of pg_hba_file_rules (PostgreSQL 10 and later). A rule with an error has no other values. */
+export type HbaRule = {
+  readonly type: string;
+  readonly database: readonly string[];
+  readonly user_name: readonly string[];
+  readonly address: string | null;
+  readonly netmask: string | null;
+  readonly auth_method: string;
+  readonly error: string | null;
+};
+
+/** `database` is null for physical replication. */
+export type RemoteClient = { readonly role: string; readonly database: string | null; readonly address: string };
+
+/** An SQL condition. Without these privileges, reading the rules would add an error to the server's log. */
+export const mayReadHbaRules = `has_table_privilege('pg_hba_file_rules', 'select')
+  and has_function_privilege('pg_hba_file_rules()', 'execute')`;
+
+/** Returns null if the file has an error, because PostgreSQL then keeps its earlier rules. @throws StackError */
+export async function readHbaRules(client: PostgresClient): Promise<readonly HbaRule[] | null> {
+  const rules = await client.query<HbaRule>(
+    'select type, database, user_name, address, netmask, auth_method, error from pg_hba_file_rules',
+  );
+  return rules.some(({ error }) => error !== null) ? null : rules;
+}
+
+/**
+ * Returns why the rules reject a client, in PostgreSQL's words; null unless that is certain. The first matching rule
+ * decides (PostgreSQL manual, "The pg_hba.conf File").
+ */
+export function findHbaRejection(rules: readonly HbaRule[], client: RemoteClient): string | null {
+  const decisive = rules.find((rule) => {
+    const fields = matchFields(rule, client);
+    return fields.every((match) => match === true || (match === 'maybe' && rule.auth_method !== 'reject'));
+  });
+  if (decisive !== undefined && decisive.auth_method !== 'reject') return null;
+  const { role, database, address } = client;
+  const from = `host "${address}", user "${role}"`;
+  const who = database === null ? `replication connection from ${from}` : `${from}, database "${database}"`;
+  return decisive === undefined ? `no pg_hba.conf entry for ${who}` : `pg_hba.conf rejects ${who}`;
+}
+
+/** `maybe` stands for what only the server can resolve: encryption, host names, role memberships and patterns. */
+type Match = boolean | 'maybe';
+
+function matchFields(rule: HbaRule, { role, database, address }: RemoteClient): readonly Match[] {
+  const matchNames = (listed: readonly string[], names: readonly string[], unresolved: RegExp): Match =>
+    listed.some((name) => names.includes(name)) || (listed.some((name) => unresolved.test(name)) && 'maybe');
+  return [
+    rule.type === 'host' || (rule.type !== 'local' && 'maybe'),
+    database === null
+      ? rule.database.includes('replication')
+      : matchNames(
+          rule.database,
+          ['all', database, ...(database === role ? ['sameuser'] : [])],
+          /^(\/|same(role|group)$)/,
+        ),
+    matchNames(rule.user_name, ['all', role], /^[+/]/),
+    matchAddress(rule, address),
+  ];
+}
+
+function matchAddress({ address: network, netmask }: HbaRule, address: string): Match {
+  if (network === null || netmask === null) return network === 'all' || 'maybe';
+  if (isIP(address) === 0) return 'maybe';
+  if (isIP(network) !== isIP(address)) return false;
+  const [family, separator, radix] = isIP(network) === 4 ? (['ipv4', '.', 10] as const) : (['ipv6', ':', 16] as const);
+  const bits = netmask.split(separator).map((part) => Number.parseInt(part || '0', radix).toString(2));
+  const subnet = new BlockList();
+  subnet.addSubnet(network, bits.join('').replaceAll('0', '').length, family);
+  return subnet.check(address, family);
+}

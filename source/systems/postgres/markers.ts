@@ -1,0 +1,129 @@
+/**
+ * Test writes to PostgreSQL. Each is a marker: a PostgreSQL large object of a few bytes that identifies the write.
+ *
+ * A table would disturb the database: `FOR ALL TABLES` publishes its rows, change data capture streams them, and creating it fires
+ * event triggers. Large objects live in system catalogs, which logical decoding skips (PostgreSQL manual, Logical Replication,
+ * Restrictions), and their functions are not DDL. They are WAL-logged, so the commit waits for synchronous standbys, and they
+ * can be read back after a failover.
+ */
+import { StackError } from '../../base/errors.ts';
+import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
+import { errorMessageOf, systemErrorCodeOf } from '../kit/failures.ts';
+import type { PostgresClient } from './client.ts';
+
+export type TestWriteMarkerKind = 'heartbeat' | 'ledger';
+export type TestWriteMarker = { readonly oid: string; readonly text: string };
+export type MarkerWriteResult = WriteOutcome & { readonly isForbidden?: true; readonly previous?: string | null };
+
+/** Markers use fixed OID ranges, so that the OID index finds them quickly among the user's large objects. */
+const ranges: Readonly<Record<TestWriteMarkerKind, { readonly first: number; readonly size: number }>> = {
+  heartbeat: { first: 0xf0_00_00_00, size: 2 ** 16 },
+  ledger: { first: 0xf1_00_00_00, size: 2 ** 24 },
+};
+const maxMarkerBytes = 1_000;
+/** `lo_unlink` locks each object until the commit; the default `max_locks_per_transaction` is 64. */
+export const maxMarkersPerDelete = 50;
+
+/** Before PostgreSQL 16, large object functions do not check for read-only mode, so each write tests this condition. */
+const isWritableSql = "(not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off')";
+const writableQuery = { name: 'writable', text: `select ${isWritableSql} as writable` };
+
+const contentOf = (kind: TestWriteMarkerKind, text: string): string => `paws-top:${kind}:${text}`;
+
+/** Selects `oid` and `text` of the markers whose content starts with $1. The user's own objects never match. */
+function selectSql(kind: TestWriteMarkerKind): string {
+  const { first, size } = ranges[kind];
+  return `select oid, substr(content, ${contentOf(kind, '').length + 1}) as text from (
+      select oid, case when pg_has_role(lomowner, 'usage')
+        then encode(pg_catalog.lo_get(oid, 0::bigint, ${maxMarkerBytes}), 'escape') end as content
+      from pg_catalog.pg_largeobject_metadata where oid between '${first}' and '${first + size - 1}' offset 0
+    ) objects where left(content, length($1::text)) = $1::text`;
+}
+
+function createSql(kind: TestWriteMarkerKind): string {
+  const { first, size } = ranges[kind];
+  return `select ${isWritableSql} as writable, (
+      select pg_catalog.lo_from_bytea(id, convert_to($1::text, 'UTF8')) from (
+        select id from (select (${first} + floor(random() * ${size})::bigint)::oid as id from generate_series(1, 32)) candidates
+        where not exists (select from pg_catalog.pg_largeobject_metadata where oid = id offset 0) limit 1
+      ) unused where ${isWritableSql}
+    ) is not null as written`;
+}
+
+const replaceSql = (kind: TestWriteMarkerKind): string =>
+  `select ${isWritableSql} as writable, marker.text as previous,
+      case when ${isWritableSql} then pg_catalog.lo_put(marker.oid, 0::bigint, convert_to($2::text, 'UTF8'))::text = '' end as written
+    from (select) one left join (${selectSql(kind)} limit 1) marker on true`;
+
+const probeSql = `select ${isWritableSql} as writable,
+  case when ${isWritableSql} then pg_catalog.lo_unlink(pg_catalog.lo_create(0::oid)) = 1 end as written`;
+
+export async function isPostgresWritable(client: PostgresClient): Promise<boolean> {
+  await client.ready();
+  const [row] = await client.query<{ writable: boolean }>(writableQuery);
+  return row?.writable === true;
+}
+
+/** Marker operations on one connection, to be run one at a time. Marker texts are printable ASCII without backslashes. */
+export function createTestWriteMarkerStore(client: PostgresClient) {
+  let warning: string | null = null;
+  client.onWarning((text) => {
+    warning = text;
+  });
+
+  /** Never rejects. */
+  async function write(name: string, text: string, values: readonly string[]): Promise<MarkerWriteResult> {
+    type Row = { writable: boolean; written: boolean | null; previous?: string | null };
+    warning = null;
+    try {
+      const [row] = await client.query<Row>({ name, text }, values);
+      // After "canceling wait for synchronous replication", the commit succeeds although no standby has it.
+      if (warning !== null) return { outcome: 'indeterminate', why: warning };
+      if (row?.written === true) return { outcome: 'acked', previous: row.previous ?? null };
+      if (row?.writable === false) return { outcome: 'failed', why: 'the server is read-only', readOnly: true };
+      const why = 'could not find or create a large object for the test write';
+      return { outcome: 'failed', why, readOnly: false, previous: null };
+    } catch (error) {
+      return classify(error);
+    }
+  }
+
+  return {
+    create: (kind: TestWriteMarkerKind, text: string): Promise<MarkerWriteResult> =>
+      write(`create-${kind}`, createSql(kind), [contentOf(kind, text)]),
+    /** Overwrites the marker that starts with `prefix` with a text of the same length. `previous` is null if no marker matches. */
+    replace: (kind: TestWriteMarkerKind, prefix: string, text: string): Promise<MarkerWriteResult> =>
+      write(`replace-${kind}`, replaceSql(kind), [contentOf(kind, prefix), contentOf(kind, text)]),
+    /** Commits a write that leaves nothing behind. */
+    probe: (): Promise<MarkerWriteResult> => write('probe', probeSql, []),
+    list: (kind: TestWriteMarkerKind, prefix: string): Promise<readonly TestWriteMarker[]> =>
+      client.query<TestWriteMarker>(`select oid::text, text from (${selectSql(kind)}) markers`, [
+        contentOf(kind, prefix),
+      ]),
+    /** Deletes at most `maxMarkersPerDelete` markers; those that are already gone are skipped. */
+    async delete(markers: readonly TestWriteMarker[]): Promise<void> {
+      if (markers.length === 0) return;
+      if (!(await isPostgresWritable(client))) throw new StackError('rejected.read-only', 'the server is read-only');
+      await client.query(
+        'select pg_catalog.lo_unlink(oid) from pg_catalog.pg_largeobject_metadata where oid = any($1::oid[])',
+        [`{${markers.map(({ oid }) => oid).join(',')}}`],
+      );
+    },
+  };
+}
+
+/** SQLSTATEs: PostgreSQL manual, appendix A. */
+const readOnlyTransaction = '25006';
+const insufficientPrivilege = '42501';
+
+/** A write counts as failed only if the error proves that it had no effect. */
+function classify(error: unknown): MarkerWriteResult {
+  const code = systemErrorCodeOf(error);
+  const text = errorMessageOf(error);
+  const why = code === '' ? text : `${text} (${code})`;
+  if (code === readOnlyTransaction) return { outcome: 'failed', why, readOnly: true };
+  if (code === insufficientPrivilege) return { outcome: 'failed', why, readOnly: false, isForbidden: true };
+  // node-postgres reports this for a statement that it did not send because the connection is gone.
+  if (/is not queryable$/.test(text)) return { outcome: 'failed', why: `not sent: ${text}`, readOnly: false };
+  return { outcome: 'indeterminate', why };
+}

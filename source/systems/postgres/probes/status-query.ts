@@ -1,0 +1,209 @@
+import { createProbeError } from '../../kit/failures.ts';
+import {
+  arrayOrEmpty,
+  isUnknownRecord,
+  numberOrNull,
+  numberOrZero,
+  recordOrEmpty,
+  stringOrEmpty,
+  stringOrNull,
+  type UnknownRecord,
+} from '../../kit/fields.ts';
+import { incompleteRestoreSetting } from '../backup/restore-names.ts';
+import type { PostgresProbeResult } from '../types.ts';
+
+/** A row of the status query as pg returns it: float8 and int4 become numbers, and json is parsed. */
+export type PostgresStatusRow = {
+  readonly in_recovery: boolean;
+  readonly read_only: boolean;
+  readonly version: string;
+  readonly transactions: number;
+  /** Total session time, as of each session's last statistics flush; null before PostgreSQL 14. */
+  readonly session_ms: number | null;
+  readonly connections: number;
+  readonly max_connections: number;
+  readonly waiting_for_sync: number;
+  /** Runtime of the oldest statement waiting for a lock, and of the oldest waiting for a sync standby; null if none. */
+  readonly locked_ms: number | null;
+  readonly unconfirmed_ms: number | null;
+  /** Age of the oldest transaction that holds back vacuum. */
+  readonly oldest_ms: number | null;
+  readonly reserved_connections: number;
+  /** Time since the standby's WAL receiver last got a message from the primary; null without a receiver. */
+  readonly unheard_ms: number | null;
+  readonly synchronous_standby_names: string;
+  readonly synchronous_commit: string;
+  readonly replication: unknown;
+  readonly slots: unknown;
+  readonly partly_restored?: unknown;
+  readonly logical_slots?: unknown;
+  readonly apply_delay?: string | null;
+};
+
+/** SQL condition for a transaction that has written or holds a snapshot. Excludes pg_dump and VACUUM, which may run long. */
+export const blocksVacuumConditionSql = `backend_type = 'client backend' and coalesce(backend_xid, backend_xmin) is not null
+  and application_name <> 'pg_dump' and lower(left(query, 6)) <> 'vacuum'`;
+
+/** For PostgreSQL 12–18. Lag is relative to this server's newest WAL: written on a primary, received on a standby. */
+export const postgresStatusQuery = {
+  name: 'paws-top-status',
+  text: `
+select pg_is_in_recovery() as in_recovery,
+  current_setting('transaction_read_only') = 'on' as read_only,
+  current_setting('server_version') as version,
+  counted.transactions, counted.session_ms,
+  activity.connections, activity.waiting_for_sync, activity.locked_ms, activity.unconfirmed_ms, activity.oldest_ms,
+  current_setting('superuser_reserved_connections')::int
+    + coalesce(nullif(current_setting('reserved_connections', true), '')::int, 0) as reserved_connections,
+  (select extract(epoch from clock_timestamp() - last_msg_receipt_time)::float8 * 1000
+    from pg_stat_wal_receiver) as unheard_ms,
+  (select json_agg(json_build_object('name', slot_name, 'bytes', held, 'limitBytes', most)) from (
+      select slot_name, to_jsonb(slot) ->> 'wal_status' = 'lost' and not pg_is_in_recovery() as lost,
+        nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size', true)), -1) as most,
+        pg_wal_lsn_diff(case when pg_is_in_recovery() then null else pg_current_wal_lsn() end, restart_lsn) as held
+      from pg_replication_slots as slot where not active) as slot
+    where lost or held > coalesce(most / 2, pg_size_bytes(current_setting('max_wal_size')))) as slots,
+  (select json_agg(datname order by datname) from pg_db_role_setting join pg_database as db on db.oid = setdatabase
+    where setconfig::text like '%${incompleteRestoreSetting}=%' and datname !~ '^(template1$|paws_top_restore_)'
+      and not pg_is_in_recovery()) as partly_restored,
+  (select json_agg(slot_name order by slot_name) from pg_replication_slots
+    where slot_type = 'logical' and not temporary) as logical_slots,
+  case when pg_is_in_recovery() then nullif(current_setting('recovery_min_apply_delay'), '0') end as apply_delay,
+  current_setting('max_connections')::int as max_connections,
+  current_setting('synchronous_standby_names') as synchronous_standby_names,
+  current_setting('synchronous_commit') as synchronous_commit,
+  (select coalesce(json_agg(json_build_object(
+      'name', application_name, 'address', host(client_addr), 'state', state, 'syncState', sync_state,
+      'sentLagBytes', pg_wal_lsn_diff(newest, sent_lsn), 'replayLagBytes', pg_wal_lsn_diff(newest, replay_lsn))), '[]')
+    from pg_stat_replication, (select case when pg_is_in_recovery() then pg_last_wal_receive_lsn()
+      else pg_current_wal_lsn() end as newest) as wal) as replication
+from (select count(*) filter (where backend_type = 'client backend')::int as connections,
+    count(*) filter (where backend_type = 'client backend' and wait_event = 'SyncRep')::int as waiting_for_sync,
+    extract(epoch from clock_timestamp() - min(query_start)
+      filter (where backend_type = 'client backend' and wait_event_type = 'Lock'))::float8 * 1000 as locked_ms,
+    extract(epoch from clock_timestamp() - min(query_start)
+      filter (where backend_type = 'client backend' and wait_event = 'SyncRep'))::float8 * 1000 as unconfirmed_ms,
+    extract(epoch from clock_timestamp() - min(xact_start) filter (where ${blocksVacuumConditionSql}))::float8 * 1000 as oldest_ms
+  from pg_stat_activity) as activity,
+  (select sum(xact_commit + xact_rollback)::float8 as transactions,
+    sum((to_jsonb(stat) ->> 'session_time')::float8) as session_ms
+  from pg_stat_database as stat) as counted`,
+};
+
+/** An idle primary sends a message at least every half `wal_sender_timeout`, and a Patroni leader writes in each HA cycle. */
+const primarySilenceThresholdMs = 5_000;
+
+export const databaseSizeQuery =
+  'select sum(pg_database_size(oid))::float8 as bytes from pg_database where datallowconn';
+
+/** Parses the status row. The transaction rate and the size need further queries and are left null. */
+export function parsePostgresStatus(
+  row: unknown,
+  subject = 'Postgres',
+): { readonly counters: Counters; readonly value: PostgresProbeResult } {
+  const fields = recordOrEmpty(row);
+  const connections = numberOrNull(fields.connections) ?? 0;
+  const transactions = numberOrNull(fields.transactions);
+  const silenceMs = numberOrZero(fields.unheard_ms);
+  if (typeof fields.in_recovery !== 'boolean' || transactions === null)
+    throw createProbeError('garbage', subject, undefined, 'the result lacks the requested columns');
+  return {
+    counters: { transactions, sessionMs: numberOrNull(fields.session_ms), connections },
+    value: {
+      inRecovery: fields.in_recovery,
+      readOnly: fields.read_only === true,
+      version: stringOrEmpty(fields.version).split(' ', 1)[0] ?? '',
+      tps: null,
+      connections,
+      maxConnections: numberOrNull(fields.max_connections) ?? 0,
+      waitingForSync: numberOrNull(fields.waiting_for_sync) ?? 0,
+      sizeBytes: null,
+      synchronousStandbyNames: stringOrEmpty(fields.synchronous_standby_names),
+      synchronousCommit: stringOrEmpty(fields.synchronous_commit),
+      ...(silenceMs > primarySilenceThresholdMs ? { unheardMs: Math.round(silenceMs) } : {}),
+      ...(isNonEmptyList(fields.slots) ? { slots: fields.slots.filter(isUnknownRecord).map(parseSlot) } : {}),
+      ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(stringOrEmpty) } : {}),
+      ...(isNonEmptyList(fields.logical_slots) ? { logicalSlots: fields.logical_slots.map(stringOrEmpty) } : {}),
+      ...(typeof fields.apply_delay === 'string' ? { applyDelay: fields.apply_delay } : {}),
+      replication: arrayOrEmpty(fields.replication)
+        .filter(isUnknownRecord)
+        .map((stream) => ({
+          name: stringOrEmpty(stream.name),
+          address: stringOrNull(stream.address),
+          state: stringOrEmpty(stream.state),
+          syncState: stringOrEmpty(stream.syncState),
+          sentLagBytes: atLeastZero(stream.sentLagBytes),
+          replayLagBytes: atLeastZero(stream.replayLagBytes),
+        })),
+    },
+  };
+}
+
+const isNonEmptyList = (value: unknown): value is readonly unknown[] => arrayOrEmpty(value).length > 0;
+
+const parseSlot = (slot: UnknownRecord): NonNullable<PostgresProbeResult['slots']>[number] => ({
+  name: stringOrEmpty(slot.name),
+  bytes: numberOrNull(slot.bytes),
+  limitBytes: numberOrNull(slot.limitBytes),
+});
+
+/** Clamps negative lag, which occurs when a standby acknowledges WAL beyond the position that was just read. */
+function atLeastZero(value: unknown): number | null {
+  const number = numberOrNull(value);
+  return number === null ? null : Math.max(0, number);
+}
+
+type Counters = { readonly transactions: number; readonly sessionMs: number | null; readonly connections: number };
+type TransactionRateState = Counters & {
+  readonly at: number | null;
+  readonly ownQueries: number;
+  readonly perSecond: number | null;
+};
+
+export const initialTransactionRateState: TransactionRateState = {
+  at: null,
+  transactions: 0,
+  sessionMs: null,
+  connections: 0,
+  ownQueries: 0,
+  perSecond: null,
+};
+
+/** Postgres flushes a session's statistics about once a second, so a rate over a shorter interval is noise. */
+const minSampleIntervalMs = 900;
+/** How often a busy session flushes its statistics (PGSTAT_MIN_INTERVAL in PostgreSQL's pgstat.c). */
+const statsFlushIntervalMs = 1_000;
+
+/**
+ * Updates the transactions per second, rounded to two decimals, at most once every 0.9 s. The rate is
+ * null for the first sample and after a statistics reset. `ownQueries` counts paws-top's queries that are not yet in
+ * the statistics. They are subtracted when they appear there, so that an idle database shows 0.
+ *
+ * A session that reads no table, such as one that only checks for the primary, flushes its count only when it ends or
+ * does a catalog lookup, as after a promotion (pgstat_report_stat in pgstat.c). Minutes of transactions then arrive at
+ * once with unknown timing, so the previous rate is kept.
+ */
+export function updateTransactionRate(
+  before: TransactionRateState,
+  counters: Counters,
+  now: number,
+): TransactionRateState {
+  const { transactions } = counters;
+  const ownQueries = before.ownQueries + 1;
+  if (before.at === null || transactions < before.transactions)
+    return { ...counters, at: now, ownQueries: 1, perSecond: null };
+  if (now - before.at < minSampleIntervalMs) return { ...before, ownQueries };
+  const increase = transactions - before.transactions;
+  const ours = Math.min(increase, ownQueries);
+  const perSecond = isDelayedFlush(before, counters, now - before.at)
+    ? before.perSecond
+    : Math.round(((increase - ours) * 100_000) / (now - before.at)) / 100;
+  return { ...counters, at: now, ownQueries: ownQueries - ours, perSecond };
+}
+
+/** Detects a delayed flush: the session time grew by more than all sessions could have accumulated since the last sample. */
+function isDelayedFlush(before: Counters, { sessionMs, connections }: Counters, elapsedMs: number): boolean {
+  if (sessionMs === null || before.sessionMs === null) return false;
+  const sessions = Math.max(1, before.connections, connections);
+  return sessionMs - before.sessionMs > sessions * (elapsedMs + statsFlushIntervalMs);
+}

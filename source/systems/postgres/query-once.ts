@@ -1,0 +1,29 @@
+import { StackError } from '../../base/errors.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import { formatMemberWithAddress } from '../kit/connection.ts';
+import { noEndpointError, toSocketError } from '../kit/failures.ts';
+import { withMemberTimeout } from '../kit/timeout.ts';
+import type { PostgresClient } from './client.ts';
+
+/** Uses a new connection and closes it afterwards. @throws StackError */
+export async function withPostgresClient<T>(
+  { member, postgres }: MemberAccess,
+  timeoutMs: number,
+  use: (client: PostgresClient) => Promise<T>,
+): Promise<T> {
+  const subject = formatMemberWithAddress(`Postgres on ${member.name}`, postgres?.endpoint ?? null);
+  if (!postgres?.endpoint) throw noEndpointError(subject);
+  const { classifyPostgresError, openPostgresClient } = await import('./client.ts');
+  const client = openPostgresClient(postgres.endpoint, postgres);
+  try {
+    return await withMemberTimeout(use(client), timeoutMs, subject);
+  } catch (error) {
+    if (error instanceof StackError) throw error;
+    throw classifyPostgresError(error, subject) ?? toSocketError(subject, error);
+  } finally {
+    client.close();
+  }
+}
+
+export const queryPostgresOnce = (access: MemberAccess, text: string, values: readonly string[]) =>
+  withPostgresClient(access, 3_000, (client) => client.query<Record<string, unknown>>(text, values));

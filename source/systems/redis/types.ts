@@ -1,0 +1,77 @@
+/** What a Redis server reports about itself, unmodified, and its part of the report. Sizes are bytes and times are epoch ms. */
+
+import type { Level } from '../../base/levels.ts';
+import type { MemberRowBase } from '../../model/report.ts';
+
+/** Redis 6–8, from INFO. */
+export type RedisProbeResult = {
+  readonly version: string;
+  readonly runId: string;
+  /** The role as Redis names it. */
+  readonly role: 'master' | 'slave';
+  /** KeyDB's `active-replica`: a master that also replicates from other writable masters. */
+  readonly active?: true;
+  readonly masterAddress: string | null;
+  /** The state of the link to the master, `up` or `down`; null on a master. */
+  readonly link: string | null;
+  /** master_replid and master_replid2. Nodes that share an id have a common data history. Absent in older recordings. */
+  readonly replicationIds?: readonly string[];
+  /** Replication offset: master_repl_offset, or slave_repl_offset on a replica. */
+  readonly offset: number;
+  readonly replicas: readonly Readonly<{ address: string; state: string; offset: number; lagSeconds: number }>[];
+  readonly opsPerSecond: number;
+  readonly memoryBytes: number;
+  readonly maxMemoryBytes: number | null;
+  readonly clients: number;
+  readonly keys: number;
+  readonly loading: boolean;
+  /** For a Redis Cluster node: its view of the cluster. */
+  readonly cluster?: RedisClusterView;
+  /** The Sentinels never promote this replica, because it has `replica-priority 0`. */
+  readonly neverMaster?: true;
+  /**
+   * Why all writes are rejected: `maxmemory` is reached and nothing can be evicted, the append-only file or last snapshot
+   * could not be written, fewer than `min-replicas-to-write` replicas are in sync, or the node's Redis Cluster is down.
+   */
+  readonly full?: 'memory' | 'disk' | 'snapshot' | 'replicas' | 'cluster';
+};
+
+export type RedisClusterView = {
+  /** Whether the cluster accepts commands. */
+  readonly ok: boolean;
+  readonly nodes: readonly {
+    readonly id: string;
+    readonly address: string;
+    /** The ID of the master that this node replicates; null if the node is a master. */
+    readonly masterId: string | null;
+    readonly failed: boolean;
+    readonly slots: number;
+    /** Marks the node that reported this view. */
+    readonly self?: true;
+  }[];
+};
+
+export type RedisRow = MemberRowBase & {
+  readonly role: 'master' | 'slave' | null;
+  /** True if the server is part of a replication group; false if it is standalone. */
+  readonly replicated: boolean;
+  readonly offset: number | null;
+  readonly lagBytes: number | null;
+  readonly opsPerSecond: number | null;
+  readonly memoryBytes: number | null;
+  readonly clients: number | null;
+  readonly link: string | null;
+  readonly latencyMs: number | null;
+};
+
+export type RedisReport = {
+  readonly verdict: Level;
+  readonly masterName: string | null;
+  readonly master: string | null;
+  /** Redis Cluster only, which has no single master: the masters of all shards. */
+  readonly masters?: readonly string[];
+  /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
+  readonly unwrittenMs?: number;
+  readonly canLose: number;
+  readonly members: readonly RedisRow[];
+};

@@ -1,0 +1,197 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { createDumpScanner } from '../../../../source/systems/postgres/backup/dump-summary.ts';
+import { restoreVersionProblem } from '../../../../source/systems/postgres/backup/restore-file.ts';
+import { createDumpRewriter } from '../../../../source/systems/postgres/backup/restore-rewrite.ts';
+import {
+  type RestorePlan,
+  restoreSetupSql,
+  swapDatabasesSql,
+} from '../../../../source/systems/postgres/backup/restore-sql.ts';
+import { sampleDump } from '../../../actions/sample-dump.ts';
+
+function splitIntoChunks(text: string, sizes: readonly number[]): Buffer[] {
+  const bytes = Buffer.from(text);
+  const pieces: Buffer[] = [];
+  for (let at = 0, turn = 0; at < bytes.length; turn++) {
+    const size = sizes[turn % sizes.length] ?? 1;
+    pieces.push(bytes.subarray(at, at + size));
+    at += size;
+  }
+  return pieces;
+}
+
+const targets = new Map(['template1', 'paws', 'postgres'].map((name) => [name, `new_${name}`]));
+
+function edited(text: string, sizes: readonly number[] = [1e9]): string {
+  const editor = createDumpRewriter(targets);
+  return Buffer.concat(splitIntoChunks(text, sizes).flatMap((piece) => [...editor.push(piece)])).toString();
+}
+const facts = (text: string, sizes: readonly number[] = [1e9]) => {
+  const dump = createDumpScanner();
+  for (const piece of splitIntoChunks(text, sizes)) dump.push(piece);
+  return dump.summary();
+};
+const planFor = (text: string): RestorePlan => ({
+  runId: '0123abcd',
+  dump: facts(text),
+  inPlace: false,
+  server: {
+    createOptions: {},
+    catalogGrants: [],
+    roles: ['postgres', 'replicator', 'paws'],
+    ownRoles: ['postgres', 'replicator'],
+    tablespaces: ['pg_default'],
+  },
+});
+
+test('summarises a dump correctly for any chunk size', () => {
+  const expected = {
+    problem: null,
+    complete: true,
+    databases: [
+      { name: 'template1', createOptions: null },
+      { name: 'paws', openStatements: [' CONNECTION LIMIT = 7;'] },
+      { name: 'postgres', createOptions: null },
+    ],
+    roles: ['Odd one', 'paws', 'postgres', 'replicator'],
+    version: '15.18',
+  };
+  for (const sizes of [[1], [7, 100], [65_536]]) expect(facts(sampleDump(), sizes)).toMatchObject(expected);
+  expect(facts(`\uFEFF${sampleDump()}`)).toMatchObject(expected);
+});
+
+test('rejects a dump that is truncated at any position', () => {
+  const text = sampleDump();
+  const whole = text.trimEnd().length;
+  for (let length = 0; length < whole; length++) expect(facts(text.slice(0, length)).problem).not.toBeNull();
+  expect(facts(text.slice(0, whole)).problem).toBeNull();
+});
+
+test.each([
+  ['other SQL', 'select 1;\n', /not a pg_dumpall dump/],
+  ['CRLF', sampleDump().replaceAll('\n', '\r\n'), /Windows/],
+  ['--clean', sampleDump().replace('-- Roles', 'DROP DATABASE paws;'), /--clean/],
+  ['a short \\connect', sampleDump().replace('\\connect paws', '\\c paws'), /psql command/],
+  ['an indented \\connect', sampleDump().replace('\\connect paws', ' \\connect paws'), /backslash/],
+  ['a database that is not created', sampleDump().replace('\\connect paws', '\\connect other'), /"other"/],
+  ['an open quote', sampleDump().replace('CREATE SCHEMA mine', 'CREATE SCHEMA "mine'), /truncated/],
+  ['COPY data without a terminator', sampleDump().replace('\\.\n', ''), /truncated/],
+])('%s is refused', (_, text, message) => {
+  expect(facts(text).problem).toMatch(message);
+});
+
+test('rejects a UTF-16 dump and a dump from a newer server', () => {
+  const utf16 = createDumpScanner();
+  utf16.push(Buffer.from(`\uFEFF${sampleDump()}`, 'utf16le'));
+  expect(utf16.summary().problem).toMatch(/UTF-16/);
+  expect(restoreVersionProblem('x.sql', facts(sampleDump()), 150_001)).toBeNull();
+  expect(restoreVersionProblem('x.sql', facts(sampleDump()), 140_005)).toMatch(/15\.18.*\b14\b/);
+});
+
+test('creates new roles first, and alters existing ones in the swap without changing their passwords', () => {
+  const linesOf = (script: Buffer) =>
+    script
+      .toString()
+      .replace(/BEGIN;.*ROLLBACK;/s, '')
+      .match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
+  expect(linesOf(restoreSetupSql(planFor(sampleDump())))).toEqual([
+    'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
+    `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
+    `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
+    'GRANT paws TO "Odd one" GRANTED BY postgres;',
+  ]);
+  expect(linesOf(swapDatabasesSql(planFor(sampleDump())))).toEqual([
+    'DROP ROLE paws_top_restore_0123abcd;',
+    'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
+  ]);
+});
+
+test('the edited dump names no live database and no role, and keeps its line numbers', () => {
+  const text = edited(sampleDump());
+  expect(text.match(/^(\\connect|.*(DATABASE|ROLE)).*$/gm)).toEqual([
+    `\\connect -reuse-previous=on "dbname='new_template1'"`,
+    'ALTER DATABASE "new_paws" OWNER TO paws;',
+    `\\connect -reuse-previous=on "dbname='new_paws'"`,
+    `\\connect -reuse-previous=on "dbname='new_postgres'"`,
+  ]);
+  expect(text.split('\n')).toHaveLength(sampleDump().split('\n').length);
+});
+
+test('passes quoted text through unchanged, even if it looks like a statement', () => {
+  const line = fc.constantFrom(
+    '\\connect paws',
+    'ALTER DATABASE paws OWNER TO x;',
+    'COPY x FROM stdin;',
+    '--',
+    '"',
+    '$$',
+    "''",
+  );
+  const quote = fc.constantFrom("'", '$body$');
+  fc.assert(
+    fc.property(fc.array(line), quote, fc.integer({ min: 1, max: 50 }), (lines, mark, size) => {
+      const statement = `COMMENT ON SCHEMA a$b$ IS ${mark}\n${lines.join('\n')}\n${mark}; -- it's`;
+      const dump = sampleDump().replace('CREATE SCHEMA mine;', () => statement);
+      expect(facts(dump, [size]).problem).toBeNull();
+      expect(edited(dump, [size])).toContain(statement);
+    }),
+    { seed: 31 },
+  );
+});
+
+test('a backup taken during a restore does not bring back the temporary objects of that restore', () => {
+  const run = 'paws_top_restore_ffffffff';
+  const dump = sampleDump()
+    .replace('GRANT paws', `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT paws`)
+    .replace(
+      '\\connect postgres',
+      `CREATE DATABASE ${run}_new1 WITH TEMPLATE = template0;\n\\connect ${run}_new1\nCREATE TABLE partial ();\n$&`,
+    );
+  const plan = planFor(dump);
+  expect(`${restoreSetupSql(plan)}${swapDatabasesSql(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
+});
+
+test('passes COPY rows through unchanged for any content and chunk size', () => {
+  const nasty = [
+    ...['\\.', '\\\\.', '-- Database "postgres" dump', '\\connect postgres', 'CREATE ROLE paws;', ''],
+    ...['DROP DATABASE paws;', '-- PostgreSQL database cluster dump complete', 'COPY x FROM stdin;', 'x'.repeat(99)],
+  ];
+  // COPY escapes a backslash by doubling it.
+  const row = fc.oneof(fc.constantFrom(...nasty), fc.string()).map((text) => text.replace(/[\\\n\r]/g, '\\\\'));
+  fc.assert(
+    fc.property(fc.array(row), fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }), (rows, sizes) => {
+      const given = rows.map((text) => `${text}\n`).join('');
+      const text = edited(sampleDump(given), sizes);
+      expect(text).toContain(`COPY public.wares (id, name) FROM stdin;\n${given}\\.\n`);
+      expect(text).toBe(edited(sampleDump(given)));
+      expect(facts(sampleDump(given), sizes).databases.map(({ name }) => name)).toEqual([
+        'template1',
+        'paws',
+        'postgres',
+      ]);
+    }),
+    { seed: 31 },
+  );
+});
+
+test('omits the legacy paws_top schema and nothing else', () => {
+  const objectHeader = (name: string, type: string, schema: string, data = '') =>
+    `--\n-- ${data}Name: ${name}; Type: ${type}; Schema: ${schema}; Owner: postgres\n--\n\n`;
+  const database = (text: string) =>
+    `--\n-- Databases\n--\n\n--\n-- Database "postgres" dump\n--\n\n\\connect postgres\n\n${text}`;
+  const own = [
+    `${objectHeader('paws_top', 'SCHEMA', '-')}CREATE SCHEMA paws_top;\n\nSET default_tablespace = fast;\n\n`,
+    `${objectHeader('heartbeat', 'TABLE', 'paws_top')}CREATE TABLE paws_top.heartbeat (\n    id text NOT NULL\n);\n\n`,
+    `${objectHeader('heartbeat', 'TABLE DATA', 'paws_top', 'Data for ')}COPY paws_top.heartbeat (id) FROM stdin;\nme\n\\.\n\n`,
+  ];
+  const theirs = [
+    `${objectHeader('users', 'TABLE', 'public')}CREATE TABLE public.users (\n    id text\n);\n\n`,
+    `${objectHeader('users', 'TABLE DATA', 'public', 'Data for ')}COPY public.users (id) FROM stdin;\npaws_top\n\\.\n\n`,
+    `${objectHeader('f()', 'FUNCTION', 'public')}CREATE FUNCTION public.f() AS $$\n-- Name: x; Type: TABLE; Schema: paws_top; Owner: me\n$$;\n\n`,
+  ];
+  const out = edited(database([own[0], theirs[0], own[1], theirs[2], own[2], theirs[1]].join('')), [7, 100]);
+  expect(out).not.toMatch(/heartbeat|SCHEMA paws_top/);
+  expect(out).toContain('SET default_tablespace = fast;');
+  for (const object of theirs) expect(out).toContain(object.slice(object.indexOf('\n\n') + 2).trim());
+});
