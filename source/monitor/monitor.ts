@@ -262,10 +262,12 @@ export function createMonitor(options: MonitorOptions): Monitor {
         .firstListing.then(() => discovering)
         .then(() => watch !== null && scheduler.start());
     },
-    async refresh() {
+    async refresh(refreshOptions) {
       await open().firstListing;
-      await open().resync();
-      await discovering;
+      if (!refreshOptions?.membersOnly) {
+        await open().resync();
+        await discovering;
+      }
       await Promise.all([members.waitForPendingPolls(), pollRound()]);
       publish([]);
       settleIfAllPolled();

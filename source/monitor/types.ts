@@ -72,8 +72,11 @@ export type MonitorStore = { get(): StackView | null; subscribe(listener: () => 
 export type Monitor = {
   readonly store: MonitorStore;
   start(): void;
-  /** Polls all members now, concurrently. Resolves when each has responded or timed out. */
-  refresh(): Promise<void>;
+  /**
+   * Waits until changed containers have been inspected, then polls all members concurrently. Resolves when each has responded or timed out.
+   * With `membersOnly`, it polls the known members without waiting for the engine.
+   */
+  refresh(options?: { readonly membersOnly: true }): Promise<void>;
   /** Sends one test write to each leader; the next snapshot has the result. Does nothing if writes are not permitted. */
   sendTestWrites(): Promise<void>;
   /** Inspects the stack now; the next snapshot has the evidence. Does nothing if the monitor has no inspector. */

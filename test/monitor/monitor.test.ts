@@ -1,5 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
+import { printLiveStatus } from '../../source/commands/status/status.ts';
 import type { DiscoveredStack, MemberAccess } from '../../source/engine/types.ts';
 import type { OpenMemberProbe } from '../../source/monitor/members/members.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
@@ -77,6 +79,22 @@ test('a hung member becomes stale, then failed, without delaying the other membe
   expect(readings.indexOf('stale')).toBeGreaterThanOrEqual(0);
   expect(readings.indexOf('stale')).toBeLessThan(readings.indexOf('failed'));
   expect(oldest).toBeLessThan(2_000);
+});
+
+test('status does not blame the members while the engine is slow to inspect another container', async () => {
+  const engine = fakeEngine(names.map((name) => details(name)));
+  monitor = watch(engine, answer);
+  const inspect = async () => {
+    await sleep(600); // the first readings expire
+    const { requested } = engine.holdInspect();
+    engine.emit({ containerId: 'other', action: 'create' });
+    await requested;
+    engine.holdInspect();
+    await monitor.sendTestWrites(); // publishes, as the end of an inspection does
+  };
+  const output = { json: true, color: false, width: 80, ascii: false, write: async () => {} };
+  await printLiveStatus({ ...output, monitor: { ...monitor, inspect }, waitMs: null });
+  expect(names.map(reading)).toEqual(['ok', 'ok', 'ok']);
 });
 
 test('a container that exits is reported as absent without waiting for a timeout', async () => {

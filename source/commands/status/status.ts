@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Level } from '../../base/levels.ts';
-import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
+import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
 import type { Report } from '../../model/report.ts';
 import type { Monitor } from '../../monitor/types.ts';
@@ -42,9 +42,10 @@ async function sampleReport(monitor: Monitor): Promise<Report> {
   await monitor.refresh();
   if (latestReport(monitor).verdict.level !== 'unknown') {
     await Promise.all([sleep(rateSampleMs), monitor.sendTestWrites(), monitor.inspect()]);
-    // Do not wait again for members that already timed out.
-    const timeoutMs = secondPollTimeoutMs * latencyMultiplier();
-    await Promise.race([monitor.refresh(), sleep(timeoutMs, undefined, { ref: false })]);
+    // Do not wait again for members that already timed out. A slow engine must not use up this time either, or the
+    // members would be reported as silent without having been polled.
+    const timeoutMs = secondPollTimeoutMs * timeoutMultiplier();
+    await Promise.race([monitor.refresh({ membersOnly: true }), sleep(timeoutMs, undefined, { ref: false })]);
   }
   return latestReport(monitor);
 }
