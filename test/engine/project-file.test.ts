@@ -168,3 +168,12 @@ services: { cache: { sslmode: require } }`);
 test('a setting without a value is absent, even in a service named `members`', () => {
   expect(parse('services:\n  members:\n    port:\n    user: a').services.members?.settings).toEqual({ user: 'a' });
 });
+
+test.each(['user: , database: shop', 'user: shop, database: '])(
+  'a login with an empty value is rejected: %s',
+  (fields) => {
+    expect(() => parseProjectFile(`logins: [{ address: db, ${fields} }]`, 'project.yaml', {})).toThrow(
+      expect.objectContaining({ kind: 'usage', message: expect.stringMatching(/line 1: "(user|database)"/) }),
+    );
+  },
+);

@@ -102,9 +102,9 @@ const notifySchema = z
 
 const login = z.strictObject({
   address: oneOrManySchema(address).describe('Where the application connects: PostgreSQL, HAProxy or PgBouncer.'),
-  user: z.string().describe("The application's role."),
+  user: z.string().min(1, 'must not be empty').describe("The application's role."),
   password: connection.password,
-  database: z.string().describe("The application's database."),
+  database: z.string().min(1, 'must not be empty').describe("The application's database."),
   'read-only': flag.optional().describe('The application only reads, so the address may lead to a standby.'),
 });
 
