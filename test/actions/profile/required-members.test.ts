@@ -4,7 +4,10 @@ import { expect, test } from 'vitest';
 import { listDeclaredMembers, listProjectVolumes } from '../../../source/actions/profile/declared-members.ts';
 import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
-import { parsePatroniStoredState, requiredPatroniMembers } from '../../../source/systems/patroni/dcs/etcd/stored-state.ts';
+import {
+  parsePatroniStoredState,
+  requiredPatroniMembers,
+} from '../../../source/systems/patroni/dcs/etcd/stored-state.ts';
 import {
   parseSavedSentinelState,
   readSavedSentinelStates,

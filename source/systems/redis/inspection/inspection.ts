@@ -1,5 +1,5 @@
 import { optionValue } from '../../find/command.ts';
-import { readMemberConfig, stringAtPath } from '../../find/config.ts';
+import { type MemberConfig, readMemberConfig, stringAtPath } from '../../find/config.ts';
 import type { ExaminedMember } from '../../kit/connection.ts';
 import { numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import {
@@ -44,10 +44,7 @@ export const redisInspection: SystemInspection = {
       obstacles: found.flatMap((each) => each?.obstacles ?? []),
     };
   },
-  async dataDirectory(engine, details) {
-    const { args, file } = await readMemberConfig(engine, details, redisDiscovery);
-    return optionValue(args, 'dir') ?? stringAtPath(file, 'dir');
-  },
+  dataDirectory: async (engine, details) => dataDirectoryIn(await readMemberConfig(engine, details, redisDiscovery)),
   inventory(snapshot, leader) {
     const { status, value } = snapshot.redis?.find(({ name }) => name === leader)?.reading ?? {};
     if (status !== 'ok' || value == null || value.loading || value.role !== 'master') return null;
@@ -60,6 +57,15 @@ export const redisInspection: SystemInspection = {
     machinery: /MASTER|PRIMARY|SYNC|replica|AOF|RDB|saving|fork/,
   },
 };
+
+/** Without `dir`, Redis saves in its working directory (redis.conf). It reads no file but the one on its command line. */
+export function dataDirectoryIn({ args, file }: MemberConfig): string | null {
+  // A process title (`redis-server *:6379`) replaces the command line, so the file can only be guessed.
+  const isTitle = /:\d+$|^unixsocket:/.test(args[0] ?? '');
+  const mayUseFile = isTitle || args.some((arg) => arg.endsWith('.conf'));
+  const configured = optionValue(args, 'dir') ?? (mayUseFile ? stringAtPath(file, 'dir') : null);
+  return configured ?? (isTitle || (mayUseFile && file === null) ? null : '.');
+}
 
 const inspectServer = ({ access }: ExaminedMember, context: InspectionContext): Promise<SystemFindings> =>
   withRedisSession(access, async (session) => {
