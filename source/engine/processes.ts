@@ -83,10 +83,14 @@ export type TcpConnectionEnd = {
   readonly established: boolean;
 };
 
-/** Parses the connections in /proc/net/tcp whose local end is still open. */
+/**
+ * Parses the connections in /proc/net/tcp whose local end is still open. The kernel returns the table a page at a time
+ * (net/ipv4/tcp_ipv4.c, tcp_seek_last_pos), so a connection can be listed twice if another is opened between two pages.
+ */
 export function parseTcpConnections(text: string): readonly TcpConnectionEnd[] {
-  const lines = text.matchAll(/^ *\d+: \w+:(\w{4}) (\w+):(\w{4}) (\w\w) \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm);
-  return [...lines].flatMap(([, own = '', address = '', port = '', state = '', uid, inode = '']) => {
+  const lines = text.matchAll(/^ *\d+: (\w+:(\w{4}) (\w+):(\w{4})) (\w\w) \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm);
+  const byAddresses = new Map([...lines].map((line) => [line[1], line]));
+  return [...byAddresses.values()].flatMap(([, , own = '', address = '', port = '', state = '', uid, inode = '']) => {
     // Each 32-bit group is in host byte order. For IPv6, only loopback and IPv4-mapped addresses are supported.
     const ipv4Hex = address.replace(/^0{16}FFFF0000/, '').replace(/^0{24}01000000$/, '0100007F');
     if (!openStates.has(state) || ipv4Hex.length !== 8) return [];

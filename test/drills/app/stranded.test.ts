@@ -20,6 +20,11 @@ test('a container’s peers are read from /proc/net/tcp, ignoring listening and 
   expect(parsePeerAddresses(table)).toEqual(['172.28.2.2:5432', '172.28.2.2:5432', '172.28.2.3:5432']);
 });
 
+test('a connection that the kernel lists twice is counted once', () => {
+  const repeated = table.split('\n')[2]?.replace('1:', '5:');
+  expect(parsePeerAddresses(table + repeated)).toEqual(parsePeerAddresses(table));
+});
+
 const snapshot = healthySnapshot();
 const backend = snapshot.containers.find(({ role }) => role === 'backend');
 const [before, after] = ['patroni2', 'patroni3'].map(
