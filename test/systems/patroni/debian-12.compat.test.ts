@@ -34,12 +34,13 @@ services:
     command: etcd --data-dir /tmp/etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://etcd:2379
 ${member('db1')}${member('db2')}
 `;
+// A killed leader may have WAL that its replica never received, and cannot rejoin without pg_rewind.
 const patroniFile = `
 scope: demo
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
 bootstrap:
-  dcs: { loop_wait: 1, ttl: 12, retry_timeout: 5 }
+  dcs: { loop_wait: 1, ttl: 12, retry_timeout: 5, postgresql: { use_pg_rewind: true } }
   initdb: [ { encoding: UTF8 }, no-sync ]
   pg_hba: [ host all all all md5, host replication all all md5 ]
 postgresql:
