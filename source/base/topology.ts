@@ -73,6 +73,14 @@ export type Member = {
   readonly cluster?: string;
   /** The members of another system (etcd) that store this member's state; set only if not all of them do. */
   readonly keptBy?: readonly string[];
+  /** Where the member stores its cluster's state; set only if none of the configured addresses is a monitored member's. */
+  readonly store?: StateStore;
+};
+
+/** A store of cluster state, such as Patroni's DCS. `container` is null for a server that is not found in the engine. */
+export type StateStore = {
+  readonly kind: string;
+  readonly servers: readonly { readonly address: string; readonly container: string | null }[];
 };
 
 /** The stack's dashboard server and its port on localhost. */

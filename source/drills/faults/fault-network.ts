@@ -1,7 +1,11 @@
+import { isIP } from 'node:net';
 import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { hostOfAddress } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
 import { nettoolsImage } from '../../engine/nettools.ts';
 import type { ContainerControl, ContainerDetails } from '../../engine/types.ts';
+import { isLoopback } from '../../systems/find/aliases.ts';
 import {
   clearNetworkRulesScript,
   netemCheckScript,
@@ -33,17 +37,33 @@ export function networkFaultScript(
   if (fault.kind === 'delay') return packetDelayScript(fault.ms, fault.jitterMs);
   if (fault.kind === 'loss') return packetLossScript(fault.percent);
   if (fault.kind === 'rate') return rateLimitScript(fault.kbit);
-  const cutFrom = findPeers(fault, target, members);
+  const servers = fault.from === 'all' ? storeServersOf(target, members) : [];
+  const cutFrom = new Set([...findPeers(fault, target, members), ...servers.map(({ container }) => container)]);
   const others = all.filter(({ container }) => cutFrom.has(container.name) && container.id !== target.containerId);
   const peerAddresses = others.flatMap(({ networks }) =>
     networks.flatMap(({ address, ipv6, mac = null }) =>
       [address, ipv6 ?? null].flatMap((ip) => (ip === null ? [] : { address: ip, mac })),
     ),
   );
-  const distinct = [...new Map(peerAddresses.map((peer) => [peer.address, peer])).values()];
+  const outside = servers.flatMap(({ container, host }) => (container === null ? { address: host, mac: null } : []));
+  const distinct = [...new Map([...peerAddresses, ...outside].map((peer) => [peer.address, peer])).values()];
   if (distinct.length === 0)
     throw new StackError('precondition.no-peers', `${target.name} cannot be partitioned: no peer address was found`);
   return partitionScript(distinct);
+}
+
+/** Lists the servers that hold the target's lease and are not members. Throws if a firewall rule cannot name one of them. */
+function storeServersOf(target: DrillTarget, members: readonly Member[]) {
+  const { store } = members.find(({ system, name }) => system === target.system && name === target.name) ?? {};
+  // If such a store is monitored, an unknown address probably leads to it, and the partition includes its members.
+  const isMonitored = members.some(({ system }) => system === store?.kind);
+  return (store?.servers ?? []).flatMap(({ address, container }) => {
+    const host = hostOfAddress(address);
+    if (container === null && (isMonitored || isLoopback(host))) return [];
+    if (container !== null || isIP(host) > 0) return { container, host };
+    const text = `${target.name} cannot be partitioned: its DCS at ${address} is neither a container nor an IP address`;
+    throw new StackError('precondition.no-peers', `${sanitizeLine(text)}; use the fault isolate instead`);
+  });
 }
 
 function findPeers({ from }: Extract<Fault, { kind: 'partition' }>, target: DrillTarget, members: readonly Member[]) {

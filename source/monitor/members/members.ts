@@ -101,6 +101,7 @@ export function createMemberPollers(
           aliases: member.aliases,
           ...(member.cluster === undefined ? {} : { cluster: member.cluster }),
           ...(member.keptBy === undefined ? {} : { keptBy: member.keptBy }),
+          ...(member.store === undefined ? {} : { store: member.store }),
           via: entry?.access.endpoint?.via ?? null,
           ...Object.fromEntries(readings),
         };

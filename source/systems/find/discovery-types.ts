@@ -20,8 +20,8 @@ export type DiscoveryRules = {
   readConfigFile(given: Omit<MemberConfig, 'file'>, read: ReadContainerFile): Promise<MemberConfig['file']>;
   /** Returns the member's names within its cluster, and the host names that it advertises. */
   names(config: MemberConfig): readonly (string | null)[];
-  /** Returns the configured cluster name, and the addresses of the servers that store the cluster's state. */
-  cluster?(config: MemberConfig): { readonly name: string | null; readonly storeAddresses: readonly string[] };
+  /** Returns the configured cluster name, and where the cluster's state is stored. */
+  cluster?(config: MemberConfig): { readonly name: string | null; readonly store?: ConfiguredStore };
   readonly port: number;
   /** Paths of client certificates that the member and its PostgreSQL would accept; null if none is required. */
   certificates?(config: MemberConfig): Readonly<Record<'own' | 'postgres', CertificateFiles | null>>;
@@ -42,6 +42,15 @@ export type DiscoveryRules = {
   peerCredentials?(config: MemberConfig): readonly InheritedCredentials[];
   /** The PostgreSQL server behind the member, if it needs a separate connection. */
   postgres?(config: MemberConfig): ListenConfig & { readonly port: number; readonly database: string };
+};
+
+export type ConfiguredStore = {
+  /** A system's name, if paws-top can monitor this kind of store. */
+  readonly kind: string;
+  /** Each is `host` or `host:port`. */
+  readonly addresses: readonly string[];
+  /** The one of `addresses` that the member serves itself. */
+  readonly ownAddress?: string;
 };
 
 /** The paths of a certificate and its private key. `key` is null if the certificate file also contains the key. */

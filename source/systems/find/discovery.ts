@@ -1,5 +1,5 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
-import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
+import { hostOfAddress } from '../../base/members.ts';
 import { createReplicaNamer, displayName } from '../../base/replicas.ts';
 import {
   type Container,
@@ -24,7 +24,7 @@ import {
 } from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose-stack.ts';
 import { configWithoutFiles, type MemberConfig, pruneConfigCache, readMemberConfig } from './config.ts';
-import { type DiscoveryRules, type ListenConfig, noCredentials } from './discovery-types.ts';
+import { type ListenConfig, noCredentials } from './discovery-types.ts';
 import { resolveContainerEndpoint } from './endpoints.ts';
 import { inheritCredentials } from './inherit-credentials.ts';
 import { resolveMemberTlsPolicies } from './member-policies.ts';
@@ -32,6 +32,7 @@ import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './proj
 import { colocatedSystems } from './recognise.ts';
 import { fallbackServerTrust, withholdPasswordsIfUnverified } from './server-trust.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
+import { assignClusters, type MemberClusterConfig } from './stores.ts';
 
 /** The services that should exist, so that absent ones can be shown as missing. The caller keeps it between calls. */
 export type ExpectedServices = {
@@ -85,7 +86,7 @@ export async function discoverTopology(
   const missing = missingFrom(group, expectedServices);
   const members = [...found.map(({ access }) => access.member), ...missing.members].sort(bySystemAndName);
   const placeOf = (member: Member) => places.get(memberKey(member)) ?? unknownPlacement;
-  const named = assignClusters(disambiguateAliases(members, placeOf), (member) => placeOf(member).cluster);
+  const named = assignClusters(disambiguateAliases(members, placeOf), (member) => placeOf(member).cluster, details);
   const accessByMember = new Map(access.map((entry) => [memberKey(entry.member), entry]));
   const present = group.containers.map(({ details: { container }, role }) => ({
     ...container,
@@ -226,31 +227,6 @@ function missingContainer(name: string, service: string, project: string, role: 
     startedAt: null,
     memoryLimitBytes: null,
   };
-}
-
-export type MemberClusterConfig = ReturnType<NonNullable<DiscoveryRules['cluster']>>;
-
-/** Sets `cluster` if the system has several clusters, and `keptBy` if a member uses only some of the store's members. */
-function assignClusters(
-  members: readonly Member[],
-  configured: (member: Member) => MemberClusterConfig | undefined,
-): readonly Member[] {
-  return members.map((member) => {
-    const { name = null, storeAddresses = [] } = configured(member) ?? {};
-    const peers = members.filter(({ system }) => system === member.system);
-    const isOnlyCluster = new Set(peers.map((peer) => configured(peer)?.name ?? null)).size < 2;
-    const { dependsOn = [] }: System = systems[member.system];
-    const storeMembers = members.filter(({ system }) => dependsOn.includes(system));
-    const named = storeMembers.filter((store) =>
-      storeAddresses.some((address) => findMemberByAddress([store], address) !== null),
-    );
-    const isSubset = named.length > 0 && named.length < storeMembers.length;
-    return {
-      ...member,
-      ...(name === null || isOnlyCluster ? {} : { cluster: name }),
-      ...(isSubset ? { keptBy: named.map((store) => store.name) } : {}),
-    };
-  });
 }
 
 type ResolvedListenConfig = Omit<ListenConfig, 'port' | 'tls'> & { readonly port: number; readonly tls: TlsSetting };

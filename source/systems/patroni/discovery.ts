@@ -1,5 +1,5 @@
 import { type MemberConfig, stringAtPath, stringsAtPath } from '../find/config.ts';
-import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
+import { type ConfiguredStore, type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { parseAddressPort, parsePlainPort } from '../find/ports.ts';
 
 /** Discovers Patroni, including in Spilo images, whose variable names come from configure_spilo.py. */
@@ -22,16 +22,9 @@ export const patroniDiscovery: DiscoveryRules = {
   cluster({ env, file }) {
     const scope = env.PATRONI_SCOPE ?? stringAtPath(file, 'scope') ?? env.SCOPE ?? null;
     const group = env.PATRONI_CITUS_GROUP ?? stringAtPath(file, 'citus', 'group');
-    const inEnv = [env.PATRONI_ETCD3_HOSTS, env.PATRONI_ETCD3_HOST, env.PATRONI_ETCD_HOSTS, env.PATRONI_ETCD_HOST];
-    const inFile = ['etcd3', 'etcd'].flatMap((kind) =>
-      ['hosts', 'host', 'url'].flatMap((key) => stringsAtPath(file, kind, key)),
-    );
-    return {
-      name: scope === null || group === null ? scope : `${scope}/${group}`,
-      storeAddresses: [...inEnv, env.ETCD3_HOSTS, ...inFile]
-        .flatMap((hosts) => hosts?.replace(/['"[\]]/g, '').split(/[,\s]+/) ?? [])
-        .filter(Boolean),
-    };
+    const name = scope === null || group === null ? scope : `${scope}/${group}`;
+    const store = configuredDcs({ env, file });
+    return { name, ...(store && { store }) };
   },
   port: 8008,
   certificates({ env, file }) {
@@ -91,6 +84,42 @@ export const patroniDiscovery: DiscoveryRules = {
     database: 'postgres',
   }),
 };
+
+/** The settings that hold each DCS's addresses. Of several sections, Patroni uses the first in this order (patroni/dcs/__init__.py). */
+const dcsAddressSettings = {
+  consul: ['url', 'host'],
+  etcd: ['proxy', 'url', 'hosts', 'host'],
+  etcd3: ['proxy', 'url', 'hosts', 'host'],
+  exhibitor: ['hosts'],
+  kubernetes: [],
+  raft: ['self_addr', 'partner_addrs'],
+  zookeeper: ['hosts'],
+};
+
+function configuredDcs({ env, file }: Pick<MemberConfig, 'env' | 'file'>): ConfiguredStore | undefined {
+  const sections = Object.entries<readonly string[]>(dcsAddressSettings);
+  const isInEnv = (prefix: string) => Object.keys(env).some((name) => name.startsWith(prefix.toUpperCase()));
+  const own = sections.find(([section]) => file?.[section] != null || isInEnv(`PATRONI_${section}_`));
+  // Spilo's variables have no prefix. Other images may use the same names for something else.
+  const spilo = env.SCOPE === undefined ? undefined : sections.find(([section]) => isInEnv(`${section}_HOST`));
+  const [section, settings = []] = own ?? spilo ?? [];
+  if (section === undefined) return undefined;
+  const read = (setting: string): readonly string[] => {
+    const inEnv = env[`${own ? 'PATRONI_' : ''}${section}_${setting}`.toUpperCase()];
+    return (inEnv === undefined ? stringsAtPath(file, section, setting) : [inEnv]).flatMap(parseAddressList);
+  };
+  const [ownAddress] = read('self_addr');
+  const addresses = [...new Set(settings.flatMap(read))];
+  return { kind: section === 'etcd3' ? 'etcd' : section, addresses, ...(ownAddress && { ownAddress }) };
+}
+
+/** A list in a variable is YAML, with or without its brackets (patroni/config.py, _parse_list). Drops schemes and paths. */
+const parseAddressList = (text: string): readonly string[] =>
+  text
+    .replace(/['"]/g, '')
+    .replace(/^\s*\[(.*)\]\s*$/s, '$1')
+    .split(/[,\s]+/)
+    .flatMap((address) => address.replace(/^\w+:\/\/(?:.*@)?|\/.*$/g, '') || []);
 
 function postgresPort({ env, file }: MemberConfig): number {
   const listen = env.PATRONI_POSTGRESQL_LISTEN ?? stringAtPath(file, 'postgresql', 'listen');

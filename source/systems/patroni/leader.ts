@@ -41,7 +41,7 @@ export function findPatroniNode(
 export const reportsPrimary = (status: PatroniProbeResult | null): boolean =>
   status?.role === 'primary' || status?.role === 'master';
 
-const isLeaderRole = (role: string): boolean => role === 'leader' || role === 'standby_leader';
+export const isLeaderRole = (role: string): boolean => role === 'leader' || role === 'standby_leader';
 
 /** The state of the leader key. `isKnown` is true if the responsive members know its holder, or know that it has none. */
 export type LeaderKeyState = {
@@ -128,6 +128,8 @@ export function patroniClusterRowsOf(
 /** Whether a leader accepts writes. `value` is null if unknown. */
 export type Writability = {
   readonly value: boolean | null;
+  /** The leader of a standby cluster is not meant to accept writes. */
+  readonly isStandby?: true;
   /** Absent if there is nothing to report, or another rule reports it. */
   readonly problem?: PatroniMemberProblem & { readonly level: 'down' | 'degraded' };
 };
@@ -157,7 +159,7 @@ export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNo
   const { status, presence } = leader.database;
   const prefix = 'holds the leader key, but its Postgres';
   if (status !== null) {
-    if (status.inRecovery && leader.status?.role === 'standby_leader') return { value: false };
+    if (status.inRecovery && leader.status?.role === 'standby_leader') return { value: false, isStandby: true };
     if (status.inRecovery) return unwritable({ code: 'patroni.in-recovery', text: `${prefix} is still in recovery` });
     if (status.readOnly)
       return unwritable({ code: 'patroni.read-only', text: 'is read-only (default_transaction_read_only)' });

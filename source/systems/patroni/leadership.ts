@@ -10,7 +10,7 @@ import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { hasNofailoverTag } from './failover-candidates.ts';
 import { effectivePatroniSettings } from './probes/settings.ts';
-import { isSyncRole } from './rows.ts';
+import { isLeaderServing, isSyncRole } from './rows.ts';
 import type { PatroniRow } from './types.ts';
 
 /** Returns the streaming replicas that may be promoted, except those in `excluded`. */
@@ -48,7 +48,7 @@ export const patroniLeadership: LeadershipOperations = {
   async switchover({ dependencies, log, signal }, { leader, candidate }) {
     const { switchOverWithRetry } = await import('./actions/switchover.ts');
     await switchOverWithRetry({ access: await dependencies.access(), leader, candidate }, log);
-    const isDone = ({ report: { patroni } }: StackState) => patroni?.leader !== leader && patroni?.writable === true;
+    const isDone = ({ report: { patroni } }: StackState) => patroni?.leader !== leader && isLeaderServing(patroni);
     const what = `${candidate} has replaced ${leader} as the leader`;
     await dependencies.waitUntil(isDone, { timeoutMs: takeoverTimeoutMs, what, signal });
   },

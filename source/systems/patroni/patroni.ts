@@ -80,7 +80,7 @@ export const patroni: System<Patroni> = {
   subscribe: async (emit, onWatchEnded) =>
     (await import('./dcs/etcd/maintain-key-watches.ts')).maintainPatroniKeyWatches(emit, onWatchEnded),
   subscribeToFailover: async (connections, emit) =>
-    (await import('./dcs/etcd/watch-leader-key.ts')).watchLeaderKey(connections, emit),
+    (await import('./dcs/watch-failover.ts')).watchFailover(connections, emit),
   // Each member caches the etcd keys, so its reports can lag (patroni/dcs/etcd3.py, KVCache).
   reportingDelay: { ms: 2_000 },
   writes: {

@@ -2,7 +2,7 @@ import { readingAgeMs } from '../../base/reading.ts';
 import { commonRowFields, isKnownDown, rowErrorFields } from '../../model/presence.ts';
 import { isOlderVersion } from '../kit/version.ts';
 import { findPatroniNode, type PatroniClusterRow, type PatroniNode } from './leader.ts';
-import type { PatroniRow } from './types.ts';
+import type { PatroniReport, PatroniRow } from './types.ts';
 
 /** Builds a member's report row from its own status, the cluster view and the leader's status. */
 export function buildPatroniRow(
@@ -74,6 +74,10 @@ function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: PatroniClu
 /** Returns how much WAL a member has not been sent yet, which is the only lag that a delayed replica should not have. */
 export const sendLagOf = (node: PatroniNode, leader: PatroniNode | null): number | null =>
   streamOf(node, leader?.database.status?.replication ?? [])?.sentLagBytes ?? null;
+
+/** Whether a new leader has taken over: it accepts writes, or it leads a standby cluster. */
+export const isLeaderServing = (report: PatroniReport | null): boolean =>
+  report !== null && (report.writable === true || report.members.some(({ role }) => role === 'standby_leader'));
 
 /** Whether commits wait for a member with this role. */
 export const isSyncRole = (role: string | null | undefined): boolean =>

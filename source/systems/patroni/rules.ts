@@ -11,8 +11,8 @@ import {
 import { isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Reason } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import type { EtcdQuorumState } from '../etcd/rules.ts';
 import { findPostgresClientProblems } from './client-problems.ts';
+import { assessDcs, type DcsAssessment } from './dcs/assess.ts';
 import {
   failoverLagReasons,
   failureTolerance,
@@ -44,10 +44,10 @@ function problemReason(name: string, role: string | null, level: Level, problem:
   return { ...reason(code, level, name, `${subject} ${text}`), ...(fix === undefined ? {} : { mend: fix }) };
 }
 
-/** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the DCS's quorum state, if monitored. */
+/** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the quorum state of a monitored etcd. */
 export function assessPatroni(
   snapshot: Snapshot,
-  etcd: EtcdQuorumState | null,
+  etcd: Parameters<typeof assessDcs>[2],
 ): { report: PatroniReport; reasons: readonly Reason[] } | null {
   const nodes = patroniNodesOf(snapshot);
   if (nodes.length === 0) return null;
@@ -64,10 +64,11 @@ export function assessPatroni(
   const state =
     leader === null ? null : verifyWithHeartbeat(assessWritability(leader, nodes), leader, heartbeat, snapshot.at);
   const isSystemUnknown = !isKnown && !nodes.every(isKnownDown);
-  const dcsLost = etcd === 'lost' || etcd === 'leaderless' || etcd === 'refuses';
-  const isLeaderUp = leader !== null && !isKnownDown(leader) && state?.value !== false;
+  const dcs = assessDcs(snapshot, nodes, etcd);
+  const dcsLost = dcs.loss !== null;
+  const isLeaderUp = leader !== null && !isKnownDown(leader) && (state?.value !== false || state.isStandby === true);
   const maximumLagBytes = settings?.maximumLagBytes ?? defaultMaximumLag;
-  const canLose =
+  const replaceable =
     isLeaderUp && !dcsLost && !paused
       ? failureTolerance(
           nodes,
@@ -77,6 +78,7 @@ export function assessPatroni(
           (name) => hasFailoverObstacle(snapshot, 'patroni', name),
         )
       : 0;
+  const canLose = Math.min(replaceable, dcs.limit?.members ?? replaceable);
   const noCandidate =
     dcsLost || (leader !== null && leader.presence !== 'gone')
       ? null
@@ -95,9 +97,10 @@ export function assessPatroni(
     members,
   };
   const reasons = [
-    ...leaderReasons(nodes, holder, state, isSystemUnknown, noCandidate),
+    ...leaderReasons(nodes, holder, dcsLost ? explainDemotion(state) : state, isSystemUnknown, noCandidate),
     ...splitBrainReasons(nodes, snapshot.intervalMs),
-    ...(dcsLost && isLeaderUp ? [dcsReason(leader, etcd)] : []),
+    ...dcsReasons(dcs, isLeaderUp ? leader : null, replaceable),
+    ...(isLeaderUp && state?.isStandby ? standbyLeaderReasons(leader, settings?.standbySource) : []),
     ...(isLeaderUp && syncMode !== 'off' && syncMode !== null ? missingSyncStandbyReasons(nodes, leader, members) : []),
     ...(paused
       ? [reason('patroni.maintenance', 'degraded', null, 'maintenance mode is on: no automatic failover')]
@@ -138,6 +141,12 @@ function verifyWithHeartbeat(
   }
   return heartbeat?.member === leader.name && reported.value === null ? { ...reported, value: true } : reported;
 }
+
+/** Without a DCS the leader key cannot expire, so a leader in recovery has stepped down and is not being promoted. */
+const explainDemotion = (state: Writability | null): Writability | null =>
+  state?.problem?.code === 'patroni.in-recovery'
+    ? { ...state, problem: { ...state.problem, text: 'has stepped down, because it cannot renew its lease' } }
+    : state;
 
 const formatRole = (role: string | null): string | null => role?.replaceAll('_', ' ') ?? null;
 
@@ -193,13 +202,41 @@ function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): r
   return [reason('patroni.multiple-primaries', 'degraded', last(primaries), `${both(primaries)} claim to be primary`)];
 }
 
-function dcsReason({ name, status }: PatroniNode, etcd: EtcdQuorumState): Reason {
-  const consequence = status?.failsafe ? 'failsafe mode keeps it primary' : 'it steps down when its lease expires';
-  const problem: PatroniMemberProblem =
-    etcd === 'refuses'
-      ? { code: 'patroni.etcd-read-only', text: 'cannot fail over, because etcd refuses writes' }
-      : { code: 'patroni.etcd-no-quorum', text: `cannot renew its lease, because etcd has no quorum: ${consequence}` };
-  return problemReason(name, 'leader', 'degraded', problem);
+/** `leader` is null unless it is still serving. `replaceable` is the tolerance with a DCS that cannot fail. */
+function dcsReasons(
+  { loss, limit }: DcsAssessment,
+  leader: PatroniNode | null,
+  replaceable: number,
+): readonly Reason[] {
+  if (loss === null) {
+    if (limit?.members !== 0 || replaceable === 0) return [];
+    const obstacle = reason('patroni.failover-obstacle', 'degraded', null, `no failover is possible: ${limit.cause}`);
+    return [{ ...obstacle, mend: 'Keep at least three voters running, each on a machine of its own' }];
+  }
+  const { code, cause } = loss;
+  // A monitored etcd has reasons of its own.
+  if (leader === null)
+    return code.startsWith('patroni.etcd-')
+      ? []
+      : [reason(code, 'degraded', null, `no member can lead while ${cause}`)];
+  const consequence = leader.status?.failsafe
+    ? 'failsafe mode keeps it primary'
+    : 'it steps down when its lease expires';
+  const text =
+    code === 'patroni.etcd-read-only'
+      ? `cannot fail over, because ${cause}`
+      : `cannot renew its lease, because ${cause}: ${consequence}`;
+  return [problemReason(leader.name, 'leader', 'degraded', { code, text })];
+}
+
+/** A standby cluster without a `source` restores WAL from an archive only. Patroni before 3.0.4 reports no streaming state. */
+function standbyLeaderReasons(leader: PatroniNode, source: string | null | undefined): readonly Reason[] {
+  const { name, status, database } = leader;
+  const lacksStream = status?.replicationState === 'in archive recovery' || database.status?.lacksWalReceiver === true;
+  if (source == null || !lacksStream) return [];
+  const text = `is not streaming from ${sanitizeLine(source)}`;
+  const fix = `Read the log of ${name} for the cause: paws-top logs ${name}`;
+  return [problemReason(name, 'standby_leader', 'degraded', { code: 'patroni.source-not-streaming', text, fix })];
 }
 
 /** Returns the severity and the consequence of a leader being down or unresponsive; null for any other member. */

@@ -21,7 +21,7 @@ import {
   undoPatroniConfigChange,
   waitForSyncStandby,
 } from './actions/sync.ts';
-import { isSyncRole } from './rows.ts';
+import { isLeaderServing, isSyncRole } from './rows.ts';
 import type { PatroniReport } from './types.ts';
 
 export const patroniScaleDown: ScaleDownRules = {
@@ -150,7 +150,7 @@ async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], con
       await sleep(retryDelayMs, undefined, { signal });
     }
   }
-  await dependencies.waitUntil(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
+  await dependencies.waitUntil(({ report: { patroni: now } }) => now?.leader === to && isLeaderServing(now), {
     timeoutMs: takeoverTimeoutMs,
     what: `${to} is the leader and accepts writes`,
     signal,

@@ -53,6 +53,8 @@ export type PatroniSettings = {
   readonly primaryStartTimeoutMs: number;
   /** Failsafe mode: without etcd, the primary keeps its role as long as it can reach every member. */
   readonly failsafe: boolean;
+  /** Set for a standby cluster: the server that its leader streams from, or null if it only restores archived WAL. */
+  readonly standbySource?: string | null;
   /** A script in the dynamic configuration can veto a promotion. */
   readonly hasPrePromote?: true;
   /** Permanent replication slots that Patroni maintains for non-members; absent if there are none. */

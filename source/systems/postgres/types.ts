@@ -47,6 +47,8 @@ export type PostgresProbeResult = {
   readonly logicalSlots?: readonly string[];
   /** A standby's recovery_min_apply_delay, such as `1h`; absent if it is 0. */
   readonly applyDelay?: string;
+  /** This standby has no WAL receiver, so it is not streaming. */
+  readonly lacksWalReceiver?: true;
   /** Time since this standby's WAL receiver last heard from the primary; absent if it is under a few seconds. */
   readonly unheardMs?: number;
   readonly sizeBytes: number | null;

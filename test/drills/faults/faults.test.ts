@@ -52,13 +52,13 @@ async function prepared(
 }
 
 /** Returns the script that a network fault would run. */
-async function scriptOf(fault: Fault, all = stack): Promise<string> {
+async function scriptOf(fault: Fault, all = stack, context: Partial<FaultContext> = {}): Promise<string> {
   const scripts: string[] = [];
   const runSidecar: ContainerControl['runSidecar'] = async (id, { argv, project }) => {
     scripts.push(`${id} ${project} ${argv.slice(0, 2).join(' ')}`, argv[2] ?? '');
     return { exitCode: 0, output: 'at 1795458470.750693136\n' };
   };
-  const { inject } = await prepared(fault, { all, parts: { runSidecar } });
+  const { inject } = await prepared(fault, { all, parts: { runSidecar }, context });
   expect(scripts).toEqual([]);
   expect((await inject()).at).toBeCloseTo(1_795_458_470_750.693, 2);
   expect(scripts[0]).toBe('patroni1 paws sh -c');
@@ -100,6 +100,18 @@ test('a partition blocks every address of the other members, and no other contai
   );
   const some = await scriptOf({ kind: 'partition', from: ['etcd'] });
   expect([some.includes('172.28.1.1'), some.includes('172.28.2.2')]).toEqual([true, false]);
+});
+
+test('a partition also blocks a DCS that is no member, and is refused if no rule can name that DCS', async () => {
+  const partitionFrom = (address: string, container: string | null) => {
+    const store = { kind: 'consul', servers: [{ address, container }] };
+    const access = [{ member: { ...member('patroni1', 'patroni').member, store } }, member('patroni2', 'patroni')];
+    return scriptOf({ kind: 'partition', from: 'all' }, [...stack, on('consul', '172.28.9.1')], { access });
+  };
+  expect(await partitionFrom('consul:8500', 'paws-consul-1')).toContain('-d 172.28.9.1 -j DROP');
+  expect(await partitionFrom('192.0.2.7:8500', null)).toContain('-d 192.0.2.7 -j DROP');
+  expect(await partitionFrom('127.0.0.1:8500', null)).not.toContain('127.0.0.1');
+  await expect(partitionFrom('consul.invalid', null)).rejects.toMatchObject(error('precondition.no-peers', /consul/));
 });
 
 test.each([

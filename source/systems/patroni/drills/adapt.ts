@@ -1,5 +1,6 @@
 import type { StackState } from '../../../model/view.ts';
 import type { Drill, DrillExpectation, DrillFacts } from '../../kit/drills/types.ts';
+import { otherDcsOf } from '../dcs/assess.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
 
@@ -15,7 +16,8 @@ function adaptExpectation(expectation: DrillExpectation, drill: Drill, state: St
   const settings = effectivePatroniSettings(state);
   // Without synchronous replication, an acknowledged write may exist only on the leader.
   const loss = settings.synchronousMode === 'off' ? 'as-configured' : expectation.loss;
-  if (expectation.outage === 'until-healed' && settings.failsafe)
+  const isUnaffected = otherDcsOf(state.snapshot.patroni) !== null && drill.id.startsWith('etcd-');
+  if (expectation.outage === 'until-healed' && (settings.failsafe || isUnaffected))
     return { ...expectation, loss, change: 'same-leader', outage: 'none' };
   const crash = drill.breaks.some(({ fault }) => fault.kind === 'crash');
   const alone = (state.snapshot.patroni?.length ?? 0) < 2;

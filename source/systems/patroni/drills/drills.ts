@@ -163,6 +163,8 @@ function replicaOf(patroni: PatroniReport | null): string | null {
 function findDrillObstacles({ snapshot, report }: StackState): readonly string[] {
   const obstacles: string[] = [];
   if (report.patroni?.paused) obstacles.push('Patroni is in maintenance mode: use "Maintenance off" first');
+  if (report.patroni?.members.some(({ role }) => role === 'standby_leader'))
+    obstacles.push('this standby cluster accepts no writes, so there is nothing to measure: drill its source instead');
   const scheduled = (snapshot.patroni ?? [])
     .map((member) => member.reading.value?.cluster?.scheduledSwitchover ?? null)
     .find((plan) => plan !== null);

@@ -18,6 +18,7 @@ import {
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
 import { parseSyncStandbyNames } from '../../postgres/sync-standby-names.ts';
+import { countDcsVotes, dcsTitleOf, otherDcsOf } from '../dcs/assess.ts';
 import { describeSlotLoss } from '../logical-slots.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
@@ -25,8 +26,12 @@ import type { PatroniSettings } from '../types.ts';
 
 type PredictionSettings = ReturnType<typeof effectivePatroniSettings>;
 
-/** etcd checks for expired leases twice a second (etcd server/lease/lessor.go, revokeExpiredLeases). */
-const leaseCheckMs = 500;
+/**
+ * How long a DCS may take to notice an expired lease. etcd checks twice a second (server/lease/lessor.go,
+ * revokeExpiredLeases), which also covers Consul's timers and Raft's ticks. ZooKeeper rounds a session's expiry up to
+ * its next tick (ExpiryQueue.java), and tickTime is 2 s in its sample configuration.
+ */
+const leaseCheckMsOf = ({ kind }: DcsImpact): number => (kind === 'zookeeper' || kind === 'exhibitor' ? 2_000 : 500);
 /** A candidate queries the other members' state and waits this long for an unresponsive one (patroni/ha.py). */
 const peerQueryTimeoutMs = 2000;
 const note = (text: string): PredictionStep => predictionStep(0, 0, text);
@@ -39,10 +44,10 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
   const leader = faultedMembers.filter(
     ({ system, name }) => system === 'patroni' && name === stackState.report.patroni?.leader,
   );
-  const etcd = assessEtcdFaultImpact(input);
-  if (!etcd.hasQuorum) return predictEtcdOutage(settings, input);
-  const fatal = leader.map(({ fault }) => fault).find(losesLease);
-  if (fatal !== undefined) return predictLeaderLoss(fatal, settings, input, etcd.leaderFault !== null);
+  const dcs = assessDcsFaultImpact(input);
+  if (!dcs.hasQuorum) return predictDcsOutage(settings, input, dcs);
+  const fatal = leader.map(({ fault }) => fault).find((fault) => losesLease(fault, dcs));
+  if (fatal !== undefined) return predictLeaderLoss(fatal, settings, input, dcs);
   const kinds = leader.map(({ fault }) => fault.kind);
   if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover'))
     return sumPredictionSteps([...handover, ...slotLossNotes(input)]);
@@ -55,7 +60,7 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
     sync ? 'confirmations from the standby' : 'responses',
   );
   if (network !== null) return network;
-  if (etcd.leaderFault !== null) {
+  if (dcs.isEtcdLeaderLost) {
     const retryTimeout = formatSecondsRange(settings.retryTimeoutMs);
     return predictNoDowntime(`Patroni keeps its leader: it has ${retryTimeout} to switch to another etcd member`);
   }
@@ -64,9 +69,29 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
     : predictNoDowntime('Patroni keeps its leader, so writes continue');
 }
 
-/** Whether the fault stops the leader from renewing its lease. A partition does so only if it cuts off etcd. */
-const losesLease = (fault: Fault): boolean =>
-  makesMemberUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
+type DcsImpact = Readonly<{ kind: string; title: string; hasQuorum: boolean; isEtcdLeaderLost: boolean }>;
+
+function assessDcsFaultImpact(input: PredictionInput): DcsImpact {
+  const { snapshot } = input.stackState;
+  const other = otherDcsOf(snapshot.patroni);
+  if (other === null) {
+    const { hasQuorum, leaderFault } = assessEtcdFaultImpact(input);
+    return { kind: 'etcd', title: 'etcd', hasQuorum, isEtcdLeaderLost: leaderFault !== null };
+  }
+  const lost = input.faultedMembers
+    .filter(({ system, fault }) => system === 'patroni' && makesMemberUnavailable(fault))
+    .map(({ name }) => snapshot.patroni?.find((member) => member.name === name)?.container);
+  const votes = countDcsVotes(other, snapshot);
+  const hasQuorum = votes === null || votes.up.filter((voter) => !lost.includes(voter ?? '')).length >= votes.needed;
+  return { kind: other.kind, title: dcsTitleOf(other), hasQuorum, isEtcdLeaderLost: false };
+}
+
+/** Whether the fault stops the leader from renewing its lease. A partition does so only if it cuts off the DCS. */
+const losesLease = (fault: Fault, { kind }: DcsImpact): boolean =>
+  makesMemberUnavailable(fault) &&
+  (fault.kind !== 'partition' ||
+    fault.from === 'all' ||
+    fault.from.some((name) => name === (kind === 'raft' ? 'patroni' : kind)));
 
 const slotLossNotes = ({ stackState }: PredictionInput): readonly PredictionStep[] =>
   describeSlotLoss(stackState).map(note);
@@ -80,7 +105,7 @@ function predictLeaderLoss(
   fault: Fault,
   settings: PredictionSettings,
   input: PredictionInput,
-  isEtcdLeaderLost: boolean,
+  dcs: DcsImpact,
 ): DowntimePrediction {
   if (input.stackState.report.patroni?.members.length === 1) {
     return sumPredictionSteps([note('no other member can take over'), healingPredictionStep(input), restartStep]);
@@ -89,10 +114,11 @@ function predictLeaderLoss(
     return sumPredictionSteps([...handover, ...slotLossNotes(input)]);
   const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
   const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
-  const lease = isEtcdLeaderLost ? renewedLeaseSteps(settings, input) : [leaseExpiryStep(fault, settings, input)];
+  const lease = dcs.isEtcdLeaderLost ? renewedLeaseSteps(settings, input) : [leaseExpiryStep(fault, settings, input)];
   const demotes = `the old primary steps down by itself within ${formatSecondsRange(settings.retryTimeoutMs + settings.loopWaitMs)}`;
   const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [note(demotes)] : [];
-  const leaseCheck = predictionStep(0, leaseCheckMs, 'etcd detects that within 0.5 s');
+  const checkMs = leaseCheckMsOf(dcs);
+  const leaseCheck = predictionStep(0, checkMs, `${dcs.title} detects that within ${formatSecondsRange(checkMs)}`);
   return sumPredictionSteps([
     ...assumedDefaultsNote(settings),
     ...lease,
@@ -165,15 +191,18 @@ const demotionMs = 2000;
 export const maxDemotionDelayMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }) =>
   loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
 
-/** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
-function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput): DowntimePrediction {
-  if (settings.failsafe)
+/** Without the DCS the leader demotes itself, and reacquires the leader key when the DCS is back. */
+function predictDcsOutage(settings: PredictionSettings, input: PredictionInput, dcs: DcsImpact): DowntimePrediction {
+  // Failsafe mode needs every member, and another kind of DCS loses its quorum only together with one.
+  if (settings.failsafe && dcs.kind === 'etcd')
     return predictNoDowntime('with failsafe_mode, the leader stays while it can reach every member');
   return sumPredictionSteps([
     ...assumedDefaultsNote(settings),
-    note(`without etcd the leader goes read-only within ${formatSecondsRange(maxDemotionDelayMs(settings))}`),
+    note(`without ${dcs.title} the leader goes read-only within ${formatSecondsRange(maxDemotionDelayMs(settings))}`),
     healingPredictionStep(input),
-    etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
+    dcs.kind === 'etcd'
+      ? etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs)
+      : predictionStep(0, 10_000, `then ${dcs.title} is assumed to have a quorum within 10 s`),
     nextCycleStep(settings, 'that'),
     restartStep,
   ]);

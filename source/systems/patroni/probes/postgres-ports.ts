@@ -1,11 +1,8 @@
-import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { DiscoveredStack, MemberAccess } from '../../../engine/types.ts';
-import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrNull } from '../../kit/fields.ts';
-import { openMemberHttpClient } from '../../kit/http.ts';
+import { fetchClusterBody } from './fetch-cluster.ts';
 
-const timeoutMs = 2_000;
 const retryMs = 5_000;
 /** Postgres ports, keyed by REST API address. Cached because a member that is down disappears from `/cluster`. */
 const knownPorts = new Map<string, number>();
@@ -36,16 +33,5 @@ export async function resolvePostgresPorts(found: DiscoveredStack): Promise<Disc
   return { ...found, access, ...(sharing.some(isUnknown) ? { rediscoverAfterMs: retryMs } : {}) };
 }
 
-/** Returns an empty array if the member does not answer. The member's probe reports that failure. */
-async function clusterRows({ member, endpoint, tls }: MemberAccess): Promise<readonly unknown[]> {
-  if (endpoint === null) return [];
-  const client = openMemberHttpClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint));
-  try {
-    return arrayOrEmpty(recordOrEmpty((await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body).members);
-  } catch (error) {
-    if (error instanceof StackError || (error instanceof Error && 'code' in error)) return [];
-    throw error;
-  } finally {
-    client.close();
-  }
-}
+const clusterRows = async (access: MemberAccess): Promise<readonly unknown[]> =>
+  arrayOrEmpty(recordOrEmpty(await fetchClusterBody(access)).members);

@@ -13,8 +13,13 @@ export function parsePatroniSettings(body: unknown, version: string | null = nul
   const timings = timingsOf(body);
   const [ttl, loopWait, retryTimeout] =
     version === null || isOlderVersion(version, '3.2.0') ? timings : adjustTimings(timings);
+  // A standby cluster ignores synchronous_mode (patroni/global_config.py, is_standby_cluster and is_synchronous_mode).
+  const { host, port, restore_command: restoreCommand } = recordOrEmpty(body.standby_cluster);
+  const isStandby = Boolean(host || port || restoreCommand);
+  const mode = isStandby ? false : body.synchronous_mode;
   return {
-    synchronousMode: body.synchronous_mode === 'quorum' ? 'quorum' : isOn(body.synchronous_mode) ? 'on' : 'off',
+    synchronousMode: mode === 'quorum' ? 'quorum' : isOn(mode) ? 'on' : 'off',
+    ...(isStandby && { standbySource: host || port ? `${host || 'localhost'}:${port || 5_432}` : null }),
     ...(isOn(body.synchronous_mode_strict) ? { strict: true as const } : {}),
     maximumLagBytes: numberOrNull(body.maximum_lag_on_failover) ?? 2 ** 20,
     ttlMs: 1_000 * ttl,

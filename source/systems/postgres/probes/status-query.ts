@@ -38,6 +38,7 @@ export type PostgresStatusRow = {
   readonly partly_restored?: unknown;
   readonly logical_slots?: unknown;
   readonly apply_delay?: string | null;
+  readonly lacks_wal_receiver?: boolean;
 };
 
 /** SQL condition for a transaction that has written or holds a snapshot. Excludes pg_dump and VACUUM, which may run long. */
@@ -69,6 +70,7 @@ select pg_is_in_recovery() as in_recovery,
   (select json_agg(slot_name order by slot_name) from pg_replication_slots
     where slot_type = 'logical' and not temporary) as logical_slots,
   case when pg_is_in_recovery() then nullif(current_setting('recovery_min_apply_delay'), '0') end as apply_delay,
+  pg_is_in_recovery() and not exists (select from pg_stat_wal_receiver) as lacks_wal_receiver,
   current_setting('max_connections')::int as max_connections,
   current_setting('synchronous_standby_names') as synchronous_standby_names,
   current_setting('synchronous_commit') as synchronous_commit,
@@ -125,6 +127,7 @@ export function parsePostgresStatus(
       ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(stringOrEmpty) } : {}),
       ...(isNonEmptyList(fields.logical_slots) ? { logicalSlots: fields.logical_slots.map(stringOrEmpty) } : {}),
       ...(typeof fields.apply_delay === 'string' ? { applyDelay: fields.apply_delay } : {}),
+      ...(fields.lacks_wal_receiver === true ? { lacksWalReceiver: true } : {}),
       replication: arrayOrEmpty(fields.replication)
         .filter(isUnknownRecord)
         .map((stream) => ({

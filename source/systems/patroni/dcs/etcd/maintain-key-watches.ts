@@ -1,6 +1,7 @@
 import type { PushNotification } from '../../../../base/events.ts';
 import type { MemberAccess } from '../../../../engine/types.ts';
 import { etcdKeyRange } from '../../../etcd/probes/gateway.ts';
+import { otherDcsOf } from '../assess.ts';
 import { createPatroniKeyWatcher } from './watch-leader-key.ts';
 
 const findEveryMs = 5_000;
@@ -117,7 +118,7 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
         watching.delete(name);
         brokenSince.delete(name);
       }
-      if (isStarted || !has('etcd') || !has('patroni')) return;
+      if (isStarted || !has('etcd') || !has('patroni') || otherDcsOf(access.map(({ member }) => member))) return;
       isStarted = true;
       scheduleCheck(0);
     },

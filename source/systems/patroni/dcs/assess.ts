@@ -1,0 +1,84 @@
+import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
+import { majorityOf } from '../../../base/tolerance.ts';
+import type { StateStore } from '../../../base/topology.ts';
+import type { Snapshot } from '../../../model/snapshot.ts';
+import type { EtcdQuorumState } from '../../etcd/rules.ts';
+import { isCutOffFromDcs, type PatroniMemberProblem, type PatroniNode } from '../leader.ts';
+
+const titles: Readonly<Record<string, string>> = {
+  consul: 'Consul',
+  exhibitor: 'ZooKeeper',
+  kubernetes: 'Kubernetes',
+  raft: 'Raft',
+  zookeeper: 'ZooKeeper',
+};
+export const dcsTitleOf = ({ kind }: StateStore): string => titles[kind] ?? kind;
+
+/** Returns the DCS if the configuration names another kind than etcd. A monitored etcd then has nothing to do with Patroni. */
+export const otherDcsOf = (members: readonly { readonly store?: StateStore }[] | null): StateStore | null =>
+  members?.map(({ store }) => store).find((store) => store !== undefined && store.kind !== 'etcd') ?? null;
+
+export type DcsVotes = {
+  readonly size: number;
+  readonly needed: number;
+  /** The container of each voter that is not known to be down; null for one outside the engine. */
+  readonly up: readonly (string | null)[];
+};
+
+/**
+ * Counts the voters of a DCS whose configuration lists them all: `self_addr` and `partner_addrs` for Raft, and by
+ * convention `hosts` for ZooKeeper (Patroni docs, yaml_configuration.rst). The address of Consul is that of one agent.
+ */
+export function countDcsVotes(store: StateStore | null, { containers }: Snapshot): DcsVotes | null {
+  if (store === null || !['raft', 'zookeeper'].includes(store.kind) || store.servers.length === 0) return null;
+  const isDown = (container: string | null) =>
+    containers.some(({ name, state }) => name === container && state !== 'running');
+  const all = store.servers.map(({ container }) => container);
+  return { size: all.length, needed: majorityOf(all.length), up: all.filter((container) => !isDown(container)) };
+}
+
+export type DcsAssessment = {
+  /** Why the leader cannot renew its lease, and no replica could take it; null if the DCS works as far as is known. */
+  readonly loss: { readonly code: PatroniMemberProblem['code']; readonly cause: string } | null;
+  /** How many members can fail before the voters that fail with them break the quorum; null if there is no such limit. */
+  readonly limit: { readonly members: number; readonly cause: string } | null;
+};
+
+/** Patroni forgets the cluster after one failed read, which also happens while a healthy DCS elects a leader. */
+const minSilenceMs = 5_000;
+
+/** Assesses the DCS from `etcd`, the state of a monitored etcd; else from its voters, and from what the members report. */
+export function assessDcs(
+  snapshot: Snapshot,
+  nodes: readonly PatroniNode[],
+  etcd: EtcdQuorumState | null,
+): DcsAssessment {
+  const other = otherDcsOf(nodes);
+  if (other === null && etcd !== null) return { loss: etcdLosses[etcd] ?? null, limit: null };
+  const store = other ?? nodes.find((node) => node.store !== undefined)?.store ?? null;
+  const title = store === null ? 'the DCS' : dcsTitleOf(store);
+  const votes = countDcsVotes(store, snapshot);
+  const tally = votes && `${votes.up.length} of ${plural(votes.size, 'voter')} running, ${votes.needed} needed`;
+  // Raft answers reads from each member's own copy, so the members do not report its loss (patroni/dcs/raft.py).
+  if (store?.kind === 'raft' && votes !== null && votes.up.length < votes.needed)
+    return { loss: { code: 'patroni.dcs-no-quorum', cause: `${title} has no quorum (${tally})` }, limit: null };
+  const reports = nodes.flatMap(({ presence, status }) => (presence === 'current' && status) || []);
+  const isSilent = reports.every((own) => isCutOffFromDcs(own) && snapshot.at - (own.dcsLastSeen ?? 0) >= minSilenceMs);
+  if (reports.length > 0 && isSilent) {
+    const addresses = store?.servers.map(({ address }) => sanitizeLine(address)) ?? [];
+    const cause = `no member can reach ${title}${addresses.length === 0 ? '' : ` at ${formatList(addresses)}`}`;
+    return { loss: { code: 'patroni.dcs-unreachable', cause }, limit: null };
+  }
+  if (votes === null) return { loss: null, limit: null };
+  const spare = Math.max(0, votes.up.length - votes.needed);
+  const onMembers = votes.up.filter((container) => nodes.some((node) => node.container === container));
+  const cause = `${title} runs on the members, and would lose its quorum with one of them (${tally})`;
+  return { loss: null, limit: onMembers.length > spare ? { members: spare, cause } : null };
+}
+
+const noEtcdQuorum = { code: 'patroni.etcd-no-quorum', cause: 'etcd has no quorum' } as const;
+const etcdLosses: Partial<Record<EtcdQuorumState, DcsAssessment['loss']>> = {
+  lost: noEtcdQuorum,
+  leaderless: noEtcdQuorum,
+  refuses: { code: 'patroni.etcd-read-only', cause: 'etcd refuses writes' },
+};

@@ -1,0 +1,20 @@
+import { StackError } from '../../../base/errors.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
+
+const timeoutMs = 2_000;
+
+/** Returns the body of `GET /cluster`, or null if the member does not answer. The member's probe reports that failure. */
+export async function fetchClusterBody({ member, endpoint, tls }: MemberAccess): Promise<unknown> {
+  if (endpoint === null) return null;
+  const client = openMemberHttpClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint));
+  try {
+    return (await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body;
+  } catch (error) {
+    if (error instanceof StackError || (error instanceof Error && 'code' in error)) return null;
+    throw error;
+  } finally {
+    client.close();
+  }
+}
