@@ -128,6 +128,8 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     return notRun('precondition.busy', text);
   }
   opened.close.push(lock.release);
+  // A drill that is already blocked must not write to the databases.
+  if (plan.missing.length > 0) return buildNotRunReport(identity, findStalePlanReasons(plan, plan));
   if (plan.breaks.some(({ fault }) => needsNettoolsImage(fault)))
     await options.ensureNettools((step) => recorder.enter('preparing', `the helper image (${step})`));
   recorder.enter('preparing', 'connections to the members');

@@ -43,7 +43,11 @@ const member = (name: string, environment: object) => ({
     ...environment,
   },
 });
-const pair = (environment: object) => ({ db1: member('db1', environment), db2: member('db2', environment) });
+/** Patroni exits if it cannot reach ZooKeeper when it starts. */
+const pair = (environment: object, condition: string) =>
+  Object.fromEntries(
+    ['db1', 'db2'].map((name) => [name, { ...member(name, environment), depends_on: { store: { condition } } }]),
+  );
 
 const voters = ['db1', 'db2', 'db3'];
 const voter = (name: string) =>
@@ -57,7 +61,10 @@ const stores = [
   { kind: 'raft', services: Object.fromEntries(voters.map((name) => [name, voter(name)])) },
   {
     kind: 'zookeeper',
-    services: { store: { image: zookeeperImage }, ...pair({ PATRONI_ZOOKEEPER_HOSTS: "'store:2181'" }) },
+    services: {
+      store: { image: zookeeperImage },
+      ...pair({ PATRONI_ZOOKEEPER_HOSTS: "'store:2181'" }, 'service_healthy'),
+    },
   },
   {
     kind: 'consul',
@@ -74,7 +81,7 @@ const stores = [
           '-hcl=disable_update_check=true',
         ],
       },
-      ...pair({ PATRONI_CONSUL_HOST: 'store:8500' }),
+      ...pair({ PATRONI_CONSUL_HOST: 'store:8500' }, 'service_started'),
     },
   },
 ];

@@ -50,8 +50,8 @@ test('a standby cluster tolerates a failure, refuses drills, and is degraded onc
   );
   expect(patroni).toMatchObject({ writable: false, syncMode: 'off' });
 
-  const { stdout } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--json', '--project', project]);
-  expect(JSON.parse(stdout) as DrillReport).toMatchObject({
+  const { stdout, stderr } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--json', '--project', project]);
+  expect(JSON.parse(stdout) as DrillReport, stderr).toMatchObject({
     verdict: 'not-run',
     codes: ['precondition.failover-blocked'],
   });
