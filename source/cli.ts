@@ -44,7 +44,10 @@ async function main(argv: readonly string[]): Promise<number> {
   if ((parsed.flags.sslmode ?? parsed.flags.sslrootcert) !== undefined)
     await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
   const loadScreen = async () => (await import('./ui/run.tsx')).loadUiModules();
-  const flags = await (await import('./commands/hosts.ts')).resolveEngineHosts(parsed.flags, command, env, loadScreen);
+  const { resolveEngineHosts, selectStartAddress } = await import('./commands/hosts.ts');
+  const flags = await ('startAddress' in parsed
+    ? selectStartAddress(parsed.startAddress, parsed.flags, command, env)
+    : resolveEngineHosts(parsed.flags, command, env, loadScreen));
   const leftoverFaults = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
   if (command === null) return isInteractive ? screen(flags, leftoverFaults) : report(flags, []);
   const run = handlers[command];

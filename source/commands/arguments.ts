@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import meow from 'meow';
 import { alertReceiverKinds } from '../base/alert-receivers.ts';
 import { StackError } from '../base/errors.ts';
@@ -15,6 +16,8 @@ export type ParsedArguments = {
   readonly command: string | null;
   readonly args: readonly string[];
   readonly flags: Flags;
+  /** The address given as an argument or by --patroni-config. It may contain a password. */
+  readonly startAddress?: string;
 };
 
 /**
@@ -39,7 +42,10 @@ export function parseArguments(
   });
   const { help, version: wantsVersion, ...flags } = cli.flags;
   if (wantsVersion) return { text: version() };
-  const [command = null, ...args] = cli.input;
+  const { addresses = [], words = [] } = Object.groupBy(cli.input, (word) =>
+    addressPattern.test(word) ? 'addresses' : 'words',
+  );
+  const [command = null, ...args] = words;
   if (help) return { text: commandHelp(command) ?? helpText() };
   checkCommand(command, args);
   checkFlags(command, joined);
@@ -67,10 +73,18 @@ export function parseArguments(
   const conflict = 'cannot use --host with --config, because --config bypasses the container engine';
   if (flags.config !== undefined && hostFlag !== undefined) throw conflictingFlagsError(conflict);
   const host = flags.config === undefined ? hostFlag : toMembersFileAddress(resolve(flags.config));
+  const starts = [...addresses, ...(flags.patroniConfig === undefined ? [] : [toFileAddress(flags.patroniConfig)])];
+  if (starts.length > (host === undefined ? 1 : 0))
+    throw conflictingFlagsError('give only one of: an address, --patroni-config, --config, --host');
   const { app = [], appHeader = [] } = flags;
   const logFlags = parseLogFlags(command, flags);
-  return { command, args, flags: { ...flags, app, appHeader, host, ...logFlags, notify, interval, timeout } };
+  const parsed = { app, appHeader, host, ...logFlags, notify, interval, timeout };
+  return { command, args, flags: { ...flags, ...parsed }, ...(starts[0] && { startAddress: starts[0] }) };
 }
+
+/** Any scheme counts, so that no error about an unknown command or argument quotes a password. */
+const addressPattern = /^[a-z][\w+]*:\/\//i;
+const toFileAddress = (path: string): string => pathToFileURL(resolve(path)).href;
 
 const integerFlags = [
   { name: 'repeat', min: 1, max: 1_000 },

@@ -40,6 +40,12 @@ export const flagTable = {
     description: 'read member addresses from this file, and use no container engine',
     completion: 'file',
   },
+  patroniConfig: {
+    type: 'string',
+    placeholder: 'FILE',
+    description: "find the members from Patroni's configuration, and use no container engine",
+    completion: 'file',
+  },
   host: {
     type: 'string',
     isMultiple: true,

@@ -42,6 +42,7 @@ export const globalFlagNames = [
   'project',
   'cluster',
   'config',
+  'patroniConfig',
   'host',
   'sslmode',
   'sslrootcert',

@@ -54,6 +54,20 @@ export async function resolveEngineHosts(
   return { ...flags, host };
 }
 
+/** Selects a cluster by the address of one of its servers, instead of an engine. @throws StackError `usage` */
+export async function selectStartAddress(
+  address: string,
+  flags: Flags,
+  command: string | null,
+  env: NodeJS.ProcessEnv,
+) {
+  if (singleHostCommands.includes(command) || offlineCommands.includes(command))
+    throw new StackError('usage.unexpected-argument', `${command} takes neither an address nor --patroni-config`);
+  const host = (await import('../engine/start-address.ts')).registerStartAddress(address, env);
+  env[selectedEngineEnvVar] = host;
+  return { ...flags, host };
+}
+
 /** Announces the login, because an unresponsive host takes 10 s to time out, and preloads the UI's modules meanwhile. */
 function announceLoginAndPreload(address: string, loadScreen: () => void): void {
   process.stderr.write(`paws-top: logging in to ${address}\n`);

@@ -13,10 +13,17 @@ export const toMembersFileAddress = (path: string): string => `${membersFilePref
 export const parseMembersFileAddress = (address: string | null): string | null =>
   address?.startsWith(membersFilePrefix) ? address.slice(membersFilePrefix.length) : null;
 
+/** Marks the address of a server, from which its cluster is discovered, where an engine address is expected. */
+export const startAddressPrefix = 'start:';
+
 export const projectFileNames = ['.paws-top.yaml', '.paws-top.yml'] as const;
 
-/** Environment variables set at startup: the address of an ssh engine, and the project file that listed the hosts. */
-export const startupEnvVarNames = { remoteEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
+/** Variables set at startup: the address of an ssh engine, the project file that listed the hosts, a start address's password. */
+export const startupEnvVarNames = {
+  remoteEngine: 'PAWS_TOP_FAR_ENGINE',
+  hostsFile: 'PAWS_TOP_HOSTS_FILE',
+  startPassword: 'PAWS_TOP_START_PASSWORD',
+} as const;
 
 /** Joins several engine addresses into one string, for places that store a single address, such as the journal. */
 export function joinEngineAddresses(hosts: readonly string[]): string {

@@ -7,6 +7,7 @@ import {
   engineAddressCandidates,
   parseMembersFileAddress,
   splitEngineAddresses,
+  startAddressPrefix,
 } from './address.ts';
 import { createDockerClient, dockerCliEnvironment } from './client.ts';
 import { createDockerEngine, formatEngineVersion } from './docker.ts';
@@ -28,6 +29,8 @@ const versionTimeoutMs = 20_000;
 export async function connectEngine({ host, env }: Options): Promise<Engine> {
   const path = parseMembersFileAddress(host);
   if (path !== null) return (await import('./members-file-engine.ts')).openMembersFileEngine(path, env);
+  if (host?.startsWith(startAddressPrefix))
+    return (await import('./members-file-engine.ts')).openStartAddressEngine(host, env);
   const nodes = new Map<string, Engine>();
   const engine = await connectAll({ host, env }, async (named) => {
     const single = await connectToFirstEngine(engineAddressCandidates(named, createEngineSearchContext(env)), env);

@@ -1,6 +1,8 @@
+import { basename } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { toMembersFileAddress } from './address.ts';
-import { parseProjectFile } from './project-file.ts';
+import { type ProjectFile, parseProjectFile } from './project-file.ts';
+import { restoreStartAddress } from './start-address.ts';
 import { readText } from './text-file.ts';
 import type { Engine } from './types.ts';
 
@@ -11,12 +13,24 @@ export async function openMembersFileEngine(path: string, env: Readonly<NodeJS.P
     const hint = 'name the file .paws-top.yaml and run paws-top in its folder without --config';
     throw new StackError('usage.hosts-in-config', `${path}: "hosts" cannot be used with --config; ${hint}`);
   }
+  return createStubEngine(toMembersFileAddress(path), membersFile);
+}
+
+/** Returns a stub engine whose members are discovered from one address. Its `stack` only names it until then. */
+export function openStartAddressEngine(address: string, env: Readonly<NodeJS.ProcessEnv>): Engine {
+  const startAddress = restoreStartAddress(address, env);
+  const { servers, query, path } = startAddress;
+  const stack = servers[0]?.host ?? query.service ?? query.host ?? basename(path);
+  return createStubEngine(address, { path: address, stack, startAddress, systems: {}, services: {}, apps: [] });
+}
+
+function createStubEngine(address: string, membersFile: ProjectFile): Engine {
   const unsupported = async (): Promise<never> => {
-    const message = `this operation requires a container engine, but the --config file of ${membersFile.stack} lists only member addresses`;
+    const message = `this operation requires a container engine, but the members of ${membersFile.stack} are known only by address`;
     throw new StackError('precondition.engine-required', message);
   };
   return {
-    address: toMembersFileAddress(path),
+    address,
     local: false,
     machine: { name: membersFile.stack, addresses: [], controlPort: null, resolveEndpoint: async () => null },
     clientEnvironment: async () => ({}),

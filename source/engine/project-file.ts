@@ -6,6 +6,7 @@ import { warnOnce } from '../base/warnings.ts';
 import { isMapping, parseUserYaml, type YamlDocument, type YamlPath } from './files/document.ts';
 import { projectSchema, systemSchemas } from './files/project-schema.ts';
 import { findSchemaProblems, formatYamlPath, validateYamlDocument } from './files/validate.ts';
+import type { StartAddress } from './start-address.ts';
 
 /** Configuration for what auto-discovery cannot determine: member addresses, and the system that each service runs. */
 export type ProjectFile = {
@@ -13,6 +14,8 @@ export type ProjectFile = {
   /** Whether the file is in the current folder. If so, it also applies to containers that have no project folder. */
   readonly isInCurrentFolder?: boolean;
   readonly stack: string;
+  /** Set if there is no file, and the members are to be discovered from this address. */
+  readonly startAddress?: StartAddress;
   /** The engines that the stack runs on, in `--host` syntax. */
   readonly hosts?: readonly string[];
   /** The top-level `sslmode` and `sslrootcert`: the default for every member. */
@@ -51,8 +54,14 @@ export type ConfiguredConnectionSettings = SslSettings & {
 };
 /** A null `port` means the system's default port. */
 type ConfiguredAddress = { readonly host: string; readonly port: number | null; readonly tls: boolean };
+export type ListedMember = ConfiguredAddress & {
+  readonly name: string;
+  /** These two are set only for discovered members: the server's own identifier, and its PostgreSQL. */
+  readonly id?: string;
+  readonly postgres?: ConfiguredConnectionSettings & { readonly host?: string };
+};
 export type ConfiguredSystem = {
-  readonly members: readonly (ConfiguredAddress & { readonly name: string })[];
+  readonly members: readonly ListedMember[];
   readonly settings: ConfiguredConnectionSettings;
 };
 /** A null `system` means that the system is auto-discovered. */

@@ -69,7 +69,7 @@ export async function startPatroniCluster(servers: Servers, row: Omit<(typeof po
 }
 
 /** PostgreSQL outlives Patroni. SIGQUIT is its immediate shutdown, which removes postmaster.pid last. */
-async function stopPostgres(data: string): Promise<void> {
+export async function stopPostgres(data: string): Promise<void> {
   const file = join(data, 'postmaster.pid');
   const pid = existsSync(file) ? Number.parseInt(readFileSync(file, 'utf8'), 10) : 0;
   if (!(pid > 0 && existsSync(`/proc/${pid}`))) return;

@@ -63,6 +63,10 @@ export function createServers() {
       );
       closeSync(output);
     },
+    async kill(name: string): Promise<void> {
+      const child = children.get(name);
+      if (child?.kill('SIGKILL')) await once(child, 'exit');
+    },
     /** Registers a step that runs after the processes have ended. */
     afterStop: (cleanUp: () => Promise<void>): void => void cleanUps.push(cleanUp),
     async stop(): Promise<void> {

@@ -39,6 +39,7 @@ export const etcdDiscovery: DiscoveryRules = {
     return [etcdSetting(config, 'name'), ...advertised.map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
   port: 2379,
+  start: { schemes: ['etcd', 'etcds'], load: async () => (await import('./start.ts')).findEtcdCluster },
   certificates(config) {
     const { args } = config;
     const tls = (name: string) => tlsSetting(config, name);

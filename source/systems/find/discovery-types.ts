@@ -1,5 +1,6 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { ConfiguredConnectionSettings } from '../../engine/project-file.ts';
+import type { ConfiguredConnectionSettings, ListedMember, ProjectFile } from '../../engine/project-file.ts';
+import type { StartAddress } from '../../engine/start-address.ts';
 import type { ContainerDetails, Credentials, MemberAccess } from '../../engine/types.ts';
 import type { ProgramCommand } from './command.ts';
 import type { MemberConfig, ReadContainerFile } from './config.ts';
@@ -42,6 +43,21 @@ export type DiscoveryRules = {
   peerCredentials?(config: MemberConfig): readonly InheritedCredentials[];
   /** The PostgreSQL server behind the member, if it needs a separate connection. */
   postgres?(config: MemberConfig): ListenConfig & { readonly port: number; readonly database: string };
+  /** How to find a cluster from an address with one of these schemes, without a container engine. */
+  readonly start?: { readonly schemes: readonly string[]; load(): Promise<FindCluster> };
+};
+
+/** @throws StackError if no server answers */
+export type FindCluster = (search: ClusterSearch) => Promise<ListedCluster>;
+export type ListedCluster = Pick<ProjectFile, 'systems'> & { readonly name: string };
+export type ClusterSearch = {
+  readonly address: StartAddress;
+  /** The earlier result, whose members are to be asked instead of `address`. */
+  readonly known: ListedCluster | null;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  accessOf(system: SystemName, member: ListedMember, settings: ConfiguredConnectionSettings): Promise<MemberAccess>;
+  /** Finds the cluster of another system. */
+  findOther(address: StartAddress): Promise<ListedCluster>;
 };
 
 export type ConfiguredStore = {

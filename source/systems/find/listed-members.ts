@@ -4,7 +4,7 @@ import { hostOfAddress } from '../../base/members.ts';
 import { compareByName, type SystemName as Name } from '../../base/topology.ts';
 import type {
   ConfiguredConnectionSettings,
-  ConfiguredSystem,
+  ListedMember,
   ProjectFile,
   SslSettings,
 } from '../../engine/project-file.ts';
@@ -19,7 +19,11 @@ import { joinHostPort } from './ports.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
 /** Builds a stack from a member list file. Host names are resolved because peers use IPs. @throws StackError `usage` */
-export async function discoverListedMembers({ stack, systems: listed, ssl }: ProjectFile): Promise<DiscoveredStack> {
+export async function discoverListedMembers({
+  stack,
+  systems: listed,
+  ssl,
+}: Pick<ProjectFile, 'stack' | 'systems' | 'ssl'>): Promise<DiscoveredStack> {
   const accessOfSystem = (system: Name) => {
     const { members = [], settings = {} } = listed[system] ?? {};
     return members.map((member) => accessOfListedMember(system, member, settings, ssl));
@@ -50,21 +54,24 @@ function loopbacksOf(aliases: readonly string[], isOneHost: boolean): readonly s
   return isOneHost || own.some((alias) => localhost.includes(alias)) ? [...own, ...localhost] : own;
 }
 
-async function accessOfListedMember(
+export async function accessOfListedMember(
   system: Name,
-  { name, host, ...configured }: ConfiguredSystem['members'][number],
-  settings: ConfiguredConnectionSettings,
-  defaults: SslSettings | undefined,
+  { name, host, ...configured }: ListedMember,
+  shared: ConfiguredConnectionSettings,
+  defaults?: SslSettings,
 ): Promise<{ readonly access: MemberAccess; readonly host: string; readonly port: number }> {
   const { discovery }: System = systems[system];
+  const settings = configured.postgres === undefined ? shared : { ...shared, postgres: configured.postgres };
+  const postgresHost = configured.postgres?.host ?? host;
   const port = configured.port ?? settings.port ?? discovery.port;
   const endpoint: Endpoint = { via: 'address', host, port };
   const resolved = isIP(host) > 0 ? [] : await lookup(host, { all: true }).catch(() => []);
-  const names = [name, host, joinHostPort(host, port), ...resolved.map(({ address }) => address)];
+  const names = [name, host, postgresHost, joinHostPort(host, port), ...resolved.map(({ address }) => address)];
   const aliases = [...new Set(names.map((alias) => alias.toLowerCase()))];
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
-  const policyInput = { discovery, settings, defaults, hasTls, servers: 'unknown', hostNames: [host] } as const;
+  const hostNames = [...new Set([host, postgresHost])];
+  const policyInput = { discovery, settings, defaults, hasTls, servers: 'unknown', hostNames } as const;
   const policies = await resolveMemberTlsPolicies(policyInput);
   const access: MemberAccess = {
     member: { name, system, container: '', aliases },
@@ -74,7 +81,10 @@ async function accessOfListedMember(
       discovery.postgres === undefined
         ? null
         : {
-            endpoint: withSslPolicy({ ...endpoint, port: postgres.port ?? 5432 }, policies.postgres),
+            endpoint: withSslPolicy(
+              { ...endpoint, host: postgresHost, port: postgres.port ?? 5432 },
+              policies.postgres,
+            ),
             credentials: credentialsFromSettings({ user: 'postgres', ...postgres }),
             database: postgres.database ?? 'postgres',
           },

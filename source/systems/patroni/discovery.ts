@@ -27,6 +27,13 @@ export const patroniDiscovery: DiscoveryRules = {
     return { name, ...(store && { store }) };
   },
   port: 8008,
+  start: {
+    schemes: ['http', 'https', 'postgres', 'postgresql', 'file'],
+    async load() {
+      const { findPatroniCluster } = await import('./start/find-cluster.ts');
+      return (search) => findPatroniCluster(search, patroniDiscovery);
+    },
+  },
   certificates({ env, file }) {
     const at = (section: string, name: string) =>
       env[`PATRONI_${section}_${name}`.toUpperCase()] ?? stringAtPath(file, section, name);

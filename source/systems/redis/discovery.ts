@@ -32,6 +32,7 @@ export const redisDiscovery: DiscoveryRules = {
     return [host === null || port === null ? host : joinHostPort(host, port)];
   },
   port: 6379,
+  start: { schemes: ['redis', 'rediss'], load: async () => (await import('./start.ts')).findRedisCluster },
   ...tlsFilesFor('REDIS', 'VALKEY'),
   listenConfig(config) {
     const { args, env, file } = config;

@@ -1,0 +1,65 @@
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import type { ConfiguredSystem } from '../../engine/project-file.ts';
+import type { StartAddress } from '../../engine/start-address.ts';
+import type { DiscoveredStack } from '../../engine/types.ts';
+import type { System } from '../system.ts';
+import { systems } from '../systems.ts';
+import type { ClusterSearch, ListedCluster } from './discovery-types.ts';
+import { accessOfListedMember, discoverListedMembers } from './listed-members.ts';
+
+/** How often the known members are asked for new ones. */
+const refreshIntervalMs = 30_000;
+
+/** Shared by all monitors, drills and actions of this process, so that none of them depends on the first server. */
+const clusters = new Map<string, { cluster: Promise<ListedCluster>; askedAt: number }>();
+
+/**
+ * Discovers the cluster of one server. Members are never dropped, because a dead one disappears from its peers' lists.
+ * `project`: the name that the stack must have. @throws StackError if the cluster has never been found
+ */
+export async function discoverFromAddress(address: StartAddress, project: string | null): Promise<DiscoveredStack> {
+  const key = JSON.stringify(address);
+  const entry = clusters.get(key) ?? { cluster: findCluster(address, null), askedAt: performance.now() };
+  clusters.set(key, entry);
+  const known = await entry.cluster.catch((error: unknown) => {
+    clusters.delete(key);
+    throw error;
+  });
+  if (performance.now() - entry.askedAt >= refreshIntervalMs) {
+    entry.askedAt = performance.now();
+    // Not awaited, because members that hang must not delay a drill. Polling reports them.
+    const refreshed = findCluster(address, known).then((found) => merge(known, found), fallbackOnStackError(known));
+    const publish = () => Object.assign(entry, { cluster: refreshed });
+    void refreshed.then(publish, publish);
+  }
+  // The name comes from a server, and becomes the name of a directory.
+  const stack = known.name.replace(/[^\w.-]|^\./g, '_').slice(0, 100) || 'cluster';
+  if (project !== null && project !== stack)
+    throw new StackError('usage.other-cluster', `the address leads to ${stack}, not to ${sanitizeLine(project)}`);
+  return discoverListedMembers({ stack, systems: known.systems });
+}
+
+async function findCluster(address: StartAddress, known: ListedCluster | null): Promise<ListedCluster> {
+  const starts = Object.values<System>(systems).flatMap(({ discovery }) => discovery.start ?? []);
+  const start = starts.find(({ schemes }) => schemes.includes(address.scheme));
+  if (start === undefined) throw new StackError('usage.invalid-address', `unsupported scheme ${address.scheme}://`);
+  const search: ClusterSearch = {
+    ...{ address, known, env: process.env },
+    accessOf: async (system, member, settings) => (await accessOfListedMember(system, member, settings)).access,
+    findOther: (other) => findCluster(other, null),
+  };
+  return (await start.load())(search);
+}
+
+/** Adds the new members. A known name gets its new address; a known server under another name is not added again. */
+function merge(known: ListedCluster, found: ListedCluster): ListedCluster {
+  const merged = Object.entries(found.systems).map(([system, { members, settings }]): [string, ConfiguredSystem] => {
+    const byName = new Map(known.systems[system]?.members.map((member) => [member.name, member]));
+    const ids = new Set([...byName.values()].flatMap(({ id }) => id ?? []));
+    for (const member of members)
+      if (byName.has(member.name) || !ids.has(member.id ?? '')) byName.set(member.name, member);
+    return [system, { members: [...byName.values()], settings }];
+  });
+  return { name: known.name, systems: { ...known.systems, ...Object.fromEntries(merged) } };
+}

@@ -1,0 +1,162 @@
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import { parseSslMode } from '../../../base/ssl-modes.ts';
+import type { ConfiguredConnectionSettings, ConfiguredSystem, ListedMember } from '../../../engine/project-file.ts';
+import { parseServers, type StartAddress } from '../../../engine/start-address.ts';
+import type { ClusterSearch, DiscoveryRules, ListedCluster } from '../../find/discovery-types.ts';
+import { joinHostPort } from '../../find/ports.ts';
+import { createProbeError } from '../../kit/failures.ts';
+import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
+import { firstAnswer } from '../../kit/first-answer.ts';
+import { type LibpqSettings, readPasswordFile, resolveLibpqSettings } from '../../postgres/libpq.ts';
+import { queryPostgresOnce } from '../../postgres/query-once.ts';
+import { fetchPatroniJson } from '../actions/rest.ts';
+import { readMemberKeys } from '../dcs/etcd/member-keys.ts';
+import { etcdOfEnvironment, type LocalConfiguration, readLocalConfiguration } from './configuration.ts';
+
+type Listing = { readonly scope: string; readonly systemId: string; readonly members: readonly ListedMember[] };
+type PostgresServer = { readonly host: string; readonly port: number };
+
+/** Finds a cluster from a member's REST API, its PostgreSQL or its configuration file. `rules` are Patroni's own. */
+export async function findPatroniCluster(search: ClusterSearch, rules: DiscoveryRules): Promise<ListedCluster> {
+  const { address, known, env } = search;
+  const isFile = address.scheme === 'file';
+  const isPostgres = address.scheme.startsWith('postgres');
+  const path = isFile ? `/${address.path}` : env.PATRONICTL_CONFIG_FILE;
+  const anyLocal = path ? await readLocalConfiguration(path, env, rules) : null;
+  const given = { user: address.user ?? undefined, password: address.password ?? undefined, dbname: address.path };
+  const libpq = await resolveLibpqSettings(isPostgres ? { ...definedIn(given), ...address.query } : {}, env);
+  const first = isPostgres ? postgresServersOf(address, libpq) : [];
+  const passwordIn = await readPasswordFile(libpq.passfile);
+  const database = libpq.dbname ?? 'postgres';
+
+  /** The login for a server. All members share their roles, so a password for the first address is valid for each. */
+  function loginTo(server: PostgresServer, local: LocalConfiguration | null): ConfiguredConnectionSettings {
+    const { username, password: configured } = local?.superuser ?? {};
+    const user = libpq.user ?? username ?? 'postgres';
+    const inFile = [server, ...first].map(({ host, port }) => passwordIn(host, port, database, user)).find(Boolean);
+    const typed = isPostgres ? address.password : null;
+    const password = typed ?? (user === username ? configured : null) ?? libpq.password ?? inFile;
+    const sslmode = libpq.sslmode && parseSslMode(libpq.sslmode, 'sslmode');
+    return definedIn({ user, password, database, sslmode: sslmode || undefined, sslrootcert: libpq.sslrootcert });
+  }
+
+  async function findListing(): Promise<Listing> {
+    const ask = (member: ListedMember) => askMember(member, search, known?.name ?? (isFile ? anyLocal?.scope : null));
+    if (known !== null) return firstAnswer((known.systems.patroni?.members ?? []).map(ask));
+    if (isPostgres) return firstAnswer(first.map((server) => askPostgres(server, loginTo(server, null), search)));
+    const tls = address.scheme === 'https';
+    if (!isFile) return firstAnswer(address.servers.map((server) => ask({ ...server, name: server.host, tls })));
+    const own = anyLocal?.api ? [ask(anyLocal.api)] : [];
+    const registered = async () => firstAnswer((await readRegisteredMembers(anyLocal, search)).map(ask));
+    return firstAnswer([...own, registered()]);
+  }
+
+  const { scope, members } = await findListing();
+  // The credentials in patronictl's file are those of one cluster.
+  const local = isFile || anyLocal?.scope === scope ? anyLocal : null;
+  const typed = isFile || isPostgres || address.user === null ? null : { username: address.user, ...address };
+  const { username, password } = typed ?? local?.apiCredentials ?? {};
+  const patroni: ConfiguredSystem = {
+    members: members.map((member) => {
+      const { host = member.host, port = 5_432 } = member.postgres ?? {};
+      return { ...member, postgres: { host, port, ...loginTo({ host, port }, local) } };
+    }),
+    settings: definedIn({ user: username, password }),
+  };
+  return { name: scope, systems: { ...(await findEtcd(local?.etcd ?? etcdOfEnvironment(env), search)), patroni } };
+}
+
+const definedIn = <T extends object>(values: T) =>
+  Object.fromEntries(Object.entries(values).filter(([, value]) => value != null)) as {
+    readonly [Key in keyof T]?: NonNullable<T[Key]>;
+  };
+
+function postgresServersOf(
+  { servers }: StartAddress,
+  { host = '', port = '' }: LibpqSettings,
+): readonly PostgresServer[] {
+  const named = host.split(',').map((each) => (each.includes(':') ? `[${each}]` : each));
+  const ports = port.split(',').map(Number);
+  return (servers.length > 0 ? servers : parseServers(named.join())).map((server, index) => ({
+    host: server.host,
+    port: server.port ?? ((ports[index] ?? ports[0]) || 5_432),
+  }));
+}
+
+/** Asks without credentials. `expectedScope` keeps an address that another cluster has taken over from adding members. */
+async function askMember(
+  member: ListedMember,
+  { accessOf }: ClusterSearch,
+  expectedScope?: string | null,
+): Promise<Listing> {
+  const access = await accessOf('patroni', member, {});
+  const subject = joinHostPort(member.host, access.endpoint?.port ?? null);
+  const [status, cluster] = await Promise.all(['/patroni', '/cluster'].map((path) => fetchPatroniJson(access, path)));
+  const scope = stringOrEmpty(recordOrEmpty(status?.patroni).scope);
+  if (scope === '') throw createProbeError('garbage', subject, undefined, 'the JSON is not a Patroni status');
+  if (expectedScope && scope !== expectedScope)
+    throw new StackError(
+      'usage.other-cluster',
+      sanitizeLine(`${subject} belongs to ${scope}, not to ${expectedScope}`),
+    );
+  const members = arrayOrEmpty(cluster?.members).flatMap((row) => {
+    const { name, api_url: url, host, port } = recordOrEmpty(row);
+    const postgres = definedIn({ host: stringOrNull(host), port: numberOrNull(port) });
+    return memberAt(stringOrEmpty(name), URL.parse(stringOrEmpty(url))).map((each) => ({ ...each, postgres }));
+  });
+  if (members.length === 0)
+    throw new StackError('unreachable.no-member', `${subject} lists no members, because it cannot read its DCS`);
+  return { scope, systemId: stringOrEmpty(status?.database_system_identifier), members };
+}
+
+function memberAt(name: string, url: URL | null): readonly ListedMember[] {
+  if (url === null) return [];
+  const tls = url.protocol === 'https:';
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  return [{ name: sanitizeLine(name), host, port: Number(url.port) || (tls ? 443 : 80), tls }];
+}
+
+const identityQuery = 'select system_identifier::text as id, host(inet_server_addr()) as host from pg_control_system()';
+
+/** PostgreSQL does not know Patroni's port, so the default is tried. The system identifier proves that it is the same cluster. */
+async function askPostgres(server: PostgresServer, login: ConfiguredConnectionSettings, search: ClusterSearch) {
+  const named = { name: server.host, host: server.host, port: null };
+  const access = await search.accessOf('patroni', { ...named, tls: false, postgres: { ...server, ...login } }, {});
+  const [{ id, host } = {}] = await queryPostgresOnce(access, identityQuery, []);
+  const hosts = [...new Set([server.host, stringOrNull(host) ?? server.host])];
+  const apis = hosts.flatMap((each) => [false, true].map((tls) => ({ ...named, host: each, tls })));
+  const requests = apis.map(async (api) => {
+    const listing = await askMember(api, search);
+    if (listing.systemId !== id) throw new StackError('usage.other-cluster', 'the system identifier differs');
+    return listing;
+  });
+  const listing = await firstAnswer(requests).catch(fallbackOnStackError(null));
+  if (listing !== null) return listing;
+  const problem = `no Patroni for ${joinHostPort(server.host, server.port)} answers at port ${access.endpoint?.port}`;
+  const hint =
+    'give the address of its REST API, such as http://HOST:PORT; PostgreSQL without Patroni is not supported';
+  throw new StackError('unreachable.no-member', `${problem}: ${hint}`);
+}
+
+/** If etcd cannot be asked, its configured addresses stand in for its members, so that polling reports why. */
+async function findEtcd(
+  etcd: StartAddress | null,
+  { known, findOther }: ClusterSearch,
+): Promise<ListedCluster['systems']> {
+  if (etcd === null || known !== null) return {};
+  const tls = etcd.scheme === 'etcds';
+  const members = etcd.servers.map(({ host, port }) => ({ name: joinHostPort(host, port ?? 2_379), host, port, tls }));
+  const configured = { etcd: { members, settings: definedIn({ user: etcd.user, password: etcd.password }) } };
+  return (await findOther(etcd).catch(fallbackOnStackError(null)))?.systems ?? configured;
+}
+
+/** Lists the members in etcd, for when the Patroni of a configuration file is down. */
+async function readRegisteredMembers(local: LocalConfiguration | null, search: ClusterSearch) {
+  const { members = [], settings = {} } = (await findEtcd(local?.etcd ?? null, search)).etcd ?? {};
+  const keys = await readMemberKeys(await Promise.all(members.map((each) => search.accessOf('etcd', each, settings))));
+  const found = keys.flatMap(({ scope, name, api }) => (scope === local?.scope ? memberAt(name, api) : []));
+  if (found.length > 0) return found;
+  const message = 'the Patroni configuration leads to no member: it needs restapi.connect_address, or scope and etcd3';
+  throw new StackError('unreachable.no-member', message);
+}

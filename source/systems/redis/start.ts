@@ -1,0 +1,128 @@
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import type { ListedMember } from '../../engine/project-file.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import type { FindCluster } from '../find/discovery-types.ts';
+import { joinHostPort } from '../find/ports.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../kit/fields.ts';
+import { firstAnswer } from '../kit/first-answer.ts';
+import { withMemberTimeout } from '../kit/timeout.ts';
+import { openRedisClient, parseInfoReply, type RedisCommand, translateRedisError } from './probes/client.ts';
+import { parseRedisInfo } from './probes/probe.ts';
+import { openRedisSession } from './probes/session.ts';
+import { redisReplyToObject } from './sentinel/probe.ts';
+
+const timeoutMs = 2_000;
+/** Each Sentinel announces itself on this channel of every node, every 2 s (redis src/sentinel.c, sentinelSendHello). */
+const hello = { channel: '__sentinel__:hello', timeoutMs: 3_000 };
+
+type Found = {
+  readonly name: string;
+  readonly nodes: readonly ListedMember[];
+  readonly sentinels: readonly ListedMember[];
+};
+
+/** Finds a master, its replicas and its Sentinels from any one of them. All of them get the same credentials. */
+export const findRedisCluster: FindCluster = async ({ address, known, env, accessOf }) => {
+  const password = address.password ?? env.REDISCLI_AUTH;
+  const settings = { ...(address.user && { user: address.user }), ...(password && { password }) };
+  const memberAt = (host: unknown, port: unknown, id?: unknown): ListedMember => ({
+    ...{ name: sanitizeLine(joinHostPort(String(host), Number(port))), host: String(host), port: Number(port) },
+    ...{ tls: address.scheme === 'rediss', ...(id ? { id: String(id) } : {}) },
+  });
+  const parseAddress = (text: string, id?: string) => memberAt(...(text.split(/:(?=\d+$)/) as [string, string]), id);
+  const send = async (member: ListedMember, ...commands: readonly RedisCommand[]) => {
+    const session = openRedisSession(await accessOf('redis', member, settings), timeoutMs);
+    return session.send(...commands).finally(() => session.close());
+  };
+
+  async function askSentinel(sentinel: ListedMember, wanted: string | null): Promise<Found> {
+    const [id, list] = await send(sentinel, ['sentinel', 'myid'], ['sentinel', 'masters']);
+    const masters = arrayOrEmpty(list).map(redisReplyToObject);
+    const [master, other] = masters.filter(({ name }) => wanted === null || name === wanted);
+    if (master === undefined || other !== undefined) {
+      const names = formatList(masters.map(({ name }) => sanitizeLine(stringOrEmpty(name)))) || 'no master';
+      const hint = `name one of its masters, as in redis://${sentinel.name}/NAME`;
+      throw new StackError('usage.ambiguous-master', `the Sentinel ${sentinel.name} monitors ${names}: ${hint}`);
+    }
+    const name = stringOrEmpty(master.name);
+    const lists = await send(sentinel, ['sentinel', 'replicas', name], ['sentinel', 'sentinels', name]);
+    const [replicas = [], peers = []] = lists.map((reply) => arrayOrEmpty(reply).map(redisReplyToObject));
+    const toMember = ({ ip, port, runid }: typeof master) => memberAt(ip, port, runid);
+    const sentinels = [{ ...sentinel, id: String(id) }, ...peers.map(toMember)];
+    return { name, nodes: [master, ...replicas].map(toMember), sentinels };
+  }
+
+  /** `hops`: how many more masters to follow, because replicas can be chained, even in a circle. */
+  async function askNode(node: ListedMember, info: string, hops = 3): Promise<Found> {
+    const { runId, masterAddress, replicas } = parseRedisInfo(info, node.name);
+    const own = { name: known?.name ?? node.name, sentinels: [] };
+    if (parseInfoReply(info).get('cluster_enabled') === '1') {
+      const lines = String((await send(node, ['cluster', 'nodes']))[0]).matchAll(/^(\w+) (\S+:[1-9]\d*)@/gm);
+      const nodes = [...lines].map(([, id, at = '']) => parseAddress(at, id));
+      return { ...own, nodes: nodes.length > 0 ? nodes : [node] };
+    }
+    // A backup, such as `redis-cli --rdb`, is listed as a replica with port 0.
+    const below = replicas.map((replica) => parseAddress(replica.address)).filter(({ port }) => port);
+    const nodes = [{ ...node, id: runId }, ...below];
+    if (masterAddress === null || hops === 0) return { ...own, nodes };
+    const master = parseAddress(masterAddress);
+    const above = await send(master, ['info'])
+      .then(([reply]) => askNode(master, String(reply), hops - 1))
+      .catch(fallbackOnStackError(null));
+    if (above === null) return { ...own, nodes: [master, ...nodes] };
+    // The master knows this node's own address, which may differ from the one that was typed.
+    const isListed = parseInfoReply(info).get('master_link_status') === 'up';
+    return { ...above, nodes: [...above.nodes, ...(isListed ? below : nodes)] };
+  }
+
+  async function ask(member: ListedMember): Promise<Found> {
+    const info = String((await send(member, ['info']))[0]);
+    const isSentinel = parseInfoReply(info).has('sentinel_tilt');
+    if (isSentinel) return askSentinel(member, known?.name ?? (address.path.replace(/^\d+$/, '') || null));
+    const announced = await hearSentinel(await accessOf('redis', member, settings));
+    if (announced === null) return askNode(member, info);
+    const [host, port, id, , name = ''] = announced.split(',');
+    const sentinel = memberAt(host, port, id);
+    // A Sentinel that cannot be asked is listed all the same, so that polling reports why.
+    const found = await askSentinel(sentinel, name).catch(fallbackOnStackError(null));
+    return found ?? { ...(await askNode(member, info)), name, sentinels: [sentinel] };
+  }
+
+  const first = address.servers.map(({ host, port }) => memberAt(host, port ?? 6_379));
+  const candidates = (known?.systems.sentinel ?? known?.systems.redis)?.members ?? first;
+  const { name, nodes, sentinels } = await firstAnswer(candidates.map(ask));
+  const members = [...new Map(nodes.map((node) => [node.name, node])).values()];
+  const sentinel = sentinels.length === 0 ? {} : { sentinel: { members: sentinels, settings } };
+  return { name, systems: { redis: { members, settings }, ...sentinel } };
+};
+
+/** Returns a Sentinel's next announcement: `ip,port,id,epoch,master name,…`. Null if no Sentinel monitors the node. */
+async function hearSentinel(access: MemberAccess): Promise<string | null> {
+  const { endpoint, member } = access;
+  if (endpoint === null) return null;
+  const client = openRedisClient(endpoint, access, timeoutMs);
+  async function listen(): Promise<string | null> {
+    const [reply] = await client.send([['pubsub', 'numsub', hello.channel]]);
+    if (reply instanceof Error) throw reply;
+    if (Number(arrayOrEmpty(reply)[1]) === 0) return null;
+    const heard = Promise.withResolvers<string | null>();
+    await client.subscribe(
+      hello.channel,
+      (_, message) => heard.resolve(message),
+      () => heard.resolve(null),
+    );
+    return heard.promise;
+  }
+  try {
+    return await withMemberTimeout(listen(), hello.timeoutMs, member.name);
+  } catch (error) {
+    const known = error instanceof StackError ? error : translateRedisError(error, member.name);
+    if (known === null) throw error;
+    warnOnce(sanitizeLine(`cannot look for Sentinels (${known.message}); start from a Sentinel's address instead`));
+    return null;
+  } finally {
+    client.close();
+  }
+}

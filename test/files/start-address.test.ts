@@ -1,0 +1,103 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { parseArguments } from '../../source/commands/arguments.ts';
+import { defaultFlags } from '../../source/commands/flags.ts';
+import { selectStartAddress } from '../../source/commands/hosts.ts';
+import { parseStartAddress, registerStartAddress, restoreStartAddress } from '../../source/engine/start-address.ts';
+import { etcdOfEnvironment } from '../../source/systems/patroni/start/configuration.ts';
+import { readPasswordFile, resolveLibpqSettings } from '../../source/systems/postgres/libpq.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'paws-top-start-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+function write(name: string, text: string, mode = 0o600): string {
+  writeFileSync(join(folder, name), text, { mode });
+  return join(folder, name);
+}
+const parse = (...argv: string[]) => parseArguments(argv, () => '');
+
+test.each([
+  'postgres://me%40shop:hunter2%2F@a:5433,[::1],b/my%20db?sslmode=require',
+  'postgres://a/db?password=hunter2&user=me',
+  'redis://:hun@hunter2@cache:26379/shop',
+  'https://api:hunter2@pg1:8008',
+])('%s is stored without its password, which only the same address gets back', (text) => {
+  const env = {};
+  const stored = registerStartAddress(text, env);
+  expect(stored).not.toContain('hunter2');
+  expect(restoreStartAddress(stored, env)).toEqual({
+    ...parseStartAddress(text),
+    password: expect.stringContaining('hunter2'),
+  });
+  expect(restoreStartAddress(`${stored}/other`, env).password).toBeNull();
+});
+
+test('an address without a host is stored with the host of the environment', () => {
+  expect(registerStartAddress('postgres://', { PGHOST: 'db', PGPORT: '5433' })).toBe(
+    'start:postgres://?host=db&port=5433',
+  );
+});
+
+test.each([
+  'redis://:hunter2/x@cache',
+  'redis://:hunter2?@cache',
+  'http://a:hunter2%@b',
+  'http://a:hunter2@b:70000',
+  'redis://a:hunter2',
+])('%s is rejected without being quoted', (text) => {
+  const refusal = { code: 'usage.invalid-address', message: expect.not.stringContaining('hunter2') };
+  expect(() => parseStartAddress(text)).toThrow(expect.objectContaining(refusal));
+});
+
+test('an address may stand anywhere among the arguments, but excludes other ways to name a stack', () => {
+  const parsed = { command: 'drill', args: ['redis-switchover'], startAddress: 'redis://a' };
+  expect(parse('redis://a', 'drill', 'redis-switchover')).toMatchObject(parsed);
+  expect(parse('drill', 'redis-switchover', 'redis://a')).toMatchObject(parsed);
+  for (const other of [['redis://b'], ['--config', 'x'], ['--host', 'x'], ['--patroni-config', 'x']])
+    expect(() => parse('redis://a', ...other)).toThrow(expect.objectContaining({ code: 'usage.conflicting-flags' }));
+});
+
+test.each(['up', 'down', 'profile'])('%s refuses an address instead of changing the local stack', async (command) => {
+  await expect(selectStartAddress('http://a', defaultFlags, command, {})).rejects.toMatchObject({ kind: 'usage' });
+});
+
+test('an address overrides a service, which overrides the variables', async () => {
+  const PGSERVICEFILE = write(
+    'services',
+    '# comment\r\n[a]\r\nport=1\r\n[ab]\r\n host=h \r\n\r\nuser=u\r\npassword=x=y\r\n[c]\r\nport=2',
+  );
+  const env = { PGSERVICEFILE, PGSERVICE: 'ab', PGHOST: 'ignored', PGPORT: '3', PGSYSCONFDIR: folder };
+  expect(await resolveLibpqSettings({ user: 'me' }, env)).toMatchObject({
+    host: 'h',
+    port: '3',
+    user: 'me',
+    password: 'x=y',
+  });
+  await expect(resolveLibpqSettings({ service: 'd' }, env)).rejects.toMatchObject({ code: 'usage.invalid-service' });
+});
+
+test('the first matching line of a private password file counts', async () => {
+  const text = [
+    '#a:*:*:*:comment',
+    'short:line',
+    String.raw`\:\:1:5432:*:me:a\:b\\`,
+    'a:5432:db:me:first:more',
+    '*:*:*:me:any',
+  ].join('\n');
+  const find = await readPasswordFile(write('pgpass', text));
+  expect(['::1', 'a', '#a'].map((host) => find(host, 5432, 'db', 'me'))).toEqual(['a:b\\', 'first', 'any']);
+  expect(find('a', 5432, 'db', 'you')).toBeUndefined();
+  expect((await readPasswordFile(write('public', text, 0o644)))('a', 5432, 'db', 'me')).toBeUndefined();
+});
+
+test('ETCDCTL_USER includes the password unless ETCDCTL_PASSWORD is set', () => {
+  const env = { ETCDCTL_ENDPOINTS: 'https://a:1,https://b:2/', ETCDCTL_USER: 'root:x:y' };
+  expect(etcdOfEnvironment(env)).toMatchObject({
+    scheme: 'etcds',
+    user: 'root',
+    password: 'x:y',
+    servers: [{ port: 1 }, { port: 2 }],
+  });
+  expect(etcdOfEnvironment({ ...env, ETCDCTL_PASSWORD: 'z' })).toMatchObject({ user: 'root:x:y', password: 'z' });
+});
