@@ -37,3 +37,9 @@ export function mostFrequent<T>(values: readonly (T | null)[]): { readonly value
 
 export const maxOrNull = (values: readonly (number | null)[]): number | null =>
   values.reduce((max, value) => (value !== null && (max === null || value > max) ? value : max), null);
+
+export const isLoopback = (host: string): boolean => /^(localhost|127\..*|::1|0\.0\.0\.0|::)$/.test(host);
+
+/** A loopback address that a remote server advertises stands for its own machine, not for ours. */
+export const resolveAdvertisedHost = (host: string, advertiser: string): string =>
+  isLoopback(host) && !isLoopback(advertiser) ? advertiser : host;

@@ -77,10 +77,16 @@ export type Member = {
   readonly store?: StateStore;
 };
 
-/** A store of cluster state, such as Patroni's DCS. `container` is null for a server that is not found in the engine. */
-export type StateStore = {
-  readonly kind: string;
-  readonly servers: readonly { readonly address: string; readonly container: string | null }[];
+/** A store of cluster state, such as Patroni's DCS. */
+export type StateStore = { readonly kind: string; readonly servers: readonly StoreServer[] };
+export type StoreServer = {
+  readonly address: string;
+  /** Null if the server is not found in the engine. */
+  readonly container: string | null;
+  /** The member that the server runs beside, and fails with. */
+  readonly member?: string;
+  /** Its container is not running. That container may belong to another stack. */
+  readonly isStopped?: true;
 };
 
 /** The stack's dashboard server and its port on localhost. */

@@ -42,9 +42,7 @@ export function parseArguments(
   });
   const { help, version: wantsVersion, ...flags } = cli.flags;
   if (wantsVersion) return { text: version() };
-  const { addresses = [], words = [] } = Object.groupBy(cli.input, (word) =>
-    addressPattern.test(word) ? 'addresses' : 'words',
-  );
+  const { addresses = [], words = [] } = Object.groupBy(cli.input, (word) => (isAddress(word) ? 'addresses' : 'words'));
   const [command = null, ...args] = words;
   if (help) return { text: commandHelp(command) ?? helpText() };
   checkCommand(command, args);
@@ -83,7 +81,7 @@ export function parseArguments(
 }
 
 /** Any scheme counts, so that no error about an unknown command or argument quotes a password. */
-const addressPattern = /^[a-z][\w+]*:\/\//i;
+const isAddress = (word: string): boolean => word.includes('://');
 const toFileAddress = (path: string): string => pathToFileURL(resolve(path)).href;
 
 const integerFlags = [

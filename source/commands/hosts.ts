@@ -61,7 +61,7 @@ export async function selectStartAddress(
   command: string | null,
   env: NodeJS.ProcessEnv,
 ) {
-  if (singleHostCommands.includes(command) || offlineCommands.includes(command))
+  if ([...singleHostCommands, ...offlineCommands, 'init'].includes(command))
     throw new StackError('usage.unexpected-argument', `${command} takes neither an address nor --patroni-config`);
   const host = (await import('../engine/start-address.ts')).registerStartAddress(address, env);
   env[selectedEngineEnvVar] = host;

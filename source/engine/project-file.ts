@@ -62,6 +62,8 @@ export type ListedMember = ConfiguredAddress & {
 };
 export type ConfiguredSystem = {
   readonly members: readonly ListedMember[];
+  /** Where the cluster's state is stored, if that is known and no listed system. */
+  readonly store?: { readonly kind: string; readonly addresses: readonly string[] };
   readonly settings: ConfiguredConnectionSettings;
 };
 /** A null `system` means that the system is auto-discovered. */

@@ -20,6 +20,9 @@ type Env = Record<string, string | undefined>;
 const pattern = /^(\w+):\/\/(?:([^:/?]*)(?::([^/?]*))?@)?([^/?@]*)(?:\/([^?]*))?(?:\?(.*))?$/;
 const serverPattern = /^(?:\[[\da-f:.]+\]|[\w.-]+)(?::(\d{1,5}))?$/i;
 
+/** The libpq keywords that are used. Others are dropped, because one such as `sslpassword` must not be stored. */
+const queryKeys = ['host', 'port', 'user', 'dbname', 'service', 'passfile', 'sslmode', 'sslrootcert'];
+
 /** The message never quotes the address, which may contain a password. */
 const invalid = (problem: string): StackError =>
   new StackError('usage.invalid-address', `invalid address: ${problem}; see paws-top help own-stack`);
@@ -31,14 +34,16 @@ export function parseStartAddress(text: string): StartAddress {
   if (scheme === undefined || (scheme !== 'file' && path.includes('@')))
     throw invalid('expected SCHEME://[USER[:PASSWORD]@]HOST[:PORT], with / ? and % percent-encoded in the password');
   const parameters = query.split('&').flatMap((pair) => (pair === '' ? [] : [pair.split(/=(.*)/s, 2).map(decode)]));
-  const { password: inQuery, ...rest } = Object.fromEntries(parameters.map(([name, value = '']) => [name, value]));
+  const settings = new Map(parameters.map(([name = '', value = '']) => [name, value]));
+  // For redis-cli, a single word before the @ is the password.
+  const [name, secret] = /^rediss?$/i.test(scheme) && password === undefined ? [undefined, user] : [user, password];
   return {
     scheme: scheme.toLowerCase(),
-    user: user ? decode(user) : null,
-    password: password ? decode(password) : inQuery || null,
+    user: name ? decode(name) : null,
+    password: secret ? decode(secret) : settings.get('password') || null,
     servers: parseServers(servers),
     path: decode(path),
-    query: rest,
+    query: Object.fromEntries([...settings].filter(([key]) => queryKeys.includes(key))),
   };
 }
 
@@ -72,7 +77,7 @@ export function registerStartAddress(text: string, env: Env): string {
   const search = parameters.flatMap(([name, value]) => (value ? `${encode(name)}=${encode(value)}` : [])).join('&');
   const hosts = servers.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}${port ? `:${port}` : ''}`);
   const rest = `${path && `/${path.split('/').map(encode).join('/')}`}${search && `?${search}`}`;
-  const address = `${startAddressPrefix}${scheme}://${user === null ? '' : `${encode(user)}@`}${hosts.join()}${rest}`;
+  const address = `${startAddressPrefix}${scheme}://${user === null ? '' : `${encode(user)}:@`}${hosts.join()}${rest}`;
   env[startupEnvVarNames.startPassword] = password === null ? '' : `${address} ${password}`;
   return address;
 }

@@ -1,5 +1,11 @@
 import { isIP } from 'node:net';
-import { type Container, type Member, serviceWithHostSuffix } from '../base/topology.ts';
+import {
+  type Container,
+  type Member,
+  type StateStore,
+  type StoreServer,
+  serviceWithHostSuffix,
+} from '../base/topology.ts';
 import type { ContainerDetails, DiscoveredStack } from '../engine/types.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
@@ -32,12 +38,21 @@ function keepOldAddresses(before: DiscoveredStack, { topology, access }: Discove
     const kept = (was?.aliases ?? []).filter((alias) => isIP(alias) && !taken.has(`${member.system}:${alias}`));
     // A missing member keeps its previous cluster, because its configuration was removed along with its container.
     const whole = missing.has(member.container) ? { ...was, ...member } : member;
-    return { ...whole, aliases: [...member.aliases, ...kept] };
+    return { ...whole, aliases: [...member.aliases, ...kept], ...keepRemovedServers(was?.store, whole.store) };
   };
   return {
     topology: { ...topology, members: topology.members.map(keep) },
     access: access.map((route) => ({ ...route, member: keep(route.member) })),
   };
+}
+
+/** A server whose container is no longer found has been stopped or removed; it has not moved out of the engine. */
+function keepRemovedServers(was: StateStore | undefined, is: StateStore | undefined): Pick<Member, 'store'> {
+  const servers = is?.servers.map((server): StoreServer => {
+    const old = was?.servers.find(({ address }) => address === server.address);
+    return server.container === null && old?.container ? { ...old, isStopped: true } : server;
+  });
+  return is && servers ? { store: { ...is, servers } } : {};
 }
 
 /** Keeps members whose container has disappeared, marked as missing, unless a Compose profile defines the members. */

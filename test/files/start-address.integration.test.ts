@@ -2,8 +2,10 @@
 import { randomInt } from 'node:crypto';
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { parseStartAddress } from '../../source/engine/start-address.ts';
 import type { Report } from '../../source/model/report.ts';
+import { discoverFromAddress } from '../../source/systems/find/start-address.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -196,6 +198,25 @@ describe('Redis', () => {
       { level: 'ok', reasons: [] },
       at(set.master, ...set.replicas),
     ]);
+  });
+
+  test('a replica that is added later is found, and no server is listed twice', async () => {
+    const [master = 0, first = 0, second = 0] = await freePorts(3);
+    const addReplica = async (port: number) => {
+      await startRedis(servers, build, port, [`replicaof 127.0.0.1 ${master}`, `masterauth ${password}`]);
+      await eventually(async () => String(await sendCommand(master, 'info')).includes(`port=${port},`) || null, 30_000);
+    };
+    await startRedis(servers, build, master, ['save ""', 'repl-diskless-sync-delay 0']);
+    await addReplica(first);
+    const address = parseStartAddress(`redis://:${password}@localhost:${master}`);
+    const discover = async () => namesIn((await discoverFromAddress(address, null)).topology);
+    expect(await discover()).toEqual([...at(first), `localhost:${master}`]);
+    await addReplica(second);
+    await servers.kill(String(first));
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + 30_000);
+    onTestFinished(() => clock.mockRestore());
+    await expect.poll(discover, { timeout: 20_000 }).toEqual([...at(first, second), `localhost:${master}`]);
   });
 
   test('a wrong password and a closed port are reported, without the password', async () => {

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { resolveAdvertisedHost } from '../../source/base/members.ts';
 import { parseArguments } from '../../source/commands/arguments.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { selectStartAddress } from '../../source/commands/hosts.ts';
@@ -21,6 +22,9 @@ test.each([
   'postgres://me%40shop:hunter2%2F@a:5433,[::1],b/my%20db?sslmode=require',
   'postgres://a/db?password=hunter2&user=me',
   'redis://:hun@hunter2@cache:26379/shop',
+  'redis://hunter2@cache',
+  'redis://me:hunter2@cache',
+  'postgres://me:hunter2@a?sslpassword=hunter2',
   'https://api:hunter2@pg1:8008',
 ])('%s is stored without its password, which only the same address gets back', (text) => {
   const env = {};
@@ -58,9 +62,12 @@ test('an address may stand anywhere among the arguments, but excludes other ways
     expect(() => parse('redis://a', ...other)).toThrow(expect.objectContaining({ code: 'usage.conflicting-flags' }));
 });
 
-test.each(['up', 'down', 'profile'])('%s refuses an address instead of changing the local stack', async (command) => {
-  await expect(selectStartAddress('http://a', defaultFlags, command, {})).rejects.toMatchObject({ kind: 'usage' });
-});
+test.each(['up', 'down', 'profile', 'init'])(
+  '%s refuses an address instead of changing the local stack',
+  async (command) => {
+    await expect(selectStartAddress('http://a', defaultFlags, command, {})).rejects.toMatchObject({ kind: 'usage' });
+  },
+);
 
 test('an address overrides a service, which overrides the variables', async () => {
   const PGSERVICEFILE = write(
@@ -100,4 +107,10 @@ test('ETCDCTL_USER includes the password unless ETCDCTL_PASSWORD is set', () => 
     servers: [{ port: 1 }, { port: 2 }],
   });
   expect(etcdOfEnvironment({ ...env, ETCDCTL_PASSWORD: 'z' })).toMatchObject({ user: 'root:x:y', password: 'z' });
+});
+
+test('a loopback address that a remote server advertises does not lead to this machine', () => {
+  const hosts = ['127.0.0.1', 'localhost', '::1', '192.0.2.2'];
+  expect(hosts.map((host) => resolveAdvertisedHost(host, 'far'))).toEqual(['far', 'far', 'far', '192.0.2.2']);
+  expect(hosts.map((host) => resolveAdvertisedHost(host, 'localhost'))).toEqual(hosts);
 });

@@ -156,8 +156,11 @@ async function waitForFirstState(monitor: DrillMonitor, signal: AbortSignal): Pr
   const isDecided = ({ snapshot }: StackState) =>
     hasMonitoredTargets(snapshot) || snapshot.engine.problem?.kind === 'usage';
   const state = await monitor.until(isDecided, readyTimeoutMs, signal);
-  if (state === null)
-    throw new StackError('no-engine.no-stack', 'cannot run a drill: no container of a supported system was found');
+  if (state === null) {
+    const { state: connection, problem } = monitor.latest()?.snapshot.engine ?? {};
+    const why = (connection === 'connected' && problem?.message) || 'no container of a supported system was found';
+    throw new StackError('no-engine.no-stack', `cannot run a drill: ${why}`);
+  }
   assertValidProjectFiles(state.snapshot);
   return state;
 }

@@ -1,11 +1,10 @@
 import { isIP } from 'node:net';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { hostOfAddress } from '../../base/members.ts';
+import { hostOfAddress, isLoopback } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
 import { nettoolsImage } from '../../engine/nettools.ts';
 import type { ContainerControl, ContainerDetails } from '../../engine/types.ts';
-import { isLoopback } from '../../systems/find/aliases.ts';
 import {
   clearNetworkRulesScript,
   netemCheckScript,

@@ -1,7 +1,8 @@
+import { hostOfAddress, isLoopback, resolveAdvertisedHost } from '../../base/members.ts';
 import type { ListedMember } from '../../engine/project-file.ts';
 import type { FindCluster } from '../find/discovery-types.ts';
 import { toSocketError } from '../kit/failures.ts';
-import { arrayOrEmpty, recordOrEmpty, stringOrEmpty } from '../kit/fields.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import { firstAnswer } from '../kit/first-answer.ts';
 import { openEtcdGateway } from './probes/gateway.ts';
 
@@ -17,20 +18,22 @@ export const findEtcdCluster: FindCluster = async ({ address, accessOf }) => {
     const first = { ...server, name: server.host, tls: address.scheme === 'etcds' };
     const gateway = openEtcdGateway(await accessOf('etcd', first, settings));
     try {
-      return arrayOrEmpty((await gateway.call('/v3/cluster/member/list', {}, timeoutMs)).members).map(recordOrEmpty);
+      const { members } = await gateway.call('/v3/cluster/member/list', {}, timeoutMs);
+      return arrayOrEmpty(members).flatMap((member) => parseMember(recordOrEmpty(member), server.host));
     } catch (error) {
       throw toSocketError(gateway.subject, error);
     } finally {
       gateway.close();
     }
   });
-  const members = (await firstAnswer(requests)).flatMap(({ name, clientURLs }): ListedMember[] => {
-    const urls = arrayOrEmpty(clientURLs).flatMap((text) => URL.parse(stringOrEmpty(text)) ?? []);
-    // Many members also advertise a loopback address, which leads to them only on their own machine.
-    const url = urls.find(({ hostname }) => !/^(localhost|127\.0\.0\.1|\[::1\])$/.test(hostname)) ?? urls[0];
-    if (url === undefined) return [];
-    const host = url.hostname.replace(/^\[|\]$/g, '');
-    return [{ name: stringOrEmpty(name), host, port: Number(url.port) || null, tls: url.protocol === 'https:' }];
-  });
-  return { name: 'etcd', systems: { etcd: { members, settings } } };
+  return { name: 'etcd', systems: { etcd: { members: await firstAnswer(requests), settings } } };
 };
+
+function parseMember({ name, clientURLs }: UnknownRecord, advertiser: string): readonly ListedMember[] {
+  const addresses = arrayOrEmpty(clientURLs)
+    .flatMap((text) => URL.parse(stringOrEmpty(text)) ?? [])
+    .map((url) => ({ host: hostOfAddress(url.host), port: Number(url.port) || null, tls: url.protocol === 'https:' }));
+  // Many members also advertise a loopback address, which leads to them only on their own machine.
+  const best = addresses.find(({ host }) => !isLoopback(host)) ?? addresses[0];
+  return best ? [{ ...best, name: stringOrEmpty(name), host: resolveAdvertisedHost(best.host, advertiser) }] : [];
+}

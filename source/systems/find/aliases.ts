@@ -1,13 +1,11 @@
 import { isIP } from 'node:net';
+import { isLoopback } from '../../base/members.ts';
 import { type Member, type SystemName, withoutHostSuffix } from '../../base/topology.ts';
 import { isWildcardAddress } from '../../engine/machine.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { systems } from '../systems.ts';
 import type { MemberConfig } from './config.ts';
 import { joinHostPort } from './ports.ts';
-
-const loopback = /^(localhost|127\..*|::1|0\.0\.0\.0|::)$/;
-export const isLoopback = (alias: string): boolean => loopback.test(alias);
 
 /** Lists every name and address that others may use for a member. `machine` holds the addresses of the engine's host. */
 export function collectMemberAliases(
@@ -57,7 +55,7 @@ export function disambiguateAliases(
   };
   const candidates = members.map((member) => {
     const { shared, port, loopbacks = shared ? ['127.0.0.1', 'localhost'] : [] } = placementOf(member);
-    const own = member.aliases.filter((alias) => !loopback.test(alias));
+    const own = member.aliases.filter((alias) => !isLoopback(alias));
     const loopbackAliases = port === null ? [] : loopbacks.map((host) => joinHostPort(host, port));
     return { ...member, aliases: [...new Set([...own, ...loopbackAliases])] };
   });

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { hostOfAddress } from '../../base/members.ts';
+import { findMemberByAddress, hostOfAddress, isLoopback } from '../../base/members.ts';
 import { compareByName, type SystemName as Name } from '../../base/topology.ts';
 import type {
   ConfiguredConnectionSettings,
@@ -12,7 +12,7 @@ import type { DiscoveredStack, Endpoint, MemberAccess } from '../../engine/types
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { disambiguateAliases, isLoopback } from './aliases.ts';
+import { disambiguateAliases } from './aliases.ts';
 import { credentialsFromSettings } from './discovery-types.ts';
 import { resolveMemberTlsPolicies } from './member-policies.ts';
 import { joinHostPort } from './ports.ts';
@@ -36,10 +36,19 @@ export async function discoverListedMembers({
       { port, shared: false, loopbacks: loopbacksOf([host, ...access.member.aliases], isOneHost) },
     ]),
   );
-  const members = disambiguateAliases(
+  const named = disambiguateAliases(
     found.map(({ access }) => access.member),
     (member) => places.get(member) ?? { port: null, shared: false },
   );
+  const members = named.map((member) => {
+    const { kind, addresses = [] } = listed[member.system]?.store ?? {};
+    const peers = named.filter(({ system }) => system === member.system);
+    const servers = addresses.map((address) => {
+      const peer = findMemberByAddress(peers, address);
+      return { address, container: null, ...(peer && { member: peer.name }) };
+    });
+    return kind === undefined ? member : { ...member, store: { kind, servers } };
+  });
   return {
     topology: { stack, profile: null, containers: [], members: members.toSorted(compareByName) },
     access: found.map(({ access }, index) => ({ ...access, member: members[index] ?? access.member })),

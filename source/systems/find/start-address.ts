@@ -1,6 +1,7 @@
+import { lookup } from 'node:dns/promises';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { ConfiguredSystem } from '../../engine/project-file.ts';
+import type { ConfiguredSystem, ListedMember } from '../../engine/project-file.ts';
 import type { StartAddress } from '../../engine/start-address.ts';
 import type { DiscoveredStack } from '../../engine/types.ts';
 import type { System } from '../system.ts';
@@ -53,13 +54,20 @@ async function findCluster(address: StartAddress, known: ListedCluster | null): 
 }
 
 /** Adds the new members. A known name gets its new address; a known server under another name is not added again. */
-function merge(known: ListedCluster, found: ListedCluster): ListedCluster {
-  const merged = Object.entries(found.systems).map(([system, { members, settings }]): [string, ConfiguredSystem] => {
+async function merge(known: ListedCluster, found: ListedCluster): Promise<ListedCluster> {
+  const merged = Object.entries(found.systems).map(async ([system, own]): Promise<[string, ConfiguredSystem]> => {
     const byName = new Map(known.systems[system]?.members.map((member) => [member.name, member]));
-    const ids = new Set([...byName.values()].flatMap(({ id }) => id ?? []));
-    for (const member of members)
-      if (byName.has(member.name) || !ids.has(member.id ?? '')) byName.set(member.name, member);
-    return [system, { members: [...byName.values()], settings }];
+    const taken = (await Promise.all([...byName.values()].map(identitiesOf))).flat();
+    for (const member of own.members) {
+      const isAdded = byName.has(member.name) || !(await identitiesOf(member)).some((each) => taken.includes(each));
+      if (isAdded) byName.set(member.name, member);
+    }
+    return [system, { ...own, members: [...byName.values()] }];
   });
-  return { name: known.name, systems: { ...known.systems, ...Object.fromEntries(merged) } };
+  return { name: known.name, systems: { ...known.systems, ...Object.fromEntries(await Promise.all(merged)) } };
+}
+
+async function identitiesOf({ id, host, port }: ListedMember): Promise<readonly string[]> {
+  const resolved = await lookup(host, { all: true }).catch(() => []); // polling reports an unknown host
+  return [...(id === undefined ? [] : [id]), ...resolved.map(({ address }) => `${address} ${port}`)];
 }

@@ -1,5 +1,5 @@
 import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
-import { type Member, type StateStore, withoutHostSuffix } from '../../base/topology.ts';
+import { type Member, type StoreServer, withoutHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
@@ -22,10 +22,12 @@ export function assignClusters(
     const named = storeMembers.filter((other) =>
       store?.addresses.some((address) => findMemberByAddress([other], address) !== null),
     );
-    const locate = (address: string): StateStore['servers'][number] => {
-      const peer = peers.find((other) => configured(other)?.store?.ownAddress === address);
-      const container = (peer ?? findMemberByAddress(peers, address))?.container;
-      return { address, container: container ?? findReachableContainer(member, address, all) };
+    const locate = (address: string): StoreServer => {
+      const own = peers.find((other) => configured(other)?.store?.ownAddress === address);
+      const peer = own ?? findMemberByAddress(peers, address);
+      if (peer !== null) return { address, container: peer.container, member: peer.name };
+      const { name: container = null, state = 'running' } = findReachableContainer(member, address, all) ?? {};
+      return { address, container, ...(state !== 'running' && { isStopped: true }) };
     };
     return {
       ...member,
@@ -37,7 +39,7 @@ export function assignClusters(
 }
 
 /** Finds the container that an address leads to on the member's networks, whichever project it belongs to. */
-function findReachableContainer(member: Member, address: string, all: readonly ContainerDetails[]): string | null {
+function findReachableContainer(member: Member, address: string, all: readonly ContainerDetails[]) {
   const host = hostOfAddress(address).toLowerCase();
   const own = all.find(({ container }) => container.name === member.container)?.networks ?? [];
   const found = all.find(({ container, hostname, networks }) =>
@@ -46,5 +48,5 @@ function findReachableContainer(member: Member, address: string, all: readonly C
       .flatMap(({ address: ip, aliases }) => [ip, ...aliases, hostname, withoutHostSuffix(container.name)])
       .some((name) => name?.toLowerCase() === host),
   );
-  return found?.container.name ?? null;
+  return found?.container;
 }

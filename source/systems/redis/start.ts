@@ -1,5 +1,6 @@
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
+import { resolveAdvertisedHost } from '../../base/members.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { ListedMember } from '../../engine/project-file.ts';
 import type { MemberAccess } from '../../engine/types.ts';
@@ -27,11 +28,14 @@ type Found = {
 export const findRedisCluster: FindCluster = async ({ address, known, env, accessOf }) => {
   const password = address.password ?? env.REDISCLI_AUTH;
   const settings = { ...(address.user && { user: address.user }), ...(password && { password }) };
-  const memberAt = (host: unknown, port: unknown, id?: unknown): ListedMember => ({
-    ...{ name: sanitizeLine(joinHostPort(String(host), Number(port))), host: String(host), port: Number(port) },
-    ...{ tls: address.scheme === 'rediss', ...(id ? { id: String(id) } : {}) },
-  });
-  const parseAddress = (text: string, id?: string) => memberAt(...(text.split(/:(?=\d+$)/) as [string, string]), id);
+  /** `by`: the server that advertises the address. */
+  const memberAt = (by: Pick<ListedMember, 'host'>, ip: unknown, port: unknown, id?: unknown): ListedMember => {
+    const host = resolveAdvertisedHost(String(ip), by.host);
+    const name = sanitizeLine(joinHostPort(host, Number(port)));
+    return { name, host, port: Number(port), tls: address.scheme === 'rediss', ...(id ? { id: String(id) } : {}) };
+  };
+  const parseAddress = (by: ListedMember, text: string, id?: string) =>
+    memberAt(by, ...(text.split(/:(?=\d+$)/) as [string, string]), id);
   const send = async (member: ListedMember, ...commands: readonly RedisCommand[]) => {
     const session = openRedisSession(await accessOf('redis', member, settings), timeoutMs);
     return session.send(...commands).finally(() => session.close());
@@ -49,7 +53,7 @@ export const findRedisCluster: FindCluster = async ({ address, known, env, acces
     const name = stringOrEmpty(master.name);
     const lists = await send(sentinel, ['sentinel', 'replicas', name], ['sentinel', 'sentinels', name]);
     const [replicas = [], peers = []] = lists.map((reply) => arrayOrEmpty(reply).map(redisReplyToObject));
-    const toMember = ({ ip, port, runid }: typeof master) => memberAt(ip, port, runid);
+    const toMember = ({ ip, port, runid }: typeof master) => memberAt(sentinel, ip, port, runid);
     const sentinels = [{ ...sentinel, id: String(id) }, ...peers.map(toMember)];
     return { name, nodes: [master, ...replicas].map(toMember), sentinels };
   }
@@ -60,14 +64,14 @@ export const findRedisCluster: FindCluster = async ({ address, known, env, acces
     const own = { name: known?.name ?? node.name, sentinels: [] };
     if (parseInfoReply(info).get('cluster_enabled') === '1') {
       const lines = String((await send(node, ['cluster', 'nodes']))[0]).matchAll(/^(\w+) (\S+:[1-9]\d*)@/gm);
-      const nodes = [...lines].map(([, id, at = '']) => parseAddress(at, id));
+      const nodes = [...lines].map(([, id, at = '']) => parseAddress(node, at, id));
       return { ...own, nodes: nodes.length > 0 ? nodes : [node] };
     }
     // A backup, such as `redis-cli --rdb`, is listed as a replica with port 0.
-    const below = replicas.map((replica) => parseAddress(replica.address)).filter(({ port }) => port);
+    const below = replicas.map((replica) => parseAddress(node, replica.address)).filter(({ port }) => port);
     const nodes = [{ ...node, id: runId }, ...below];
     if (masterAddress === null || hops === 0) return { ...own, nodes };
-    const master = parseAddress(masterAddress);
+    const master = parseAddress(node, masterAddress);
     const above = await send(master, ['info'])
       .then(([reply]) => askNode(master, String(reply), hops - 1))
       .catch(fallbackOnStackError(null));
@@ -81,16 +85,20 @@ export const findRedisCluster: FindCluster = async ({ address, known, env, acces
     const info = String((await send(member, ['info']))[0]);
     const isSentinel = parseInfoReply(info).has('sentinel_tilt');
     if (isSentinel) return askSentinel(member, known?.name ?? (address.path.replace(/^\d+$/, '') || null));
+    // A former member may replicate from another cluster by now, so only a known master is trusted to name new ones.
+    if (known !== null && parseInfoReply(info).get('role') !== 'master')
+      throw new StackError('rejected', `${member.name} is not a master`);
+    if (known !== null) return askNode(member, info);
     const announced = await hearSentinel(await accessOf('redis', member, settings));
     if (announced === null) return askNode(member, info);
     const [host, port, id, , name = ''] = announced.split(',');
-    const sentinel = memberAt(host, port, id);
+    const sentinel = memberAt(member, host, port, id);
     // A Sentinel that cannot be asked is listed all the same, so that polling reports why.
     const found = await askSentinel(sentinel, name).catch(fallbackOnStackError(null));
     return found ?? { ...(await askNode(member, info)), name, sentinels: [sentinel] };
   }
 
-  const first = address.servers.map(({ host, port }) => memberAt(host, port ?? 6_379));
+  const first = address.servers.map(({ host, port }) => memberAt({ host }, host, port ?? 6_379));
   const candidates = (known?.systems.sentinel ?? known?.systems.redis)?.members ?? first;
   const { name, nodes, sentinels } = await firstAnswer(candidates.map(ask));
   const members = [...new Map(nodes.map((node) => [node.name, node])).values()];

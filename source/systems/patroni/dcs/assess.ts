@@ -1,6 +1,7 @@
 import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { StateStore } from '../../../base/topology.ts';
+import { isKnownDown } from '../../../model/presence.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import type { EtcdQuorumState } from '../../etcd/rules.ts';
 import { isCutOffFromDcs, type PatroniMemberProblem, type PatroniNode } from '../leader.ts';
@@ -21,7 +22,7 @@ export const otherDcsOf = (members: readonly { readonly store?: StateStore }[] |
 export type DcsVotes = {
   readonly size: number;
   readonly needed: number;
-  /** The container of each voter that is not known to be down; null for one outside the engine. */
+  /** For each voter that is not known to be down, the member that it runs beside; null if it runs elsewhere. */
   readonly up: readonly (string | null)[];
 };
 
@@ -29,12 +30,12 @@ export type DcsVotes = {
  * Counts the voters of a DCS whose configuration lists them all: `self_addr` and `partner_addrs` for Raft, and by
  * convention `hosts` for ZooKeeper (Patroni docs, yaml_configuration.rst). The address of Consul is that of one agent.
  */
-export function countDcsVotes(store: StateStore | null, { containers }: Snapshot): DcsVotes | null {
-  if (store === null || !['raft', 'zookeeper'].includes(store.kind) || store.servers.length === 0) return null;
-  const isDown = (container: string | null) =>
-    containers.some(({ name, state }) => name === container && state !== 'running');
-  const all = store.servers.map(({ container }) => container);
-  return { size: all.length, needed: majorityOf(all.length), up: all.filter((container) => !isDown(container)) };
+export function countDcsVotes(store: StateStore | null, nodes: readonly PatroniNode[]): DcsVotes | null {
+  const { kind = '', servers = [] } = store ?? {};
+  if (!['raft', 'zookeeper'].includes(kind) || servers.length === 0) return null;
+  const down = nodes.filter(isKnownDown).map(({ name }) => name);
+  const up = servers.filter(({ member = '', isStopped }) => !isStopped && !down.includes(member));
+  return { size: servers.length, needed: majorityOf(servers.length), up: up.map(({ member }) => member ?? null) };
 }
 
 export type DcsAssessment = {
@@ -57,7 +58,7 @@ export function assessDcs(
   if (other === null && etcd !== null) return { loss: etcdLosses[etcd] ?? null, limit: null };
   const store = other ?? nodes.find((node) => node.store !== undefined)?.store ?? null;
   const title = store === null ? 'the DCS' : dcsTitleOf(store);
-  const votes = countDcsVotes(store, snapshot);
+  const votes = countDcsVotes(store, nodes);
   const tally = votes && `${votes.up.length} of ${plural(votes.size, 'voter')} running, ${votes.needed} needed`;
   // Raft answers reads from each member's own copy, so the members do not report its loss (patroni/dcs/raft.py).
   if (store?.kind === 'raft' && votes !== null && votes.up.length < votes.needed)
@@ -71,7 +72,7 @@ export function assessDcs(
   }
   if (votes === null) return { loss: null, limit: null };
   const spare = Math.max(0, votes.up.length - votes.needed);
-  const onMembers = votes.up.filter((container) => nodes.some((node) => node.container === container));
+  const onMembers = votes.up.filter((member) => member !== null);
   const cause = `${title} runs on the members, and would lose its quorum with one of them (${tally})`;
   return { loss: null, limit: onMembers.length > spare ? { members: spare, cause } : null };
 }

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { toProblem } from '../../../base/errors.ts';
 import type { PushNotification } from '../../../base/events.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
@@ -59,7 +60,9 @@ async function pollLeaderKey(access: readonly MemberAccess[], emit: (push: PushN
       ended.abort();
     }
   }
-  if (former == null) signal('note', 'paws-top', "cannot follow Patroni's leader key: no member reports its holder");
-  else for (const from of access) if (from.member.name !== former) void follow(from);
+  const giveUp = (why: string) => signal('note', 'paws-top', `cannot follow Patroni's leader key: ${why}`);
+  if (former == null) giveUp('no member reports its holder');
+  const followers = former == null ? [] : access.filter(({ member }) => member.name !== former);
+  for (const from of followers) follow(from).catch((error: unknown) => giveUp(toProblem(error).message));
   return { close: () => ended.abort() };
 }

@@ -19,6 +19,7 @@ import {
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
 import { parseSyncStandbyNames } from '../../postgres/sync-standby-names.ts';
 import { countDcsVotes, dcsTitleOf, otherDcsOf } from '../dcs/assess.ts';
+import { patroniNodesOf } from '../leader.ts';
 import { describeSlotLoss } from '../logical-slots.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
@@ -80,8 +81,8 @@ function assessDcsFaultImpact(input: PredictionInput): DcsImpact {
   }
   const lost = input.faultedMembers
     .filter(({ system, fault }) => system === 'patroni' && makesMemberUnavailable(fault))
-    .map(({ name }) => snapshot.patroni?.find((member) => member.name === name)?.container);
-  const votes = countDcsVotes(other, snapshot);
+    .map(({ name }) => name);
+  const votes = countDcsVotes(other, patroniNodesOf(snapshot));
   const hasQuorum = votes === null || votes.up.filter((voter) => !lost.includes(voter ?? '')).length >= votes.needed;
   return { kind: other.kind, title: dcsTitleOf(other), hasQuorum, isEtcdLeaderLost: false };
 }

@@ -2,12 +2,13 @@ import { readdir, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { hostOfAddress } from '../../../base/members.ts';
+import { warnOnce } from '../../../base/warnings.ts';
 import type { ListedMember } from '../../../engine/project-file.ts';
 import { parseServers, type StartAddress } from '../../../engine/start-address.ts';
 import { readText } from '../../../engine/text-file.ts';
 import type { Credentials } from '../../../engine/types.ts';
 import { type MemberConfig, parseYamlConfig, stringAtPath, stringsAtPath } from '../../find/config.ts';
-import type { ClusterSearch, DiscoveryRules } from '../../find/discovery-types.ts';
+import type { ClusterSearch, ConfiguredStore, DiscoveryRules } from '../../find/discovery-types.ts';
 import { readPatroniConfig } from '../discovery-files.ts';
 
 type Env = ClusterSearch['env'];
@@ -20,6 +21,7 @@ export type LocalConfiguration = {
   readonly apiCredentials: Credentials | undefined;
   readonly superuser: Credentials | undefined;
   readonly etcd: StartAddress | null;
+  readonly otherDcs: ConfiguredStore | null;
 };
 
 /** Reads a file, or a folder of files, with the `PATRONI_` variables on top. @throws StackError `usage` */
@@ -49,6 +51,7 @@ export async function readLocalConfiguration(
     apiCredentials: listen?.credentials,
     superuser: rules.postgres?.(config).credentials,
     etcd: isEtcd ? etcdAddress(store.addresses, isEtcdTls, etcdAt('username'), etcdAt('password')) : null,
+    otherDcs: store !== undefined && store.kind !== 'etcd' ? store : null,
   };
 }
 
@@ -68,14 +71,20 @@ async function readTree(path: string): Promise<MemberConfig['file']> {
   return readPatroniConfig({ args: [path], env: {} }, Object.assign(read, { list: async () => names }));
 }
 
-/** Reads etcdctl's variables. ETCDCTL_USER may include the password (etcd, etcdctl/README.md). @throws StackError `usage` */
+/** Reads etcdctl's variables. ETCDCTL_USER may include the password (etcd, etcdctl/README.md). */
 export function etcdOfEnvironment(env: Env): StartAddress | null {
   const endpoints = env.ETCDCTL_ENDPOINTS?.split(',').filter(Boolean) ?? [];
   if (endpoints.length === 0) return null;
   const [user, inUser] = env.ETCDCTL_PASSWORD ? [env.ETCDCTL_USER] : (env.ETCDCTL_USER?.split(/:(.*)/s) ?? []);
   const servers = endpoints.map((endpoint) => endpoint.trim().replace(/^\w+:\/\/|\/$/g, ''));
   const isTls = endpoints.some((endpoint) => endpoint.startsWith('https:'));
-  return etcdAddress(servers, isTls, user || null, env.ETCDCTL_PASSWORD || inUser || null);
+  try {
+    return etcdAddress(servers, isTls, user || null, env.ETCDCTL_PASSWORD || inUser || null);
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    warnOnce('ETCDCTL_ENDPOINTS is ignored: it must be a list of HOST:PORT or of http(s) URLs');
+    return null;
+  }
 }
 
 const etcdAddress = (servers: readonly string[], isTls: boolean, user: string | null, password: string | null) => ({

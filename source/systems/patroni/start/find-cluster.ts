@@ -1,5 +1,6 @@
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { hostOfAddress, resolveAdvertisedHost } from '../../../base/members.ts';
 import { parseSslMode } from '../../../base/ssl-modes.ts';
 import type { ConfiguredConnectionSettings, ConfiguredSystem, ListedMember } from '../../../engine/project-file.ts';
 import { parseServers, type StartAddress } from '../../../engine/start-address.ts';
@@ -25,7 +26,10 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   const path = isFile ? `/${address.path}` : env.PATRONICTL_CONFIG_FILE;
   const anyLocal = path ? await readLocalConfiguration(path, env, rules) : null;
   const given = { user: address.user ?? undefined, password: address.password ?? undefined, dbname: address.path };
-  const libpq = await resolveLibpqSettings(isPostgres ? { ...definedIn(given), ...address.query } : {}, env);
+  // A service names a server of its own, so its password is not meant for the members behind another address.
+  const libpq = await (isPostgres
+    ? resolveLibpqSettings({ ...definedIn(given), ...address.query }, env)
+    : resolveLibpqSettings({}, { ...env, PGSERVICE: undefined }));
   const first = isPostgres ? postgresServersOf(address, libpq) : [];
   const passwordIn = await readPasswordFile(libpq.passfile);
   const database = libpq.dbname ?? 'postgres';
@@ -63,8 +67,10 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
       return { ...member, postgres: { host, port, ...loginTo({ host, port }, local) } };
     }),
     settings: definedIn({ user: username, password }),
+    ...(local?.otherDcs && { store: local.otherDcs }),
   };
-  return { name: scope, systems: { ...(await findEtcd(local?.etcd ?? etcdOfEnvironment(env), search)), patroni } };
+  const etcd = local?.otherDcs ? null : (local?.etcd ?? etcdOfEnvironment(env));
+  return { name: scope, systems: { ...(await findEtcd(etcd, search)), patroni } };
 }
 
 const definedIn = <T extends object>(values: T) =>
@@ -102,18 +108,24 @@ async function askMember(
     );
   const members = arrayOrEmpty(cluster?.members).flatMap((row) => {
     const { name, api_url: url, host, port } = recordOrEmpty(row);
-    const postgres = definedIn({ host: stringOrNull(host), port: numberOrNull(port) });
-    return memberAt(stringOrEmpty(name), URL.parse(stringOrEmpty(url))).map((each) => ({ ...each, postgres }));
+    const postgres = definedIn({
+      host: host ? resolveAdvertisedHost(String(host), member.host) : null,
+      port: numberOrNull(port),
+    });
+    return memberAt(stringOrEmpty(name), URL.parse(stringOrEmpty(url)), member.host).map((each) => ({
+      ...each,
+      postgres,
+    }));
   });
   if (members.length === 0)
     throw new StackError('unreachable.no-member', `${subject} lists no members, because it cannot read its DCS`);
   return { scope, systemId: stringOrEmpty(status?.database_system_identifier), members };
 }
 
-function memberAt(name: string, url: URL | null): readonly ListedMember[] {
+function memberAt(name: string, url: URL | null, advertiser: string): readonly ListedMember[] {
   if (url === null) return [];
   const tls = url.protocol === 'https:';
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const host = resolveAdvertisedHost(hostOfAddress(url.host), advertiser);
   return [{ name: sanitizeLine(name), host, port: Number(url.port) || (tls ? 443 : 80), tls }];
 }
 
@@ -124,7 +136,7 @@ async function askPostgres(server: PostgresServer, login: ConfiguredConnectionSe
   const named = { name: server.host, host: server.host, port: null };
   const access = await search.accessOf('patroni', { ...named, tls: false, postgres: { ...server, ...login } }, {});
   const [{ id, host } = {}] = await queryPostgresOnce(access, identityQuery, []);
-  const hosts = [...new Set([server.host, stringOrNull(host) ?? server.host])];
+  const hosts = [...new Set([server.host, resolveAdvertisedHost(stringOrNull(host) ?? server.host, server.host)])];
   const apis = hosts.flatMap((each) => [false, true].map((tls) => ({ ...named, host: each, tls })));
   const requests = apis.map(async (api) => {
     const listing = await askMember(api, search);
@@ -155,7 +167,9 @@ async function findEtcd(
 async function readRegisteredMembers(local: LocalConfiguration | null, search: ClusterSearch) {
   const { members = [], settings = {} } = (await findEtcd(local?.etcd ?? null, search)).etcd ?? {};
   const keys = await readMemberKeys(await Promise.all(members.map((each) => search.accessOf('etcd', each, settings))));
-  const found = keys.flatMap(({ scope, name, api }) => (scope === local?.scope ? memberAt(name, api) : []));
+  const found = keys.flatMap(({ scope, name, api }) =>
+    scope === local?.scope ? memberAt(name, api, members[0]?.host ?? '') : [],
+  );
   if (found.length > 0) return found;
   const message = 'the Patroni configuration leads to no member: it needs restapi.connect_address, or scope and etcd3';
   throw new StackError('unreachable.no-member', message);

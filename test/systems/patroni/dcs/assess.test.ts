@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { StateStore } from '../../../../source/base/topology.ts';
+import { mergeDiscovery } from '../../../../source/monitor/merge-discovery.ts';
+import { discoverListedMembers } from '../../../../source/systems/find/listed-members.ts';
 import { patroniDiscovery } from '../../../../source/systems/patroni/discovery.ts';
 import { planOf, stackStateWith, withPatroniSettings } from '../../../drills/stack-state.ts';
 import * as h from '../../../helpers/snapshots.ts';
@@ -11,8 +13,10 @@ const withStore =
     ...snapshot,
     patroni: snapshot.patroni?.map((row) => ({ ...row, store: { kind, servers } })) ?? null,
   });
-const on = (...names: string[]) => names.map((name) => ({ address: `${name}:5010`, container: `paws-${name}-1` }));
+const on = (...names: string[]) =>
+  names.map((name) => ({ address: `${name}:5010`, container: `paws-${name}-1`, member: name }));
 const outside = { address: 'elsewhere:5010', container: null };
+const stopped = { address: 'witness:5010', container: 'witness', isStopped: true } as const;
 const asynchronous = withPatroniSettings({ synchronousMode: 'off' });
 
 function judge(...modifiers: h.Modifier[]) {
@@ -27,6 +31,13 @@ test.each([
   ['three voters on the members', 'raft', on(...members), 1, []],
   ['two voters on the members', 'raft', on('patroni1', 'patroni2'), 0, ['failover-obstacle']],
   ['two voters on the members and a witness', 'raft', [...on('patroni1', 'patroni2'), outside], 1, []],
+  [
+    'two voters on the members and a stopped witness',
+    'raft',
+    [...on('patroni1', 'patroni2'), stopped],
+    0,
+    ['failover-obstacle'],
+  ],
   ['one voter on a member and two elsewhere', 'raft', [...on('patroni1'), outside, outside], 2, []],
   ['three voters on the members', 'zookeeper', on(...members), 1, []],
   ['one server elsewhere', 'zookeeper', [outside], 2, []],
@@ -41,6 +52,37 @@ test('a leader that has stepped down for lack of Raft’s quorum is not reported
   const { reasons } = stackStateWith(...lost, h.postgres('patroni2', { inRecovery: true })).report.verdict;
   expect(reasons.map(({ code }) => code)).toContain('patroni.dcs-no-quorum');
   expect(reasons.find(({ code }) => code === 'patroni.in-recovery')?.text).toMatch(/stepped down/);
+});
+
+test('a voter whose container was removed stays down', () => {
+  const discovered = (servers: StateStore['servers']) => {
+    const member = {
+      name: 'a',
+      system: 'patroni',
+      container: 'a',
+      aliases: [],
+      store: { kind: 'raft', servers },
+    } as const;
+    return { topology: { stack: 'shop', profile: null, containers: [], members: [member] }, access: [] };
+  };
+  const before = discovered([{ address: 'witness:5010', container: 'witness' }, outside]);
+  const { topology } = mergeDiscovery(before, discovered([{ address: 'witness:5010', container: null }, outside]));
+  expect(topology.members[0]?.store?.servers).toEqual([stopped, outside]);
+});
+
+test('Raft’s voters are matched with members that are known by address', async () => {
+  const listed = ['192.0.2.1', '192.0.2.2'].map((host, index) => ({
+    name: `pg${index}`,
+    host,
+    port: null,
+    tls: false,
+  }));
+  const store = { kind: 'raft', addresses: ['192.0.2.2:5010', '192.0.2.9:5010'] };
+  const { topology } = await discoverListedMembers({
+    stack: 'shop',
+    systems: { patroni: { members: listed, settings: {}, store } },
+  });
+  expect(topology.members[0]?.store?.servers.map(({ member }) => member)).toEqual(['pg1', undefined]);
 });
 
 test('a DCS is unreachable once every member has been cut off from it for a few seconds', () => {
