@@ -28,17 +28,20 @@ export const evidenceCases: readonly DoctorCase[] = [
     );
     Object.assign(leader?.postgres.value ?? {}, { logicalSlots: ['cdc'] });
   }),
-  doctorCase(
-    'redis.restarted-empty',
-    'older replicas copied no keys',
-    ['bad', 'redis1', /20 s ago.* redis2 and redis3 /],
-    (facts) => {
-      for (const name of ['redis1', 'redis2', 'redis3']) {
-        const isMaster = name === 'redis1';
-        recordedStatusOf(facts, 'redis', name).role = isMaster ? 'master' : 'slave';
-        const history = { uptimeMs: isMaster ? 20_000 : 600_000, keysLoaded: 0, refusedPartialSyncs: isMaster ? 2 : 0 };
-        recordedMember(facts.redis, name).history = history;
-      }
-    },
+  ...[0, 1].map((copiedKeys) =>
+    doctorCase(
+      'redis.restarted-empty',
+      copiedKeys === 0 ? 'older replicas copied no keys' : 'older replicas copied only a key written after the start',
+      ['bad', 'redis1', /20 s ago.* redis2 and redis3 /],
+      (facts) => {
+        for (const name of ['redis1', 'redis2', 'redis3']) {
+          recordedStatusOf(facts, 'redis', name).role = name === 'redis1' ? 'master' : 'slave';
+          recordedMember(facts.redis, name).history =
+            name === 'redis1'
+              ? { uptimeMs: 20_000, keysLoaded: 0, refusedPartialSyncs: 2, hasStartedEmpty: copiedKeys > 0 }
+              : { uptimeMs: 600_000, keysLoaded: copiedKeys, refusedPartialSyncs: 0 };
+        }
+      },
+    ),
   ),
 ];

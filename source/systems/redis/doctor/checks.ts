@@ -114,13 +114,15 @@ const recentStartMs = 300_000;
 /** Replicas that start together with their master also copy an empty data set, and lose nothing. */
 const minHeadStartMs = 10_000;
 
-/** Finds a new master that could not continue the history of its older replicas, and sent them no keys instead. */
+/** Finds a new master that could not continue the history of its older replicas, and had no keys of its own for them. */
 function findEmptyRestart(redis: readonly RedisFacts[], facts: DoctorFacts): readonly CheckProblem[] {
   const masters = probeResultsOf(facts, 'redis').filter(({ status }) => status.role === 'master');
   const master = redis.find(({ member }) => masters.some((other) => other.member === member));
-  const { uptimeMs = Number.POSITIVE_INFINITY, refusedPartialSyncs = 0 } = master?.history ?? {};
+  const { uptimeMs = Number.POSITIVE_INFINITY, refusedPartialSyncs = 0, hasStartedEmpty } = master?.history ?? {};
+  // An application may write a few keys before the replicas connect, so they need not have copied an empty data set.
   const emptied = redis.filter(
-    ({ history }) => history?.keysLoaded === 0 && history.uptimeMs > uptimeMs + minHeadStartMs,
+    ({ history }) =>
+      history && (hasStartedEmpty || history.keysLoaded === 0) && history.uptimeMs > uptimeMs + minHeadStartMs,
   );
   if (master === undefined || uptimeMs > recentStartMs || refusedPartialSyncs === 0 || emptied.length === 0) return [];
   const names = formatList(emptied.map(({ member }) => member));

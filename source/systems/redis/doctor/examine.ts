@@ -40,12 +40,22 @@ export async function readRedisFacts(access: MemberAccess): Promise<RedisFacts> 
         uptimeMs: 1_000 * numberOrZero(fields.get('uptime_in_seconds')),
         keysLoaded: numberOrNull(fields.get('rdb_last_load_keys_loaded')),
         refusedPartialSyncs: numberOrZero(fields.get('sync_partial_err')),
+        hasStartedEmpty: hasStartedEmpty(fields),
       },
     };
   } finally {
     session.close();
   }
 }
+
+/**
+ * Whether a master loaded nothing at its start and was not promoted since. `aof_base_size` is absent without AOF, and 0
+ * only if there were no AOF files (redis src/aof.c, loadAppendOnlyFiles).
+ */
+const hasStartedEmpty = (info: ReadonlyMap<string, string>): boolean =>
+  info.get('rdb_last_load_keys_loaded') === '0' &&
+  numberOrZero(info.get('aof_base_size')) === 0 &&
+  info.get('second_repl_offset') === '-1';
 
 /** Details of a Redis member that only the doctor reads. */
 export type RedisFacts = {
@@ -56,5 +66,10 @@ export type RedisFacts = {
   readonly requirepassSet: boolean;
   readonly configFile: string | null;
   /** `keysLoaded` counts the keys of the last snapshot or full resync; null before Redis 7.0. */
-  readonly history?: Readonly<{ uptimeMs: number; keysLoaded: number | null; refusedPartialSyncs: number }>;
+  readonly history?: Readonly<{
+    uptimeMs: number;
+    keysLoaded: number | null;
+    refusedPartialSyncs: number;
+    hasStartedEmpty?: boolean;
+  }>;
 };
