@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 // Patroni on Raft, ZooKeeper and Consul. The stacks run side by side, because they mostly wait for leases to expire.
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
