@@ -52,10 +52,12 @@ function confirmationName(drill: Drill, breaks: DrillPlan['breaks']): string {
   return names.length === 1 && names[0] !== undefined ? names[0] : drill.id;
 }
 
+export const unmetPreconditionsOf = ({ missing, missingCodes }: DrillPlan): readonly DrillReason[] =>
+  missing.map((text, index) => ({ code: missingCodes?.[index] ?? 'precondition', text }));
+
 /** Returns the reasons why the confirmed plan no longer matches the current one. Empty if it still does. */
 export function findStalePlanReasons(planned: DrillPlan, now: DrillPlan): readonly DrillReason[] {
-  if (now.missing.length > 0)
-    return now.missing.map((text, index) => ({ code: now.missingCodes?.[index] ?? 'precondition', text }));
+  if (now.missing.length > 0) return unmetPreconditionsOf(now);
   const targetsOf = ({ breaks }: DrillPlan) => breaks.flatMap(({ targets }) => targets);
   const [before, after] = [targetsOf(planned), targetsOf(now)];
   const [oldNames, names] = [before, after].map((targets) => targets.map(({ name }) => name).join(', '));

@@ -30,7 +30,7 @@ import { type DrillSafetyNet, startSafetyNet } from './journal/safety-net.ts';
 import { drillStoppedReason, joinSentences, reasonIf } from './judge.ts';
 import { openLedger, tryOpenProxyLedger } from './ledgers.ts';
 import { backendSystemOf, measuredSystems } from './measured-systems.ts';
-import { findStalePlanReasons } from './plan.ts';
+import { findStalePlanReasons, unmetPreconditionsOf } from './plan.ts';
 import { writeStopDeadlineMs } from './prediction.ts';
 import { createDrillRecorder, type DrillRecorder } from './recorder.ts';
 import {
@@ -129,7 +129,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
   }
   opened.close.push(lock.release);
   // A drill that is already blocked must not write to the databases.
-  if (plan.missing.length > 0) return buildNotRunReport(identity, findStalePlanReasons(plan, plan));
+  if (plan.missing.length > 0) return buildNotRunReport(identity, unmetPreconditionsOf(plan));
   if (plan.breaks.some(({ fault }) => needsNettoolsImage(fault)))
     await options.ensureNettools((step) => recorder.enter('preparing', `the helper image (${step})`));
   recorder.enter('preparing', 'connections to the members');

@@ -16,7 +16,7 @@ export async function openMembersFileEngine(path: string, env: Readonly<NodeJS.P
   return createStubEngine(toMembersFileAddress(path), membersFile);
 }
 
-/** Returns a stub engine whose members are discovered from one address. Its `stack` only names it until then. */
+/** Returns a stub engine whose members are discovered from one address. Its `stack` is a label for messages and prompts. */
 export function openStartAddressEngine(address: string, env: Readonly<NodeJS.ProcessEnv>): Engine {
   const startAddress = restoreStartAddress(address, env);
   const { servers, query, path } = startAddress;

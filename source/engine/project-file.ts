@@ -62,7 +62,7 @@ export type ListedMember = ConfiguredAddress & {
 };
 export type ConfiguredSystem = {
   readonly members: readonly ListedMember[];
-  /** Where the cluster's state is stored, if that is known and no listed system. */
+  /** The store of the cluster's state; set only if it is known and is not one of the listed systems. */
   readonly store?: { readonly kind: string; readonly addresses: readonly string[] };
   readonly settings: ConfiguredConnectionSettings;
 };

@@ -71,8 +71,8 @@ function decode(text: string): string {
 export function registerStartAddress(text: string, env: Env): string {
   const { scheme, user, password, servers, path, query } = parseStartAddress(text);
   // A later `heal` may run with other variables, and must reach the same cluster.
-  const isOpen = scheme.startsWith('postgres') && servers.length === 0 && !query.host && !query.service;
-  const { PGSERVICE: service, PGHOST: host, PGPORT: port } = isOpen ? env : {};
+  const lacksHost = scheme.startsWith('postgres') && servers.length === 0 && !query.host && !query.service;
+  const { PGSERVICE: service, PGHOST: host, PGPORT: port } = lacksHost ? env : {};
   const parameters = Object.entries({ ...(service ? { service } : { host, port }), ...query });
   const search = parameters.flatMap(([name, value]) => (value ? `${encode(name)}=${encode(value)}` : [])).join('&');
   const hosts = servers.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}${port ? `:${port}` : ''}`);

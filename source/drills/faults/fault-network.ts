@@ -51,7 +51,7 @@ export function networkFaultScript(
   return partitionScript(distinct);
 }
 
-/** Lists the servers that hold the target's lease and are not members. Throws if a firewall rule cannot name one of them. */
+/** Lists the servers of the target's DCS that a partition must block. Throws if the address of one is unknown. */
 function storeServersOf(target: DrillTarget, members: readonly Member[]) {
   const { store } = members.find(({ system, name }) => system === target.system && name === target.name) ?? {};
   // If such a store is monitored, an unknown address probably leads to it, and the partition includes its members.

@@ -1,5 +1,5 @@
 import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
-import { majorityOf } from '../../../base/tolerance.ts';
+import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
 import type { StateStore } from '../../../base/topology.ts';
 import { isKnownDown } from '../../../model/presence.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
@@ -15,7 +15,7 @@ const titles: Readonly<Record<string, string>> = {
 };
 export const dcsTitleOf = ({ kind }: StateStore): string => titles[kind] ?? kind;
 
-/** Returns the DCS if the configuration names another kind than etcd. A monitored etcd then has nothing to do with Patroni. */
+/** Returns the DCS if the configuration names a kind other than etcd. A monitored etcd is then unrelated to Patroni. */
 export const otherDcsOf = (members: readonly { readonly store?: StateStore }[] | null): StateStore | null =>
   members?.map(({ store }) => store).find((store) => store !== undefined && store.kind !== 'etcd') ?? null;
 
@@ -64,14 +64,16 @@ export function assessDcs(
   if (store?.kind === 'raft' && votes !== null && votes.up.length < votes.needed)
     return { loss: { code: 'patroni.dcs-no-quorum', cause: `${title} has no quorum (${tally})` }, limit: null };
   const reports = nodes.flatMap(({ presence, status }) => (presence === 'current' && status) || []);
-  const isSilent = reports.every((own) => isCutOffFromDcs(own) && snapshot.at - (own.dcsLastSeen ?? 0) >= minSilenceMs);
-  if (reports.length > 0 && isSilent) {
+  const areAllCutOff = reports.every(
+    (own) => isCutOffFromDcs(own) && snapshot.at - (own.dcsLastSeen ?? 0) >= minSilenceMs,
+  );
+  if (reports.length > 0 && areAllCutOff) {
     const addresses = store?.servers.map(({ address }) => sanitizeLine(address)) ?? [];
     const cause = `no member can reach ${title}${addresses.length === 0 ? '' : ` at ${formatList(addresses)}`}`;
     return { loss: { code: 'patroni.dcs-unreachable', cause }, limit: null };
   }
   if (votes === null) return { loss: null, limit: null };
-  const spare = Math.max(0, votes.up.length - votes.needed);
+  const spare = spareVotes(votes.up.length, votes.needed);
   const onMembers = votes.up.filter((member) => member !== null);
   const cause = `${title} runs on the members, and would lose its quorum with one of them (${tally})`;
   return { loss: null, limit: onMembers.length > spare ? { members: spare, cause } : null };

@@ -26,7 +26,7 @@ export async function watchFailover(
 
 /**
  * Reports the first loss and the first change of the leader key. `GET /cluster` reads the DCS anew (patroni/api.py).
- * The leader is not asked: a fault may cut it off, and a request that hangs occupies one of its threads.
+ * The leader is not polled: a fault may cut it off, and a request that hangs occupies one of its threads.
  */
 async function pollLeaderKey(access: readonly MemberAccess[], emit: (push: PushNotification) => void) {
   const ended = new AbortController();
@@ -35,8 +35,9 @@ async function pollLeaderKey(access: readonly MemberAccess[], emit: (push: PushN
   async function readHolder(from: MemberAccess): Promise<string | null | undefined> {
     const body = await fetchClusterBody(from);
     const rows = parsePatroniCluster(body)?.members;
-    const row = rows?.find(({ role }) => isLeaderRole(role));
-    if (row === undefined) return rows && null;
+    if (rows === undefined) return undefined;
+    const row = rows.find(({ role }) => isLeaderRole(role));
+    if (row === undefined) return null;
     const member =
       findMemberByAddress(members, row.name) ??
       members.find((each) => findPatroniNameInCluster(body, each) === row.name);

@@ -194,7 +194,7 @@ export const maxDemotionDelayMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs:
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when the DCS is back. */
 function predictDcsOutage(settings: PredictionSettings, input: PredictionInput, dcs: DcsImpact): DowntimePrediction {
-  // Failsafe mode needs every member, and another kind of DCS loses its quorum only together with one.
+  // A drill breaks the quorum of any other DCS by taking a member down, and failsafe mode needs every member.
   if (settings.failsafe && dcs.kind === 'etcd')
     return predictNoDowntime('with failsafe_mode, the leader stays while it can reach every member');
   return sumPredictionSteps([
