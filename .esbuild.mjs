@@ -40,6 +40,12 @@ const replacements = [
     contents: `module.exports = () => { throw new Error('BuildKit sessions are not bundled'); };`,
   },
   {
+    // Saves 50 ms and 12 MB. An import evaluates all of a built-in module's getters, and `http.WebSocket` loads undici.
+    specifier: /^node:http$/,
+    importer: /\.[jt]sx?$/,
+    contents: `module.exports = require('http');`,
+  },
+  {
     // Saves 43 ms before the first frame. Loading string-width compiles a pattern of all emoji, so it is loaded only
     // for text that needs measuring. Ink's copies of the package resolve to paws-top's.
     specifier: /^string-width$/,

@@ -99,7 +99,7 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
 
 async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
   const monitor = await loadMonitor({ ...flags, project: resolveUpProjectName(flags, env) }, { ignoresJournal: true });
-  const { up } = await (flags.swarm ? import('./commands/swarm/up.ts') : import('./commands/stack/up.ts'));
+  const { up } = await (await import('./commands/deployers.ts')).loadUpCommand(flags);
   return up({
     ...mutatingCommandOptions(flags),
     profile: profile ?? null,
@@ -122,7 +122,7 @@ async function offerDemoWithoutEngine(error: unknown, flags: Flags): Promise<num
 }
 
 async function down(flags: Flags): Promise<number> {
-  const { down } = await (flags.swarm ? import('./commands/swarm/down.ts') : import('./commands/stack/down.ts'));
+  const { down } = await (await import('./commands/deployers.ts')).loadDownCommand(flags);
   const openDependencies = switchoverDependencies(flags);
   return down({ ...mutatingCommandOptions(flags), volumes: flags.volumes, openDependencies });
 }
@@ -216,7 +216,7 @@ async function logs(flags: Flags, services: readonly string[]): Promise<number> 
   const options = {
     flags,
     services,
-    connect: async () => (await import('./engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
+    connect: async () => (await import('./platform/connect.ts')).connectPlatform({ host: flags.host ?? null, env }),
     stdout: process.stdout,
     color: supportsColor(process.stdout, flags, env),
     print: printNotice,

@@ -8,7 +8,8 @@ const source = join(import.meta.dirname, '..', 'source');
 const layers = [
   'base',
   'text',
-  'engine',
+  'config',
+  'platform',
   'model',
   'systems',
   'stack',
@@ -28,13 +29,6 @@ const layers = [
   'commands',
 ];
 
-/** Any system may import `postgres/`. These are the other imports between systems, whose counts may only go down. */
-const allowedImportsBetweenSystems = {
-  'haproxy imports redis': 1,
-  'patroni imports etcd': 10,
-  'patroni imports haproxy': 1,
-  'pgbouncer imports haproxy': 1,
-};
 /** How often code outside systems/ still refers to a specific system. These counts may only go down. */
 const allowedSystemReferences = { imports: 0, names: 1 };
 
@@ -85,13 +79,26 @@ test('no import cycle spans folders', () => {
   expect(crossing.filter(({ file, target }) => reachable.get(target)?.has(file))).toEqual([]);
 });
 
-test('imports between systems do not increase', () => {
-  const pairs = imports.flatMap(({ file, target }) => {
+test("no system imports another, except for PostgreSQL's entry file", () => {
+  const crossing = imports.filter(({ file, target }) => {
     const [from, to] = [systemOf(file), systemOf(target)];
-    return from === undefined || to === undefined || from === to || to === 'postgres' ? [] : `${from} imports ${to}`;
+    return from !== undefined && to !== undefined && from !== to;
   });
-  const counts = [...Map.groupBy(pairs, (pair) => pair)].map(([pair, { length }]) => [pair, length]);
-  expect(Object.fromEntries(counts)).toEqual(allowedImportsBetweenSystems);
+  expect([...new Set(crossing.map(({ target }) => target))]).toEqual(['systems/postgres/index.ts']);
+});
+
+test("nothing above platform/ mentions Docker's labels, events or inspect fields", () => {
+  const dockerWords =
+    /com\.docker\.|io\.podman\.|[`']label=|'(?:die|destroy|health_status.*)'|\{\{(?:json |index )?\.|\b(?:HostConfig|NetworkSettings|(?:State|Config)\.[A-Z]\w+)\b/;
+  const rawLabels = /(?:details|container|each)\??\.labels\b|\blabels\[|\blabels\b[^()]*\}: ContainerDetails/;
+  const mentions = files
+    .filter((file) => layers.indexOf(top(file)) > layers.indexOf('platform'))
+    .flatMap((file) =>
+      [dockerWords, rawLabels].flatMap(
+        (pattern) => pattern.exec(textOf(file))?.map((text) => `${file}: ${text}`) ?? [],
+      ),
+    );
+  expect(mentions).toEqual([]);
 });
 
 test('references to specific systems outside systems/ do not increase', () => {
@@ -99,7 +106,9 @@ test('references to specific systems outside systems/ do not increase', () => {
   const values = outside.flatMap((file) =>
     importsOf(file).filter(({ typeOnly, specifier }) => !typeOnly && systemOf(join(dirname(file), specifier))),
   );
-  const names = outside.flatMap((file) => [
+  // An operator's layout is data that says which container runs which system, as the label paws-top.system does.
+  const code = outside.filter((file) => file !== 'platform/kubernetes/operators.ts');
+  const names = code.flatMap((file) => [
     ...textOf(file).matchAll(/'(etcd|patroni|redis|sentinel|haproxy|pgbouncer)'/g),
   ]);
   expect({ imports: values.length, names: names.length }).toEqual(allowedSystemReferences);

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
+import { projectSchema } from '../source/config/files/project-schema.ts';
 import { drillFileSchema } from '../source/drills/file/schema.ts';
-import { projectSchema } from '../source/engine/files/project-schema.ts';
 import { formatKeysAsMarkdown } from '../source/keys/key-reference.ts';
 import { commandsMarkdown } from './commands/markdown.ts';
 import { checksMarkdown, drillsMarkdown, keysOfSchemaMarkdown, versionsMarkdown } from './manual/tables.ts';

@@ -6,17 +6,18 @@ import { rollingRestartAction } from './rolling-restart.ts';
 import { stackPauseActions } from './stack-pause.ts';
 import { stackUpDownActions } from './stack-up-down.ts';
 
+const needingLifecycle = (action: Action): Action => ({ ...action, needs: 'lifecycle' });
+
 /** Loads all actions in menu order, except those generated from the compose file's profiles. */
 export async function loadActionCatalogue(): Promise<readonly Action[]> {
   const all = await loadSystemOperations();
   const bySystem = sortDependentsFirst(all).map(({ actions }) => actions);
   return [
-    ...containerActions,
-    ...recreateActions,
+    ...containerActions.map((action) => (action.id === 'container.restart' ? action : needingLifecycle(action))),
+    ...recreateActions.map(needingLifecycle),
     ...bySystem.flatMap((actions) => actions?.above ?? []),
     ...all.map(rollingRestartAction),
     ...bySystem.flatMap((actions) => actions?.below ?? []),
-    ...stackPauseActions,
-    ...stackUpDownActions,
+    ...[...stackPauseActions, ...stackUpDownActions].map(needingLifecycle),
   ];
 }

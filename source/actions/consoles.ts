@@ -1,23 +1,26 @@
 import { StackError, toProblem } from '../base/errors.ts';
+import type { RunInteractive, RunSubprocess } from '../base/run.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
-import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
+import { pollUntil } from '../base/wait.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
+import { type ContainerControl, requireCapability } from '../platform/platform.ts';
 import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
 import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { ConsoleExit, ConsoleFinder, ConsoleKind, FoundConsole } from '../systems/kit/console-types.ts';
-import { pollUntil } from '../systems/kit/poll.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
 export type ConsoleDependencies = {
-  readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
+  readonly engine: Pick<Platform, 'inspect' | 'terminal'> & { readonly control?: Pick<ContainerControl, 'command'> };
   /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
   readonly discover: () => Promise<ConnectionStringInput>;
   /** Returns the `docker` or `podman` CLI, pointed at the engine that hosts this container. */
   readonly toolsFor: (containerId: string) => { readonly cli: RunSubprocess; readonly interactive: RunInteractive };
 };
 
-/** Opens consoles in containers through the docker or podman CLI, which takes care of terminal handling. */
+/** Opens consoles in containers through the platform's own terminal, or else through the docker or podman CLI. */
 export function createConsoleFinder(open: () => Promise<ConsoleDependencies>): ConsoleFinder {
   return {
     async find(kind, subject) {
@@ -29,8 +32,8 @@ export function createConsoleFinder(open: () => Promise<ConsoleDependencies>): C
       const { access, containers } = await dependencies.discover();
       const details = containers.find(({ container }) => container.name === subject.container);
       const running = requireRunning(subject.name, details);
-      await checkCli(dependencies.toolsFor(running.container.id).cli);
-      const lookup = { details: running, access, command: dependencies.engine.control.command };
+      if (dependencies.engine.terminal === undefined) await checkCli(dependencies.toolsFor(running.container.id).cli);
+      const lookup = { details: running, access, command: requireCapability(dependencies.engine, 'control').command };
       return createConsole(dependencies, subject.name, running, await commandFor(kind, subject, lookup));
     },
   };
@@ -59,7 +62,7 @@ function requireRunning(name: string, details: ContainerDetails | undefined): Co
 type ConsoleLookup = {
   readonly details: ContainerDetails;
   readonly access: readonly MemberAccess[];
-  readonly command: Engine['control']['command'];
+  readonly command: ContainerControl['command'];
 };
 
 async function commandFor(
@@ -155,8 +158,13 @@ function createConsole(
     async run(signal) {
       const startedAt = performance.now();
       try {
-        const argv = consoleExecArgs(engine.swarm?.has(id) ? id : withoutHostSuffix(details.container.name), command);
-        const { exitCode } = await toolsFor(id).interactive(argv, { env: command.env, signal });
+        const argv = consoleExecArgs(
+          details.origin.isReplaceable ? id : withoutHostSuffix(details.container.name),
+          command,
+        );
+        const exitCode =
+          (await engine.terminal?.(id, command, signal)) ??
+          (await toolsFor(id).interactive(argv, { env: command.env, signal })).exitCode;
         return signal.aborted ? silentExit : await end(exitCode, performance.now() - startedAt);
       } catch (error) {
         return { message: `${title} ended: ${toProblem(error).message}`, hasUnreadOutput: true };

@@ -1,5 +1,6 @@
 import type { ContainerState } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
+import { requireCapability } from '../platform/platform.ts';
 import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/health.ts';
 import { containerRowOfTarget, formatTargetNames } from '../systems/kit/actions/targets.ts';
 import { createActionPreview } from '../systems/kit/preview.ts';
@@ -27,15 +28,20 @@ const stop: ContainerOperation = {
   isTemporary: false,
   isGraceful: true,
   commands: apiCall('stop'),
-  apply: (target, { dependencies }) => dependencies.engine.control.stop(targetContainerName(target)),
+  apply: (target, { dependencies }) =>
+    requireCapability(dependencies.engine, 'control').stop(targetContainerName(target)),
   pastParticiple: 'stopped',
 };
 export const restartOperation: ContainerOperation = {
   verb: 'restart',
   isTemporary: true,
   isGraceful: true,
-  commands: apiCall('restart'),
-  apply: (target, { dependencies }) => dependencies.engine.control.restart(targetContainerName(target)),
+  commands: (target, { dependencies }) =>
+    dependencies.engine.orchestrator === undefined
+      ? apiCall('restart')(target)
+      : [`DELETE the pod of ${targetContainerName(target)}, with all its containers`],
+  apply: (target, { dependencies }) =>
+    requireCapability(dependencies.engine, 'control').restart(targetContainerName(target)),
   pastParticiple: 'restarted',
   progressText: 'is restarting',
 };
@@ -44,7 +50,8 @@ const pause: ContainerOperation = {
   isTemporary: false,
   isGraceful: false,
   commands: apiCall('pause'),
-  apply: (target, { dependencies }) => dependencies.engine.control.pause(targetContainerName(target)),
+  apply: (target, { dependencies }) =>
+    requireCapability(dependencies.engine, 'control').pause(targetContainerName(target)),
   pastParticiple: 'paused',
 };
 
@@ -71,7 +78,7 @@ function resumingAction(verb: 'start' | 'unpause', done: string): Pick<Action, '
       // Start all targets before waiting: an etcd or Patroni member that starts alone waits for its peers.
       for (const target of targets) {
         signal.throwIfAborted();
-        await dependencies.engine.control[verb](targetContainerName(target));
+        await requireCapability(dependencies.engine, 'control')[verb](targetContainerName(target));
         log(`${target.name} ${done}`);
       }
       for (const target of targets) {

@@ -4,7 +4,7 @@ import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../sy
 import type { LeadershipOperations, MemberOutage } from '../systems/kit/actions/operations.ts';
 import { performSwitchover } from '../systems/kit/actions/switchover.ts';
 import { formatTargetNames, memberOfTarget, sortForShutdown } from '../systems/kit/actions/targets.ts';
-import { cancelChoice, cancelledMessage, createActionPreview } from '../systems/kit/preview.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
 import { describeOutageEffects } from './container-effects.ts';
 import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
@@ -24,7 +24,11 @@ export async function previewContainerOperation(
   operation: ContainerOperation,
   context: ActionContext,
 ): Promise<ActionPreview> {
-  const { targets, stackState } = context;
+  const { targets, stackState, dependencies } = context;
+  const { orchestrator, refusal } = dependencies.engine;
+  const refused =
+    orchestrator && targets.map(({ container }) => refusal?.(container ?? '', operation.verb)).find(Boolean);
+  if (refused) return refusedPreview(refused);
   const all = await loadSystemOperations();
   const { effects, choices } = describeOutageEffects(operation, targets, stackState, all);
   const ordered = sortForShutdown(targets, stackState, leadershipIn(all));

@@ -1,7 +1,8 @@
 import { formatList } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
-import { assignReplicaNames } from '../engine/replicas.ts';
 import type { StackState } from '../model/view.ts';
+import { requireCapability } from '../platform/platform.ts';
+import { assignReplicaNames } from '../platform/replicas.ts';
 import { containerRowOfTarget } from '../systems/kit/actions/targets.ts';
 import type { Action, ActionContext, ActionPreview, ActionTarget } from '../systems/kit/types.ts';
 import { createContainerStateCheck, targetContainerName } from './container-actions.ts';
@@ -48,7 +49,7 @@ const remove: ContainerOperation = {
   ],
   async apply(target, { dependencies, stackState, signal }) {
     if (isRunning(target, dependencies.stackState() ?? stackState))
-      await dependencies.engine.control.stop(targetContainerName(target));
+      await requireCapability(dependencies.engine, 'control').stop(targetContainerName(target));
     const { runEngineCli } = await importComposeRunner();
     await runEngineCli(dependencies, ['rm', targetContainerName(target)], { what: `removing ${target.name}`, signal });
   },

@@ -1,6 +1,6 @@
 import { formatList } from '../base/format.ts';
-import { assignReplicaNames } from '../engine/replicas.ts';
-import type { ContainerDetails } from '../engine/types.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { assignReplicaNames } from '../platform/replicas.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { storesDataInContainer } from '../systems/kit/container-data.ts';
 import { cancelChoice } from '../systems/kit/preview.ts';

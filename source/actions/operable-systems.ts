@@ -1,5 +1,7 @@
 import { StackError } from '../base/errors.ts';
 import type { SystemName as Name } from '../base/topology.ts';
+import type { StackState } from '../model/view.ts';
+import { splitIntoClusters } from '../systems/by-system.ts';
 import type { DumpOperations, SystemOperations } from '../systems/kit/actions/operations.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -28,11 +30,21 @@ export const loadSystemOperations = (): Promise<readonly SystemWithOperations[]>
 export const sortDependentsFirst = (all: readonly SystemWithOperations[]): readonly SystemWithOperations[] =>
   all.toSorted((a, b) => Number(b.dependsOn.length > 0) - Number(a.dependsOn.length > 0));
 
-/** Returns the dump operations used by `backup` and `restore`, from the first system that supports dumps. */
-export async function loadDumpOperations(): Promise<DumpOperations & { readonly system: Name }> {
-  const [first] = (await loadSystemOperations()).flatMap(({ system, dump }) =>
+/**
+ * Returns the dump operations used by `backup` and `restore`: of the system that has the selected cluster, or else of the
+ * first one in the stack, or else of any.
+ */
+export async function loadDumpOperations(
+  state: StackState | null = null,
+  cluster: string | null = null,
+): Promise<DumpOperations & { readonly system: Name }> {
+  const all = (await loadSystemOperations()).flatMap(({ system, dump }) =>
     dump === undefined ? [] : [{ system, ...dump }],
   );
+  const present = all.filter(({ system }) => state?.report[system] != null);
+  const isSelected = ({ system }: { readonly system: Name }) =>
+    state !== null && splitIntoClusters(state.snapshot, system).some(({ name }) => name === cluster);
+  const first = present.find(isSelected) ?? present[0] ?? all[0];
   if (first === undefined) throw new StackError('internal', 'no system supports dumps');
   return first;
 }

@@ -1,6 +1,6 @@
-import type { ComposeProject } from '../engine/compose/compose.ts';
-import { listComposeProfiles } from '../engine/compose/compose-file.ts';
-import type { ContainerDetails } from '../engine/types.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { ComposeProject } from '../platform/docker/compose/compose.ts';
+import { listComposeProfiles } from '../platform/docker/compose/compose-file.ts';
 
 export function servicesInEveryProfile({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<string> {
   const profiles = listComposeProfiles(file);

@@ -3,7 +3,9 @@ import { formatList, plural } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { StackState } from '../model/view.ts';
-import { observabilityProjectLabel, observabilityProjectName } from '../systems/find/dashboards.ts';
+import { isObservabilityContainer } from '../platform/docker/compose/shipped.ts';
+import { requireCapability } from '../platform/platform.ts';
+import { observabilityProjectName } from '../systems/find/dashboards.ts';
 import { cancelChoice, cancelledMessage, composeStartArgs, createActionPreview } from '../systems/kit/preview.ts';
 import type {
   Action,
@@ -50,7 +52,7 @@ async function up(running: ActionRunContext): Promise<string> {
   // Start all containers before waiting: an etcd or Patroni member that starts alone waits for its peers.
   for (const container of start) {
     signal.throwIfAborted();
-    await dependencies.engine.control.start(container.name);
+    await requireCapability(dependencies.engine, 'control').start(container.name);
     log(`${displayName(container)} started`);
   }
   if (create.length > 0) {
@@ -66,7 +68,7 @@ async function up(running: ActionRunContext): Promise<string> {
 async function observeTeardownCommands({ engine, project }: ActionDependencies): Promise<string[][]> {
   const observeProject = observabilityProjectName(project);
   const names = (await engine.list())
-    .filter(({ container, labels }) => container.project === observeProject && observabilityProjectLabel in labels)
+    .filter((details) => details.container.project === observeProject && isObservabilityContainer(details))
     .map(({ container }) => container.name)
     .sort(); // the engine's order varies, and a changed preview needs another confirmation
   return names.length === 0 ? [] : ['stop', 'rm'].map((verb) => [verb, ...names]);
@@ -109,7 +111,9 @@ async function down(running: ActionRunContext): Promise<string> {
   try {
     await moveLeadership({ dependencies, staying: core, log, signal });
     const nonCore = nonCoreContainers(await dependencies.containers(), core);
-    await Promise.all(nonCore.map(({ container }) => dependencies.engine.control.stop(container.id)));
+    await Promise.all(
+      nonCore.map(({ container }) => requireCapability(dependencies.engine, 'control').stop(container.id)),
+    );
   } catch (error) {
     if (signal.aborted || !(error instanceof StackError)) throw error;
     log(`could not move leadership first (${error.message}); stopping the stack anyway`);

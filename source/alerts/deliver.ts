@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
+import { createProxyAgent, findHttpProxy } from '../base/http-proxy.ts';
 import { alertBodyFormatters } from './bodies.ts';
 import { classifyDeliveryResponse } from './http-failures.ts';
 import type { AlertMessage } from './message.ts';
-import { createProxyAgent, findHttpProxy } from './proxy.ts';
 import type { AlertReceiver, HttpAlertReceiver } from './receivers.ts';
 
 /** A failed delivery. `message` never quotes the receiver's URL or free text from its response. */

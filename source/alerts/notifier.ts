@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '../base/wait.ts';
 import { type FileLock, tryLock } from '../drills/journal/lock.ts';
-import { projectStateDir, stackStateDir, writeInStateDir } from '../engine/state-dir.ts';
 import { isFirstPollComplete } from '../monitor/store.ts';
 import type { MonitorStore } from '../monitor/types.ts';
+import { projectStateDir, stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
 import { type Alert, adjustAlertForMonitoringGap, updateAlerts } from './alert.ts';
 import { deliverAlert } from './deliver.ts';
 import { toAlertMessage } from './message.ts';
@@ -95,7 +95,7 @@ async function acquireSenderLock(
       if (!hasLoggedWait) log(text, 'info');
       hasLoggedWait = true;
     }
-    await sleep(lockRetryMs, undefined, { signal }).catch(() => {}); // rejects only when aborted
+    await pause(lockRetryMs, signal);
   }
   return null;
 }

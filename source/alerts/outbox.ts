@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import { readFile, rename } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
-import { writePrivateFile } from '../engine/state-dir.ts';
+import { pause } from '../base/wait.ts';
+import { writePrivateFile } from '../platform/state-dir.ts';
 import type { Alert } from './alert.ts';
 import type { DeliveryFailure } from './deliver.ts';
 import type { AlertMessage } from './message.ts';
@@ -82,7 +83,7 @@ export async function openAlertOutbox({ path, send, log }: AlertOutboxOptions): 
       if (failures === 0) continue;
       const backoffMs = Math.min(pauseMs.maxBackoff, pauseMs.first * 2 ** (failures - 1));
       const retryAfterMs = Math.min(pauseMs.maxRetryAfter, failure?.retryAfterMs ?? 0);
-      await sleep(Math.max(backoffMs, retryAfterMs), undefined, { signal }).catch(() => {}); // ends early on close
+      await pause(Math.max(backoffMs, retryAfterMs), signal);
     }
   }
 

@@ -1,5 +1,6 @@
 import type { AlertReceiverKind } from '../base/alert-receivers.ts';
 import { StackError } from '../base/errors.ts';
+import { isValidPercentEncoding } from '../base/http-proxy.ts';
 
 /** An alert destination. Every field except `kind` may contain a secret. */
 export type AlertReceiver = { readonly kind: 'command'; readonly command: string } | HttpAlertReceiver;
@@ -41,14 +42,4 @@ export async function loadAlertReceiver(
   if (name === undefined || value === undefined)
     throw invalid('the header must be "Name: value" on one line, in ASCII');
   return { kind, url: parsed.href, headers: { [name]: value } };
-}
-
-/** Whether the text is validly percent-encoded. Node decodes URL credentials on each request and throws otherwise. */
-export function isValidPercentEncoding(text: string): boolean {
-  try {
-    decodeURIComponent(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -9,7 +9,7 @@ export type StackEvent = {
   readonly at: number;
   /** When paws-top received the event, epoch ms. */
   readonly seenAt: number;
-  readonly source: SystemName | 'docker' | 'paws-top';
+  readonly source: SystemName | 'docker' | 'k8s' | 'paws-top';
   /** The drill or action that caused the event, or the member that reported it; null if unknown. */
   readonly by: string | null;
   /** The affected member or container, or null. */

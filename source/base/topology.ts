@@ -44,9 +44,13 @@ export type Container = {
   readonly memoryLimitBytes: number | null;
   /** Network mode: a network name (`bridge` in Podman), `host`, `none` or `container:ID`; absent if not reported. */
   readonly network?: string;
+  /** The folders that are lost when it stops: those in memory, or `/` if it is then removed. Absent if there are none. */
+  readonly volatilePaths?: readonly string[];
   /** The host that runs the container; set only in multi-host stacks. */
   readonly host?: string;
   readonly notice?: ContainerNotice;
+  /** Its orchestrator lists it, if only as missing, for as long as it should exist. */
+  readonly hasController?: true;
 };
 
 /** A problem with a container, as reported by its orchestrator. */
@@ -102,11 +106,12 @@ export type Topology = {
   readonly graphs?: DashboardServer;
 };
 
-/** How a member is reached: its published port, its container's address, either of them over ssh, or an exec in the container. */
-export type ConnectionRoute = 'published' | 'address' | 'ssh' | 'exec';
+/** How a member is reached: its published port, its container's address, either of them over ssh, an exec in it, or the Kubernetes API. */
+export type ConnectionRoute = 'published' | 'address' | 'ssh' | 'exec' | 'port-forward';
 
 /** Whether the member is reached through a local tunnel, which is only as reliable as the connection to the engine. */
-export const isTunnel = (via: ConnectionRoute | null | undefined): boolean => via === 'ssh' || via === 'exec';
+export const isTunnel = (via: ConnectionRoute | null | undefined): boolean =>
+  via === 'ssh' || via === 'exec' || via === 'port-forward';
 
 /** Compares names in natural order, so that etcd10 comes after etcd9. */
 export const compareByName = (a: { readonly name: string }, b: { readonly name: string }): number =>

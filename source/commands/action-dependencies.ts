@@ -1,14 +1,14 @@
 import { StackError } from '../base/errors.ts';
+import { connectPlatform } from '../platform/connect.ts';
+import type { ContainerDetails } from '../platform/container.ts';
 import {
   type ComposeProject,
   createComposeRunner,
   findCompose,
   loadComposeProject,
-} from '../engine/compose/compose.ts';
-import { composeFilesFromLabels } from '../engine/compose/compose-files.ts';
-import { connectEngine } from '../engine/connect.ts';
-import { createEngineCliRunners } from '../engine/setup/setup.ts';
-import type { ContainerDetails } from '../engine/types.ts';
+} from '../platform/docker/compose/compose.ts';
+import { composeFilesOf } from '../platform/docker/compose/compose-files.ts';
+import { createEngineCliRunners } from '../platform/docker/setup/setup.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { DrillMonitor } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
@@ -36,7 +36,7 @@ export async function openActionDependencies(
   options: ActionDependenciesOptions,
 ): Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }> {
   const { host, env, project, cluster, openDrillMonitor, program } = options;
-  const engine = await connectEngine({ host, env });
+  const engine = await connectPlatform({ host, env });
   const monitor = await openDrillMonitor();
   const { cli, run } = createEngineCliRunners(engine, { env });
   const containers = async () => (await engine.list()).filter(({ container }) => container.project === project);
@@ -83,11 +83,11 @@ export async function resolveComposeProject(
   { composeFile, env, project }: Pick<ActionDependenciesOptions, 'composeFile' | 'env' | 'project'>,
   [container]: readonly ContainerDetails[],
 ): Promise<ComposeProject> {
-  if (container?.labels['com.docker.swarm.task.name'] !== undefined) {
+  if (container?.origin.isReplaceable) {
     throw new StackError('precondition.swarm-stack', `"${project}" is a Swarm stack, so Compose cannot change it`);
   }
   if (composeFile !== null || container === undefined) return loadComposeProject({ project, env, composeFile });
-  const files = composeFilesFromLabels(container.labels);
+  const files = composeFilesOf(container);
   if (files === null)
     throw new StackError('precondition.no-compose-file', `no compose file is recorded in the labels of "${project}"`);
   return loadComposeProject({ project, env, composeFile: files }).catch((error: unknown) => {

@@ -6,7 +6,7 @@ import { isEntryOnEngine, openJournal } from '../drills/journal/journal.ts';
 import { type FileLock, findLockHolder, tryLock } from '../drills/journal/lock.ts';
 import { currentProcessIdentity } from '../drills/journal/process-identity.ts';
 import { startWatchdog } from '../drills/journal/watchdog.ts';
-import { stackStateDir, writeInStateDir } from '../engine/state-dir.ts';
+import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
 import type { ActionDependenciesOptions } from './action-dependencies.ts';

@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url';
 import meow from 'meow';
 import { alertReceiverKinds } from '../base/alert-receivers.ts';
 import { StackError } from '../base/errors.ts';
-import { joinEngineAddresses, toMembersFileAddress } from '../engine/address.ts';
+import { joinEngineAddresses, toMembersFileAddress } from '../platform/address.ts';
 import { commands, findCommand } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
@@ -28,7 +28,7 @@ export function parseArguments(
   argv: readonly string[],
   version: () => string,
 ): ParsedArguments | { readonly text: string } {
-  const joined = joinValues(argv);
+  const joined = joinValues(expandKubectlFlags(argv));
   checkDuplicateFlags(joined);
   const cli = meow('', {
     importMeta: import.meta,
@@ -74,6 +74,11 @@ export function parseArguments(
   const starts = [...addresses, ...(flags.patroniConfig === undefined ? [] : [toFileAddress(flags.patroniConfig)])];
   if (starts.length > (host === undefined ? 1 : 0))
     throw conflictingFlagsError('give only one of: an address, --patroni-config, --config, --host');
+  const kubernetes = (['kubeContext', 'namespace', 'kubeconfig'] as const).find((name) => flags[name] !== undefined);
+  if (kubernetes !== undefined && (starts.length > 0 || hostFlag !== undefined))
+    throw conflictingFlagsError(
+      `cannot use ${formatFlagName(kubernetes, command)} with an address, --patroni-config or --host`,
+    );
   const { app = [], appHeader = [] } = flags;
   const logFlags = parseLogFlags(command, flags);
   const parsed = { app, appHeader, host, ...logFlags, notify, interval, timeout };
@@ -108,6 +113,21 @@ function checkCommand(command: string | null, args: readonly string[]): void {
   throw new StackError('usage.unexpected-argument', `unexpected argument "${args[known.maxArgs]}": ${hint}`);
 }
 
+/** Spells out kubectl's `-n` and `--context`. With a number, the latter is grep's flag, which `logs` has had for longer. */
+function expandKubectlFlags(argv: readonly string[]): readonly string[] {
+  const isValueAt = (index: number): boolean => valueFlags.has(argv[index - 1] ?? '') || argv[index - 1] === '-n';
+  const isLogs = argv.some((arg, index) => arg === 'logs' && !isValueAt(index));
+  return argv.map((arg, index) => {
+    if (argv.slice(0, index).includes('--')) return arg;
+    // A long flag that lacks a dash, such as -no-color, must not select Kubernetes.
+    if (/^-n(?!o-|otify\b|amespace\b)/.test(arg) && !isValueAt(index))
+      return arg === '-n' ? '--namespace' : `--namespace=${arg.replace(/^-n=?/, '')}`;
+    const value = arg === '--context' ? argv[index + 1] : /^--context=(.*)/.exec(arg)?.[1];
+    const isCount = isLogs && /^-?[\d.]+$/.test(value ?? '');
+    return value === undefined || isCount || value.startsWith('--') ? arg : arg.replace('--', '--kube-');
+  });
+}
+
 /** Joins a flag with a value that starts with a dash (`--grep -x`, `--since -5m`), which meow would parse as flags. */
 function joinValues(argv: readonly string[]): readonly string[] {
   const joined: string[] = [];
@@ -131,7 +151,7 @@ function checkDuplicateFlags(argv: readonly string[]): void {
     const name = /^--[^=]+/.exec(arg)?.[0].replace(/^--no-/, '--');
     if (name === undefined) continue;
     if (seen.has(name) && !repeatable.has(name))
-      throw new StackError('usage.duplicate-flag', `${name} was given more than once`);
+      throw new StackError('usage.duplicate-flag', `${name.replace('--kube-', '--')} was given more than once`);
     seen.add(name);
   }
 }
@@ -139,7 +159,7 @@ function checkDuplicateFlags(argv: readonly string[]): void {
 /** Rejects unknown flags and flags of other commands, both of which meow accepts. */
 function checkFlags(command: string | null, argv: readonly string[]): void {
   const own: readonly (keyof Flags)[] = command === null ? screenFlagNames : (findCommand(command)?.flags ?? []);
-  const allowed = [...globalFlagNames, ...own].map((name) => formatFlagName(name, command));
+  const allowed = [...new Set([...globalFlagNames, ...own].map((name) => formatFlagName(name, command)))];
   for (const arg of argv) {
     if (arg === '--') return;
     if (!arg.startsWith('-') || arg === '-' || /^-\d/.test(arg)) continue;
@@ -158,9 +178,9 @@ function checkFlags(command: string | null, argv: readonly string[]): void {
 /** Whether the flag is valid but not listed in the help, such as `--color`, which only restates a default. */
 function isUnlistedFlag(flag: string, own: readonly (keyof Flags)[]): boolean {
   if (/^--(no-)?follow$/.test(flag)) return own.includes('follow');
-  return /^--(heal|color|mouse|dead-man)$/.test(flag);
+  return /^--(heal|color|mouse|dead-man|kube-context)$/.test(flag);
 }
 
-const valueFlags = new Set(
+export const valueFlags = new Set(
   Object.entries(flagTable).flatMap(([name, { type }]) => (type === 'boolean' ? [] : `--${toKebabCase(name)}`)),
 );

@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { StackState } from '../model/view.ts';
 
 /** If one of several clusters is selected, keeps only the connections to its monitored members. */

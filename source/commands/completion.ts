@@ -1,4 +1,5 @@
 import { StackError } from '../base/errors.ts';
+import { withTimeout } from '../base/wait.ts';
 import { listTopics } from '../manual/manual.ts';
 import { commands, findCommand } from './command-table.ts';
 import { flagHelpLine, formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
@@ -45,11 +46,13 @@ function parseTyped(typed: readonly string[]) {
     .filter((token) => token !== '=')
     .flatMap((token) => /^(--[^=]+)=(.*)$/s.exec(token)?.slice(1) ?? [token]);
   const current = tokens.pop() ?? '';
+  const kubectlSpellings = new Map<string, FlagName>([['-n', 'namespace']]);
+  if (!tokens.includes('logs')) kubectlSpellings.set('--context', 'kubeContext');
   const typedFlags: TypedFlags = {};
   const positionals: string[] = [];
   let pending: FlagName | null = null;
   for (const token of tokens) {
-    const flag = flagsBySpelling.get(token);
+    const flag = kubectlSpellings.get(token) ?? flagsBySpelling.get(token);
     if (pending !== null) {
       typedFlags[pending] = token;
       pending = null;
@@ -89,11 +92,12 @@ const lookupTimeoutMs = 2_000;
 /** Creates a lookup that reads names from the engine or the compose file. It returns no names on an error or timeout. */
 export function createCompletionLookup(env: NodeJS.ProcessEnv): CompletionLookup {
   return async (what, typedFlags) => {
-    const timeout = new Promise<readonly string[]>((resolve) => setTimeout(resolve, lookupTimeoutMs, []).unref());
-    const names = await Promise.race([timeout, lookups[what](typedFlags, env)]).catch((error: unknown) => {
-      if (error instanceof StackError) return [];
-      throw error;
-    });
+    const names = await withTimeout(lookups[what](typedFlags, env), lookupTimeoutMs, () => []).catch(
+      (error: unknown) => {
+        if (error instanceof StackError) return [];
+        throw error;
+      },
+    );
     // Names are untrusted and get inserted into a shell, so allow only safe characters.
     return [...new Set(names)].filter((name) => /^\w[\w.-]*$/.test(name)).sort();
   };
@@ -103,7 +107,7 @@ const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEn
   async service(typedFlags, env) {
     const { chooseStack } = await import('../systems/find/choose-stack.ts');
     const { containers } = chooseStack(await listContainers(typedFlags, env), typedFlags.project ?? null);
-    const { assignReplicaNames } = await import('../engine/replicas.ts');
+    const { assignReplicaNames } = await import('../platform/replicas.ts');
     return assignReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [
       container.service ?? container.name,
       ...(container.replica === undefined ? [] : [container.replica]),
@@ -114,8 +118,8 @@ const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEn
   },
   async profile(typedFlags, env) {
     const [{ loadComposeProject }, { listComposeProfiles }] = await Promise.all([
-      import('../engine/compose/compose.ts'),
-      import('../engine/compose/compose-file.ts'),
+      import('../platform/docker/compose/compose.ts'),
+      import('../platform/docker/compose/compose-file.ts'),
     ]);
     const { file } = await loadComposeProject({ project: null, composeFile: typedFlags.composeFile ?? null, env });
     return listComposeProfiles(file);
@@ -126,7 +130,9 @@ const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEn
   },
 };
 
-async function listContainers({ host }: TypedFlags, env: NodeJS.ProcessEnv) {
-  const { connectEngine } = await import('../engine/connect.ts');
-  return (await connectEngine({ host: host ?? null, env })).list();
+async function listContainers({ host, kubeContext, namespace, kubeconfig }: TypedFlags, env: NodeJS.ProcessEnv) {
+  // A key press must not run a credential plugin, which may open a browser.
+  if ((kubeContext ?? namespace ?? kubeconfig) !== undefined) return [];
+  const { connectPlatform } = await import('../platform/connect.ts');
+  return (await connectPlatform({ host: host ?? null, env })).list();
 }

@@ -1,7 +1,7 @@
 import type { ConsoleDependencies } from '../actions/consoles.ts';
-import { connectEngine } from '../engine/connect.ts';
-import { createEngineCliRunners } from '../engine/setup/setup.ts';
-import type { Engine } from '../engine/types.ts';
+import { connectPlatform } from '../platform/connect.ts';
+import { createEngineCliRunners } from '../platform/docker/setup/setup.ts';
+import type { Platform } from '../platform/platform.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 
 /** Opens what consoles and connection strings need: a new engine connection and access to the engine's CLI. */
@@ -10,9 +10,9 @@ export async function openConsoleDependencies(options: {
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string | null;
-}): Promise<ConsoleDependencies & { readonly engine: Engine }> {
+}): Promise<ConsoleDependencies & { readonly engine: Platform }> {
   const { host, env, project } = options;
-  const engine = await connectEngine({ host, env });
+  const engine = await connectPlatform({ host, env });
   return {
     engine,
     toolsFor: (id) => createEngineCliRunners(engine.hosts?.of(id) ?? engine, { env }),

@@ -13,6 +13,8 @@ export type FlagSpec = {
   readonly type: 'boolean' | 'number' | 'string';
   /** The default value, in the form a user would type it. */
   readonly default?: boolean | number | string;
+  /** The name to show, if it differs from the key. */
+  readonly spelling?: string;
   /** The placeholder for the value in help, such as `FILE`. */
   readonly placeholder?: string;
   /** A short description, shown in help and on the command reference page. */
@@ -51,6 +53,23 @@ export const flagTable = {
     isMultiple: true,
     placeholder: 'URL',
     description: 'use this engine, such as ssh://HOST (repeatable; default: the one that docker uses)',
+  },
+  kubeContext: {
+    type: 'string',
+    spelling: 'context',
+    placeholder: 'NAME',
+    description: 'use this Kubernetes context instead of a container engine',
+  },
+  namespace: {
+    type: 'string',
+    placeholder: 'NAME',
+    description: "use this Kubernetes namespace (also -n; default: the context's)",
+  },
+  kubeconfig: {
+    type: 'string',
+    placeholder: 'FILE',
+    description: 'use Kubernetes with this file (default: KUBECONFIG, or ~/.kube/config)',
+    completion: 'file',
   },
   sslmode: {
     type: 'string',
@@ -99,7 +118,11 @@ export const flagTable = {
     default: false,
     description: 'drop the old data first; use this if the disk cannot hold both copies',
   },
-  yesRemote: { type: 'boolean', default: false, description: 'do not ask for confirmation, even on a remote engine' },
+  yesRemote: {
+    type: 'boolean',
+    default: false,
+    description: 'do not ask for confirmation, even on a remote engine or a cluster',
+  },
   app: {
     type: 'string',
     isMultiple: true,

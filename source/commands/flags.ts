@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
+import { projectFileNames } from '../config/startup.ts';
 import type { LogLevel } from '../logs/types.ts';
 import { flagTable } from './flag-table.ts';
 
@@ -44,6 +46,9 @@ export const globalFlagNames = [
   'config',
   'patroniConfig',
   'host',
+  'kubeContext',
+  'namespace',
+  'kubeconfig',
   'sslmode',
   'sslrootcert',
   'composeFile',
@@ -68,6 +73,10 @@ export function rejectIfReadOnly({ readOnly }: Flags): void {
 export function resolveUpProjectName(flags: Flags, env: NodeJS.ProcessEnv): string | undefined {
   return flags.project ?? (flags.composeFile === undefined ? (env.PAWS_PROJECT ?? 'paws') : undefined);
 }
+
+/** Returns the file that may select a platform; none if a flag already has. */
+export const selectingFileOf = ({ config, host, composeFile, swarm }: Flags): string | undefined =>
+  config ?? (host === undefined && composeFile === undefined && !swarm ? projectFileNames.find(existsSync) : undefined);
 
 export function supportsColor(stream: NodeJS.WriteStream, flags: Flags, env: NodeJS.ProcessEnv): boolean {
   if (!flags.color || env.NO_COLOR || env.TERM === 'dumb') return false;

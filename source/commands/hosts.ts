@@ -1,17 +1,16 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
+import { projectFileNames, startupEnvVarNames } from '../config/startup.ts';
 import {
   createEngineSearchContext,
   type EngineAddressCandidate,
   engineAddressCandidates,
   joinEngineAddresses,
-  projectFileNames,
   splitEngineAddresses,
-  startupEnvVarNames,
-} from '../engine/address.ts';
-import { selectedEngineEnvVar } from '../engine/state-dir.ts';
-import type { Flags } from './flags.ts';
+} from '../platform/address.ts';
+import { selectedEngineEnvVar } from '../platform/state-dir.ts';
+import { type Flags } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
 const singleHostCommands: readonly (string | null)[] = ['up', 'down', 'profile'];
@@ -27,10 +26,10 @@ export async function resolveEngineHosts(
   env: NodeJS.ProcessEnv,
   loadScreen: () => void = () => {},
 ): Promise<Flags> {
+  const isLive = flags.from === undefined && !offlineCommands.includes(command);
   await (await import('./stack/user-files.ts')).checkConfigOrLoadDotEnv(flags, command, env);
   if (flags.config !== undefined) env[selectedEngineEnvVar] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
-  const isLive = flags.from === undefined && !offlineCommands.includes(command);
   const allowsSeveralHosts = flags.swarm || !singleHostCommands.includes(command);
   const host = flags.host ?? (isLive && allowsSeveralHosts ? await loadProjectHosts(command, env) : undefined);
   const named = host === undefined ? [] : splitEngineAddresses(host);
@@ -44,7 +43,7 @@ export async function resolveEngineHosts(
   const remote = endpoints.filter(({ address }) => address.startsWith('ssh://'));
   env[startupEnvVarNames.remoteEngine] = remote[0] === endpoints[0] ? (remote[0]?.address ?? '') : '';
   if (isLive && remote.length > 0 && process.stdin.isTTY) {
-    const { getSshConnection } = await import('../engine/ssh/connection.ts');
+    const { getSshConnection } = await import('../platform/docker/ssh/connection.ts');
     // Log in one host at a time, so that ssh prompts do not interleave.
     for (const { address } of remote) {
       if (command === null && process.stdout.isTTY) announceLoginAndPreload(address, loadScreen);
@@ -63,7 +62,7 @@ export async function selectStartAddress(
 ) {
   if ([...singleHostCommands, ...offlineCommands, 'init'].includes(command))
     throw new StackError('usage.unexpected-argument', `${command} takes neither an address nor --patroni-config`);
-  const host = (await import('../engine/start-address.ts')).registerStartAddress(address, env);
+  const host = (await import('../config/start-address.ts')).registerStartAddress(address, env);
   env[selectedEngineEnvVar] = host;
   return { ...flags, host };
 }
@@ -73,7 +72,7 @@ function announceLoginAndPreload(address: string, loadScreen: () => void): void 
   process.stderr.write(`paws-top: logging in to ${address}\n`);
   loadScreen();
   void import('./open-monitor.ts');
-  void import('../engine/connect.ts');
+  void import('../platform/connect.ts');
   void import('../systems/find/stack-discovery.ts');
 }
 
@@ -82,7 +81,7 @@ async function firstUsable(endpoints: readonly EngineAddressCandidate[]): Promis
   const present = endpoints.filter(({ address }) => existsSync(address.replace('unix://', '')));
   const listening =
     present.length > 1
-      ? await (await import('../engine/listeners/first-listening.ts')).findFirstListeningSocket(present)
+      ? await (await import('../platform/listeners/first-listening.ts')).findFirstListeningSocket(present)
       : undefined;
   return listening === undefined ? [...present, ...endpoints].slice(0, 1) : [listening];
 }
@@ -115,9 +114,9 @@ async function loadProjectHosts(command: string | null, env: NodeJS.ProcessEnv):
 async function readProjectFileHosts(env: NodeJS.ProcessEnv): Promise<string | undefined> {
   const path = projectFileNames.map((name) => resolve(name)).find(existsSync);
   if (path === undefined) return undefined;
-  const text = await (await import('../engine/text-file.ts')).readText(path);
+  const text = await (await import('../config/text-file.ts')).readText(path);
   if (!/^[^#\r\n]*\bhosts["']?\s*:/m.test(text)) return undefined;
-  const { hosts } = (await import('../engine/project-file.ts')).parseProjectFile(text, path, env);
+  const { hosts } = (await import('../config/project-file.ts')).parseProjectFile(text, path, env);
   if (hosts === undefined) return undefined;
   env[startupEnvVarNames.hostsFile] = path;
   return joinEngineAddresses(hosts);

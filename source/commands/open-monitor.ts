@@ -37,7 +37,7 @@ export function openMonitor({
 }): Monitor {
   let findInitiator: NonNullable<MonitorOptions['findInitiator']> = () => null;
   const monitor = createMonitor({
-    connect: async () => (await import('../engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
+    connect: async () => (await import('../platform/connect.ts')).connectPlatform({ host: flags.host ?? null, env }),
     discover: async (engine, details, stack) =>
       (await import('../systems/find/stack-discovery.ts')).runStackDiscovery(engine, details, {
         project: flags.project ?? stack,

@@ -1,7 +1,8 @@
-import type { MemberAccess } from '../engine/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
+import { isKubernetesAddress } from '../platform/address.ts';
 import { systemOfMember } from '../systems/by-system.ts';
 import type { Doctor } from '../systems/kit/check.ts';
 import type { DrillController, DrillMonitor, JournalEntry } from '../systems/kit/drills/types.ts';
@@ -60,6 +61,9 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
       },
       timeTravel: createTimeTravel(monitor),
       recording,
+      stacks: isKubernetesAddress(flags.host)
+        ? (await import('./stack-switcher.ts')).createStackSwitcher(flags.host, env)
+        : null,
     },
     notify,
     mouse: flags.mouse,
@@ -133,7 +137,10 @@ async function createScreenActions(
     });
   });
   return createActionController({
-    builtInActions: () => table,
+    builtInActions() {
+      const lacks = monitor.store.get()?.snapshot.engine.lacks;
+      return lacks === undefined ? table : table.filter(({ needs }) => needs === undefined || !lacks.includes(needs));
+    },
     now: Date.now,
     logEvent: (text, subject, level, code, ends) => {
       const system = subject === null ? null : systemOfMember(monitor.store.get()?.snapshot ?? null, subject);
@@ -147,6 +154,7 @@ async function createScreenActions(
       return openActionDependencies({ ...stackOptionsOf(options), composeFile: flags.composeFile ?? null });
     },
     async loadProfileActions(dependencies) {
+      if (dependencies.engine.orchestrator !== undefined) return [];
       const { profileActions } = await import('../actions/profile/actions.ts');
       return profileActions((await dependencies.compose()).project.file);
     },

@@ -1,4 +1,5 @@
-import type { ContainerDetails } from '../engine/types.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { whereToInspect } from '../platform/docker/cli-queries.ts';
 import type { CheckProblem } from '../systems/kit/check.ts';
 
 const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH|PRIMARYAUTH)$/;
@@ -26,7 +27,7 @@ export function findWeakPasswords({ container, env, argv }: ContainerDetails): r
     level: 'warning',
     subject: container.name,
     text: describeWeakPassword(name, env[name]),
-    how: `docker inspect ${container.name}: ${name.startsWith('--') ? 'Args' : 'Config.Env'}`,
+    how: whereToInspect(name.startsWith('--') ? 'arguments' : 'environment', container.name),
   }));
 }
 

@@ -1,6 +1,7 @@
 import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
-import type { ContainerDetails } from '../engine/types.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { healthLogCommand, whereToInspect } from '../platform/docker/cli-queries.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
@@ -34,7 +35,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     find: ({ containers }) =>
       containers.flatMap(({ container: { name, state } }) => {
         if (state !== 'paused') return [];
-        const how = `docker inspect ${name}: State.Paused`;
+        const how = whereToInspect('paused', name);
         return [{ level: 'bad', subject: name, text: 'the container is paused', how, fix: `docker unpause ${name}` }];
       }),
   },
@@ -43,7 +44,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     area: 'containers',
     what: 'health checks pass',
     why: 'A container that fails its health check is running but may not be serving requests.',
-    fix: 'docker inspect --format "{{json .State.Health.Log}}" NAME',
+    fix: healthLogCommand('NAME'),
     source: 'docs.docker.com/reference/dockerfile/#healthcheck',
     find: ({ containers, stackState }) =>
       containers.flatMap((each) => findUnhealthy(each, stackState?.snapshot.at ?? null)),
@@ -152,7 +153,7 @@ function findOomKills({ container, oomKilled }: ContainerDetails, kills: number)
   const limit = memoryLimitBytes === null ? '' : ` (limit ${formatBytes(memoryLimitBytes)})`;
   if (oomKilled) {
     const text = `the container ran out of memory${limit} and was killed by the kernel`;
-    return [{ level: 'bad', subject: name, text, how: `docker inspect ${name}: State.OOMKilled` }];
+    return [{ level: 'bad', subject: name, text, how: whereToInspect('outOfMemory', name) }];
   }
   if (kills === 0) return [];
   const text = `the container has had ${plural(kills, 'out-of-memory kill')} since it started${limit}`;
@@ -170,7 +171,7 @@ const exitCodeDescriptions: Readonly<Record<number, string>> = {
 function findStopped(details: ContainerDetails, lastLines: readonly string[]): readonly CheckProblem[] {
   const { container, startError, oomKilled } = details;
   const { name, state, exitCode } = container;
-  const how = `docker inspect ${name}: State`;
+  const how = whereToInspect('state', name);
   const fix = `docker start ${name}`;
   if (state === 'created') {
     const text = `the container ${startError === undefined ? 'was created but never started' : `failed to start: ${startError}`}`;
@@ -192,8 +193,8 @@ const maxStartingMs = 300_000;
 function findUnhealthy({ container }: ContainerDetails, now: number | null): readonly CheckProblem[] {
   const { name, state, health, startedAt } = container;
   if (state !== 'running') return [];
-  const fix = `docker inspect --format "{{json .State.Health.Log}}" ${name}`;
-  const how = `docker inspect ${name}: State.Health`;
+  const fix = healthLogCommand(name);
+  const how = whereToInspect('health', name);
   if (health === 'unhealthy') return [{ level: 'bad', subject: name, text: 'the health check is failing', how, fix }];
   const age = now === null || startedAt === null ? 0 : now - startedAt;
   if (health !== 'starting' || age < maxStartingMs) return [];
@@ -207,7 +208,7 @@ function findMissingMemoryLimits({ stackState, machine, containers, engine }: Do
   if (withoutLimit.length === 0 || engine?.local === false || used < machine.memoryBytes * 0.75) return [];
   const names = formatList(withoutLimit.map(({ container }) => container.name));
   const text = `the stack uses ${formatBytes(used)} of the machine’s ${formatBytes(machine.memoryBytes)} of memory, and no limit is set for ${names}`;
-  return [{ level: 'warning', subject: null, text, how: 'docker inspect: HostConfig.Memory' }];
+  return [{ level: 'warning', subject: null, text, how: whereToInspect('memoryLimit') }];
 }
 
 /** Network modes in which a container deliberately has no network of its own. */
@@ -215,12 +216,12 @@ const noOwnNetworkMode = /^(host|none|container:.*)$/;
 /** The engines' default networks have no DNS aliases. */
 const defaultNetworkName = /^(bridge|podman)$/;
 
-function findDisconnected({ container, networks, pid, labels }: ContainerDetails): readonly CheckProblem[] {
+function findDisconnected({ container, networks, pid, origin }: ContainerDetails): readonly CheckProblem[] {
   const { name, service, network = '' } = container;
   if (noOwnNetworkMode.test(network)) return [];
-  if (pid === null || labels['com.docker.compose.service'] === undefined || service === null) return [];
+  if (pid === null || origin.replicaNumber === undefined || service === null) return [];
   const fix = `docker compose up --detach --force-recreate ${service}`;
-  const how = `docker inspect ${name}: NetworkSettings.Networks`;
+  const how = whereToInspect('networks', name);
   if (networks.length === 0) return [{ level: 'bad', subject: name, text: 'the container has no network', how, fix }];
   const isResolvable = networks.some((each) => defaultNetworkName.test(each.name) || each.aliases.includes(service));
   const text = `the container has lost its DNS alias "${service}" on ${formatList(networks.map((each) => each.name))}`;

@@ -1,6 +1,6 @@
 import { formatBytes, formatDuration, formatList, plural, sanitizeLine } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
-import { cidrsOverlap } from '../engine/compose/preflight-network.ts';
+import { cidrsOverlap } from '../platform/docker/compose/preflight-network.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import type { DoctorFacts, EngineFacts } from '../systems/kit/doctor-facts.ts';
 import { MiB } from '../systems/kit/metrics.ts';

@@ -1,5 +1,5 @@
 import { clip, plural } from '../base/format.ts';
-import { assignReplicaNames } from '../engine/replicas.ts';
+import { assignReplicaNames } from '../platform/replicas.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
 import { isCrashLooping } from '../systems/kit/facts-logs.ts';

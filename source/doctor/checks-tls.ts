@@ -2,8 +2,10 @@ import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { hostOfAddress } from '../base/members.ts';
 import { verifiesCertificate } from '../base/ssl-modes.ts';
-import { parseEngineHostname } from '../engine/address.ts';
-import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
+import { parseEngineHostname } from '../platform/address.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Endpoint, Platform } from '../platform/platform.ts';
 import { joinHostPort } from '../systems/find/ports.ts';
 import type { DoctorCheck } from '../systems/kit/check.ts';
 import type { UnverifiedConnection } from '../systems/kit/doctor-facts.ts';
@@ -26,7 +28,7 @@ export const unverifiedConnectionCheck: DoctorCheck = {
 
 /** Returns the member connections that cross a network without verifying the server's identity. */
 export function findUnverifiedConnections(
-  engine: Engine,
+  engine: Platform,
   access: readonly MemberAccess[],
   containers: readonly ContainerDetails[],
 ): readonly UnverifiedConnection[] {
@@ -48,7 +50,7 @@ export function findUnverifiedConnections(
 }
 
 /** Returns the remote address of a connection; null if it stays on this machine or uses an SSH or engine TLS tunnel. */
-function remoteAddress(engine: Engine, { member }: MemberAccess, { via, host, port }: Endpoint): string | null {
+function remoteAddress(engine: Platform, { member }: MemberAccess, { via, host, port }: Endpoint): string | null {
   if (via === 'ssh') return null;
   if (via === 'exec') {
     const isExposed = engine.address.startsWith('tcp://') && !isThisMachine(parseEngineHostname(engine.address) ?? '');

@@ -4,6 +4,7 @@ import { systems } from '../systems/systems.ts';
 import { containerChecks } from './checks-containers.ts';
 import { recurringLogLineCheck } from './checks-logs.ts';
 import { journalChecks, machineChecks } from './checks-machine.ts';
+import { orchestratorCheck } from './checks-orchestrator.ts';
 import { crashLoopChecks } from './checks-restarts.ts';
 import { unverifiedConnectionCheck } from './checks-tls.ts';
 
@@ -13,6 +14,7 @@ const systemChecks = await Promise.all(
 
 /** The checks based on what the members report, the containers' last log lines, and the fault journal. */
 export const stackChecks: readonly DoctorCheck[] = [
+  orchestratorCheck,
   ...systemChecks.flat(),
   ...crashLoopChecks,
   recurringLogLineCheck,
@@ -22,6 +24,8 @@ export const stackChecks: readonly DoctorCheck[] = [
 export const doctorChecks: readonly DoctorCheck[] = [
   ...machineChecks,
   unverifiedConnectionCheck,
-  ...containerChecks,
+  ...containerChecks.map(
+    (check): DoctorCheck => ({ ...check, find: (facts) => (facts.isOrchestrated ? [] : check.find(facts)) }),
+  ),
   ...stackChecks,
 ];

@@ -2,12 +2,13 @@ import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { StackError, toProblem } from '../base/errors.ts';
-import { readTextOrNull } from '../engine/address.ts';
-import type { ComposeProject } from '../engine/compose/compose.ts';
-import { createEngineCliRunners } from '../engine/setup/setup.ts';
-import { formatInstallInstructions } from '../engine/setup/setup-advice.ts';
-import { appendSystemDirsToPath, readMachineInfo } from '../engine/setup/setup-machine.ts';
-import type { ContainerDetails, Engine } from '../engine/types.ts';
+import { isKubernetesAddress, readTextOrNull } from '../platform/address.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { ComposeProject } from '../platform/docker/compose/compose.ts';
+import { createEngineCliRunners } from '../platform/docker/setup/setup.ts';
+import { formatInstallInstructions } from '../platform/docker/setup/setup-advice.ts';
+import { appendSystemDirsToPath, readMachineInfo } from '../platform/docker/setup/setup-machine.ts';
+import type { Platform } from '../platform/platform.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { DoctorFacts, MachineFacts } from '../systems/kit/doctor-facts.ts';
 import { numberOrNull } from '../systems/kit/fields.ts';
@@ -22,7 +23,7 @@ export type DoctorFactsDependencies = {
   readonly env: NodeJS.ProcessEnv;
   /** Null selects the stack with the most members. */
   readonly project: string | null;
-  readonly connect: () => Promise<Engine>;
+  readonly connect: () => Promise<Platform>;
   /** Returns the monitor's current state, or null if it has none yet. */
   readonly stackState: () => Promise<DoctorFacts['stackState']>;
   /** Loads the containers' Compose file, or the shipped file if there are no containers. @throws StackError if not found */
@@ -36,7 +37,7 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
   const blank = { ...emptyMemberFacts, engine: null, containers: [], compose: null };
   const factsWithoutEngine = async (error: unknown): Promise<DoctorFacts> => {
     const readFailures = ['the engine and its containers: no container engine is available'];
-    const noEngine = describeMissingEngine(error, dependencies.env);
+    const noEngine = describeMissingEngine(error, dependencies);
     return { ...blank, stackState: await pendingState, machine, noEngine, lastLogLines: {}, readFailures };
   };
   const opened = await dependencies.connect().catch((error: unknown) => error);
@@ -59,16 +60,23 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
 
 type EngineDependentFacts = Omit<DoctorFacts, 'stackState' | 'machine' | 'noEngine'>;
 
-async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): Promise<EngineDependentFacts> {
+async function readAll(engine: Platform, dependencies: DoctorFactsDependencies): Promise<EngineDependentFacts> {
   const all = await engine.list();
   const { topology, access } = await runStackDiscovery(engine, all, dependencies);
-  if (engine.membersFile !== undefined) {
-    const stackFacts = await readMemberAndLogFacts({ engine, access, details: [] });
-    const unverified = findUnverifiedConnections(engine, access, []);
-    return { ...stackFacts, engine: null, unverified, containers: [], compose: null };
-  }
   const names = new Set(topology.containers.map(({ name }) => name));
   const containers = all.filter(({ container }) => names.has(container.name));
+  if (engine.clientEnvironment === undefined) {
+    const stackFacts = await readMemberAndLogFacts({ engine, access, details: containers });
+    const unverified = findUnverifiedConnections(engine, access, containers);
+    return {
+      ...stackFacts,
+      engine: null,
+      unverified,
+      containers,
+      compose: null,
+      ...(engine.orchestrator && { isOrchestrated: true }),
+    };
+  }
   const unread: string[] = [];
   const stack = containers[0]?.container.project ?? dependencies.project;
   const project = await dependencies.compose(containers, stack).catch((error: unknown) => {
@@ -94,11 +102,15 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
 const composeUpCommand = ({ name, path, overrides }: ComposeProject): string =>
   `docker compose --project-name ${name} ${[path, ...overrides].map((each) => `--file ${each}`).join(' ')} up --detach`;
 
-const isEngine = (opened: unknown): opened is Engine =>
+const isEngine = (opened: unknown): opened is Platform =>
   typeof opened === 'object' && opened !== null && 'inspect' in opened;
 
-function describeMissingEngine(error: unknown, env: NodeJS.ProcessEnv): NonNullable<DoctorFacts['noEngine']> {
+function describeMissingEngine(
+  error: unknown,
+  { host, env }: DoctorFactsDependencies,
+): NonNullable<DoctorFacts['noEngine']> {
   const message = toProblem(error).message;
+  if (isKubernetesAddress(host)) return { message, advice: 'Check the context and your login with kubectl get pods.' };
   // Socket permission errors already include their remedy, and a wrong explicit address just needs to be replaced.
   if (error instanceof StackError && error.kind !== 'no-engine') return { message, advice: message };
   const machine = readMachineInfo(appendSystemDirsToPath(env));

@@ -6,14 +6,19 @@ type HintContext = { readonly report: Report; readonly findings: readonly Findin
 
 /** Suggests a short fix for a verdict reason, from the doctor's findings or else from the container's state. */
 export function suggestFixForReason(reason: Reason, { report, findings, allowsActions }: HintContext): string | null {
-  if (reason.system === 'engine') return engineRemedy(report.engine);
+  // On Kubernetes, these reasons name their own fix, and the commands below do not apply.
+  const isKubernetes = /^Kubernetes/.test(report.engine.version ?? '') || report.engine.code?.includes('kube') === true;
+  if (reason.system === 'engine') return isKubernetes ? null : engineRemedy(report.engine);
   const row = containerOf(reason, report);
   const names = new Set([reason.member, row?.name, row?.service].filter((name) => name !== undefined));
   const finding =
     findings.find(({ subject }) => subject !== null && names.has(subject)) ??
-    findings.find(({ subject, area }) => subject === null && area === reason.system && reason.member === undefined);
+    findings.find(
+      ({ subject, area, check }) =>
+        subject === null && check !== 'containers.kubernetes' && area === reason.system && reason.member === undefined,
+    );
   if (finding !== undefined) return `${finding.mend.split('\n').at(-1)?.trim()} (D)`;
-  return row === undefined ? null : knownRemedy(row, allowsActions, isShippedStack(report));
+  return row === undefined || isKubernetes ? null : knownRemedy(row, allowsActions, isShippedStack(report));
 }
 
 /** Suggests a fix for an engine problem. Returns null if the engine is connected but its containers cannot be read. */

@@ -1,5 +1,4 @@
 import { toProblem } from '../base/errors.ts';
-import { isShippedStackContainer } from '../engine/compose/shipped.ts';
 import type { ProbedMember } from '../model/by-system.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { CheckArea, Diagnosis, Doctor, DoctorCheck, Finding } from '../systems/kit/check.ts';
@@ -43,7 +42,7 @@ const hasStack = (facts: DoctorFacts): boolean =>
 
 /** Whether the stack is not the shipped one. False if there is no stack, so that fixes for the included stack are shown. */
 const isCustomStack = (facts: DoctorFacts): boolean =>
-  hasStack(facts) && !facts.containers.some(({ labels }) => isShippedStackContainer(labels));
+  hasStack(facts) && !facts.containers.some(({ origin }) => origin.isShipped);
 
 const severityOrder: Readonly<Record<Finding['level'], number>> = { bad: 0, warning: 1 };
 

@@ -1,19 +1,25 @@
 import { statfs } from 'node:fs/promises';
 import { StackError, toProblem } from '../base/errors.ts';
-import { readOomKillCount } from '../engine/cgroup.ts';
-import { type ComposeProject, findCompose } from '../engine/compose/compose.ts';
-import { servicesInProfile } from '../engine/compose/compose-file.ts';
-import { findContainerPublishingPort, isPortFree } from '../engine/compose/preflight.ts';
-import { findProcessListeningOn } from '../engine/compose/preflight-listener.ts';
-import { type EngineNetwork, parseEngineNetworks, readLocalRoutes } from '../engine/compose/preflight-network.ts';
-import { lastOutputLines, type RunSubprocess } from '../engine/run.ts';
-import { readStaleNatRules } from '../engine/stale-nat-rules.ts';
-import type { ContainerDetails, Engine } from '../engine/types.ts';
+import { lastOutputLines, type RunSubprocess } from '../base/run.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { readOomKillCount } from '../platform/docker/cgroup.ts';
+import { readEngineInfo } from '../platform/docker/cli-queries.ts';
+import { type ComposeProject, findCompose } from '../platform/docker/compose/compose.ts';
+import { servicesInProfile } from '../platform/docker/compose/compose-file.ts';
+import { findDriftedContainers, readStaleImages } from '../platform/docker/compose/drift.ts';
+import { findContainerPublishingPort, isPortFree } from '../platform/docker/compose/preflight.ts';
+import { findProcessListeningOn } from '../platform/docker/compose/preflight-listener.ts';
+import {
+  type EngineNetwork,
+  parseEngineNetworks,
+  readLocalRoutes,
+} from '../platform/docker/compose/preflight-network.ts';
+import { readStaleNatRules } from '../platform/docker/stale-nat-rules.ts';
+import type { Platform } from '../platform/platform.ts';
 import type { EngineFacts } from '../systems/kit/doctor-facts.ts';
-import { findDriftedContainers, readStaleImages } from './facts-engine-images.ts';
 
 export type EngineFactsDependencies = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   /** `run` runs any program; `cli` runs `docker` or `podman`. Both are configured for this engine. */
   readonly run: RunSubprocess;
   readonly cli: RunSubprocess;
@@ -55,7 +61,7 @@ export async function readEngineFacts(
     project === null ? [] : findDriftedContainers({ run, env, compose: await compose, project, containers });
   const [version, info, skew, networks, portsHeld, staleImages, drifted, foundCompose] = await Promise.all([
     readOrDefault('the engine’s version', engine.version(), ''),
-    readOrDefault('the engine’s system information', readEngineInfo(cli), unknownInfo),
+    readOrDefault('the engine’s system information', readEngineInfo(cli), { cgroup: null, dataFolder: null }),
     readOrDefault('the engine’s clock', engine.skew(), null),
     readOrDefault('the engine’s networks', readNetworks(cli), []),
     readOrDefault('ports', findHeldPorts(dependencies), []),
@@ -98,23 +104,6 @@ function countOomKills(containers: readonly ContainerDetails[]): EngineFacts['ou
     return [name, pid === null ? 0 : (readOomKillCount(id, pid) ?? 0)] as const;
   });
   return Object.fromEntries(kills.filter(([, count]) => count > 0));
-}
-
-type EngineInfo = { readonly cgroup: string | null; readonly dataFolder: string | null };
-const unknownInfo: EngineInfo = { cgroup: null, dataFolder: null };
-
-/** Reads `docker info` or `podman info`, whose fields differ. */
-async function readEngineInfo(cli: RunSubprocess): Promise<EngineInfo> {
-  const result = await cli(['info', '--format', '{{json .}}']);
-  if (result.exitCode !== 0) throw new StackError('rejected', lastOutputLines(result, 1));
-  const info: {
-    CgroupVersion?: string;
-    DockerRootDir?: string;
-    host?: { cgroupVersion?: string };
-    store?: { graphRoot?: string };
-  } = JSON.parse(result.stdout);
-  const cgroup = info.CgroupVersion ?? info.host?.cgroupVersion?.replace(/^v/, '');
-  return { cgroup: cgroup || null, dataFolder: info.DockerRootDir || info.store?.graphRoot || null };
 }
 
 async function readNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {

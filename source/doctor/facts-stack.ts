@@ -1,5 +1,7 @@
 import { formatList } from '../base/format.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { ExaminedMember } from '../systems/kit/connection.ts';
 import type { DoctorFacts, MemberFactsBySystem } from '../systems/kit/doctor-facts.ts';
@@ -11,7 +13,7 @@ import { systems } from '../systems/systems.ts';
 export type MemberAndLogFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLogLines' | 'readFailures'>;
 
 type StackFactsDependencies = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly access: readonly MemberAccess[];
   readonly details: readonly ContainerDetails[];
   readonly now?: () => number;
@@ -55,7 +57,7 @@ export async function readMemberAndLogFacts(dependencies: StackFactsDependencies
 
 /** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
 export async function readBrokenReplicaLogs(
-  engine: Engine,
+  engine: Platform,
   { stackState, containers }: Pick<DoctorFacts, 'stackState' | 'containers'>,
   readFailures: ReadFailureCollector,
 ): Promise<DoctorFacts['lastLogLines']> {

@@ -1,8 +1,9 @@
 import { formatList } from '../base/format.ts';
+import { relatedSystemNames } from '../systems/by-system.ts';
 import { type ExpectationOverrides, expectNewLeader, holdUntilRecovered } from '../systems/kit/drills/drill-support.ts';
 import { isNetworkDegradation } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillExpectation, MeasuredSystem, TargetSelector } from '../systems/kit/drills/types.ts';
-import { systems, systemTitle } from '../systems/systems.ts';
+import { systemTitle } from '../systems/systems.ts';
 import { drillSupportBySystem } from './drill-support.ts';
 import { measuredSystems, systemsInDrillOrder, writeSupportOf } from './measured-systems.ts';
 
@@ -24,7 +25,7 @@ const systemDrills: readonly Drill[] = systemsInDrillOrder().flatMap((name) =>
 const isNetworkOnly = ({ breaks }: Drill): boolean => breaks.every(({ fault }) => isNetworkDegradation(fault));
 
 /** The leader role of each system that accepts writes, in registration order. */
-const leaders = Object.keys(systems).flatMap((system) => {
+const leaders = relatedSystemNames.flatMap((system) => {
   const [role] = Object.keys(drillSupportBySystem.get(system)?.roles ?? {});
   return role === undefined || !measuredSystems().includes(system) ? [] : [{ system, role }];
 });

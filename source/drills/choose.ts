@@ -6,18 +6,23 @@ import { systems } from '../systems/systems.ts';
 import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { hostPartitionDrills, isCrossHostMemberPartition } from './host-partition.ts';
 import { measuredSystemOf, membersOf } from './measured-systems.ts';
-import { findRequestFault } from './request-faults.ts';
+import { isFaultSupported, orchestratorDrills } from './orchestrator/orchestrator-drills.ts';
+import { findRequestFault, needsContainer } from './request-faults.ts';
 import { findRoleDefinition, systemOfMemberName } from './targets.ts';
 
-/** Returns the drills that apply to this stack. A drill applies if the stack has every system that it targets or measures. */
+/** Returns the drills for which the stack has every system that they target or measure, and the platform every fault. */
 export function applicableDrills(state: StackState): readonly Drill[] {
   const has = (system: string | null) => system === null || membersOf(state.snapshot, system).length > 0;
-  const builtIn = drillCatalogue.filter((drill) => !isCrossHostMemberPartition(drill, state));
-  return [...builtIn, ...hostPartitionDrills(state)].filter((drill) =>
+  const isPossible = ({ breaks }: Drill) =>
+    breaks.every(({ fault }) =>
+      state.snapshot.engine.lacks?.includes('control') ? !needsContainer(fault) : isFaultSupported(fault, state),
+    );
+  const builtIn = drillCatalogue.filter((drill) => isPossible(drill) && !isCrossHostMemberPartition(drill, state));
+  return [...builtIn, ...hostPartitionDrills(state), ...orchestratorDrills(state)].filter((drill) =>
     drill.breaks.every(({ fault, target }) => {
       const system = typeof target === 'string' ? findRoleDefinition(target).system : null;
       const requestSystem = findRequestFault(fault.kind)?.system ?? null;
-      return has(requestSystem) && has(system) && (system === null || has(measuredSystemOf(system)));
+      return has(requestSystem) && has(system) && (system === null || has(measuredSystemOf(system, state.snapshot)));
     }),
   );
 }
@@ -42,7 +47,7 @@ function targetAtMember(drill: Drill, name: string, state: StackState): Drill {
     throw new StackError('usage.fixed-target', `"${drill.id}" cannot target a named member (drills that can: ${ids})`);
   }
   const system = systemOfMemberName(name, state);
-  const measuredSystem = system === null ? null : measuredSystemOf(system);
+  const measuredSystem = system === null ? null : measuredSystemOf(system, state.snapshot);
   if (measuredSystem === null) {
     const names = Object.keys(systems).flatMap((key) => membersOf(state.snapshot, key).map((member) => member.name));
     throw new StackError('usage.unknown-member', `unknown member "${name}" (valid: ${names.join(', ')})`);

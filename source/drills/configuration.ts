@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { redactShellCommand } from '../base/redact/arguments.ts';
 import { mentionsSecret } from '../base/redact/secret-words.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { isUnknownRecord } from '../systems/kit/fields.ts';

@@ -2,11 +2,12 @@ import { basename, extname } from 'node:path';
 import type { HealthCheckedApp } from '../base/app.ts';
 import { type ErrorCode, StackError } from '../base/errors.ts';
 import { didYouMeanSuffix } from '../base/nearest.ts';
-import { parseUserYaml, quoteForMessage, type YamlPath } from '../engine/files/document.ts';
-import { validateYamlDocument } from '../engine/files/validate.ts';
-import { readText } from '../engine/text-file.ts';
+import { parseUserYaml, quoteForMessage, type YamlPath } from '../config/files/document.ts';
+import { validateYamlDocument } from '../config/files/validate.ts';
+import { readText } from '../config/text-file.ts';
 import type { StackState } from '../model/view.ts';
 import { systemNames } from '../systems/by-system.ts';
+import { removesPod } from '../systems/kit/drills/fault-kinds.ts';
 import type {
   Drill,
   DrillExpectation,
@@ -22,6 +23,7 @@ import { findDrill } from './choose.ts';
 import { emptyDrillFacts } from './facts.ts';
 import { type DrillFileFault, type DrillFileStep, drillFileSchema, type WaitCondition } from './file/schema.ts';
 import { measuredSystemOf, measuredSystems, membersOf } from './measured-systems.ts';
+import { orchestratorDrillIds } from './orchestrator/orchestrator-drills.ts';
 import { adaptDrillToStack } from './plan.ts';
 import { findRequestFault } from './request-faults.ts';
 import { findRoleDefinition, roleSelectors, systemOfMemberName } from './targets.ts';
@@ -96,7 +98,7 @@ function toStep(entry: DrillFileStep, sequence: string, number: number, context:
 function parseDrillId(typed: string, { fail }: ParseContext): string {
   const [name = '', ...member] = typed.split(':');
   const known = drillCatalogue.map(({ id }) => id);
-  if (!known.includes(name.toLowerCase()))
+  if (!known.includes(name.toLowerCase()) && !orchestratorDrillIds().includes(name.toLowerCase()))
     fail(['drill'], `unknown drill ${quoteForMessage(name)}${didYouMeanSuffix(name, known)}`, 'usage.unknown-drill');
   return [name.toLowerCase(), ...member].join(':');
 }
@@ -133,21 +135,23 @@ function customDrill(entry: BreakEntry, sequence: string, number: number, contex
       : entry.break.map((fault, index) => toInjection(fault, childContext(context, 'break', index)));
   const limits = entry.expect ?? {};
   const byRole = breaks.flatMap(({ target }) =>
-    typeof target === 'string' ? [measuredSystemOf(findRoleDefinition(target).system)] : [],
+    typeof target === 'string' ? [measuredSystemOf(findRoleDefinition(target).system, {})] : [],
   );
   const explicit = measuredSystems().filter((system) => system in limits || byRole.includes(system));
   const state = context.stack?.stackState;
   const byMember = breaks.flatMap(({ target }) =>
     typeof target === 'string' || state === undefined
       ? []
-      : [measuredSystemOf(systemOfMemberName(target.member, state) ?? '')],
+      : [measuredSystemOf(systemOfMemberName(target.member, state) ?? '', state.snapshot)],
   );
   const measured = explicit.length > 0 ? explicit : measuredSystems().filter((system) => byMember.includes(system));
   if (measured.length === 0 && state !== undefined) {
     context.fail(['break'], 'cannot determine which system to measure for this target; add a system under "expect"');
   }
   const beyondTolerance = entry['beyond-tolerance'] ?? false;
-  const hold = entry.hold ?? (breaks.some(({ fault }) => findRequestFault(fault.kind) === null) ? 'recovered' : 'none');
+  const hold =
+    entry.hold ??
+    (breaks.some(({ fault }) => findRequestFault(fault.kind) === null && !removesPod(fault)) ? 'recovered' : 'none');
   return {
     id: `${slug(sequence)}-${number}`,
     label: `step ${number}`,

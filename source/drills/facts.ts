@@ -1,10 +1,15 @@
 import process from 'node:process';
-import type { Engine, MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { Orchestrator } from '../platform/orchestrator.ts';
+import type { Platform } from '../platform/platform.ts';
+import { requireCapability } from '../platform/platform.ts';
 import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './drill-support.ts';
 import { hasNetem } from './faults/fault-network.ts';
-import { isAbandonedEntry, isLedgerCleanupEntry } from './journal/heal.ts';
+import { isAbandonedEntry } from './journal/heal.ts';
 import { isEntryOnEngine, type Journal } from './journal/journal.ts';
+import { isLedgerCleanupEntry } from './journal/journal-entry.ts';
+import { requestFaultNames } from './request-faults.ts';
 
 export const emptyDrillFacts: DrillFacts = { netem: null, remote: null, journal: [], running: null };
 
@@ -27,6 +32,7 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   });
   return {
     ...Object.assign({}, ...systemFacts),
+    ...(engine.orchestrator && { forbidden: await findForbiddenFaults(engine.orchestrator) }),
     netem: before.netem,
     remote: engine.local ? null : engine.machine.name,
     journal: entries.filter((_, index) => isAbandoned[index]),
@@ -34,15 +40,22 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   };
 }
 
+async function findForbiddenFaults({
+  status,
+  missingPermissions,
+}: Orchestrator): Promise<Readonly<Record<string, string>>> {
+  const kinds = [...status().faults, ...requestFaultNames()];
+  const missing = await Promise.all(kinds.map(missingPermissions));
+  return Object.fromEntries(kinds.flatMap((kind, index) => (missing[index] == null ? [] : [[kind, missing[index]]])));
+}
+
 /** Checks whether the engine's kernel supports netem, using a sidecar of a running member. Needs the helper image. */
-export async function detectNetemSupport(engine: Engine, project: string): Promise<boolean | null> {
+export async function detectNetemSupport(engine: Platform, project: string): Promise<boolean | null> {
   const running = (await engine.list()).find(
     ({ container }) =>
-      container.project === project &&
-      container.state === 'running' &&
-      engine.swarm?.refusal(container.id, 'delay') == null,
+      container.project === project && container.state === 'running' && engine.refusal?.(container.id, 'delay') == null,
   );
-  return running === undefined ? null : hasNetem(engine.control, running.container.id, project);
+  return running === undefined ? null : hasNetem(requireCapability(engine, 'control'), running.container.id, project);
 }
 
 /** Reads fast-changing facts just before the fault is injected, for the systems that the plan covers. */

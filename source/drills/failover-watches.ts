@@ -1,5 +1,5 @@
 import type { PushNotification } from '../base/events.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { FailoverSignal, MeasuredSystem } from '../systems/kit/drills/types.ts';
 import { systemByName } from '../systems/systems.ts';
 

@@ -1,4 +1,5 @@
-import type { ClockSkew, Engine, EngineEvent } from '../engine/types.ts';
+import type { ContainerEvent, ContainerEventType } from '../platform/container.ts';
+import type { ClockSkew, Platform } from '../platform/platform.ts';
 
 /** Converts epoch ms to monotonic ms. `skewMs` is how far the clock that produced `epochMs` is ahead of the local clock. */
 export const epochToMonotonicMs = (epochMs: number, skewMs = 0): number =>
@@ -15,18 +16,23 @@ export type InjectionEventWatch = {
   /** How far the engine's clock is ahead of ours, in ms; 0 if it is the same clock. Valid after `ready`. */
   skewMs(): number;
   /**
-   * Waits for the container's first event with one of `actions` since `sinceEpochMs` (by the local clock). Resolves
+   * Waits for the container's first event with one of `types` since `sinceEpochMs` (by the local clock). Resolves
    * with the event's time by the engine's clock, or with null after `waitMs`.
    */
-  timeOf(containerId: string, actions: readonly string[], sinceEpochMs: number, waitMs: number): Promise<number | null>;
+  timeOf(
+    containerId: string,
+    types: readonly ContainerEventType[],
+    sinceEpochMs: number,
+    waitMs: number,
+  ): Promise<number | null>;
   close(): void;
 };
 
 /** Buffers the engine's container events, so that a fault is timestamped by its event rather than by our API call. */
-export function watchInjectionEvents(engine: Pick<Engine, 'events' | 'skew'>): InjectionEventWatch {
+export function watchInjectionEvents(engine: Pick<Platform, 'events' | 'skew'>): InjectionEventWatch {
   const closing = new AbortController();
   const waiters = new Set<() => void>();
-  const events: EngineEvent[] = [];
+  const events: ContainerEvent[] = [];
   let skew: ClockSkew = { ms: 0, halfTripMs: 0 };
 
   const listening = new Promise<void>((onOpen, onError) => {
@@ -49,7 +55,7 @@ export function watchInjectionEvents(engine: Pick<Engine, 'events' | 'skew'>): I
   return {
     ready,
     skewMs: () => skew.ms,
-    timeOf: (containerId, actions, sinceEpochMs, waitMs) =>
+    timeOf: (containerId, types, sinceEpochMs, waitMs) =>
       new Promise((resolve) => {
         const settle = (at: number | null): void => {
           clearTimeout(timer);
@@ -59,7 +65,7 @@ export function watchInjectionEvents(engine: Pick<Engine, 'events' | 'skew'>): I
         const checkEvents = (): void => {
           const since = sinceEpochMs + skew.ms - skew.halfTripMs - slackMs;
           const found = events.find(
-            (event) => event.containerId === containerId && event.at >= since && actions.includes(event.action),
+            (event) => event.containerId === containerId && event.at >= since && types.includes(event.type),
           );
           if (found !== undefined) settle(found.at);
         };

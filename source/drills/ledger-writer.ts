@@ -1,4 +1,4 @@
-import { startCountdown } from '../base/countdown.ts';
+import { startCountdown, withTimeout } from '../base/wait.ts';
 import type { LedgerConnection, LedgerStore, WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
 import { errorMessageOf } from '../systems/kit/failures.ts';
 import type { MutableWriteAttempt, WriteAttemptLog } from './ledger-attempts.ts';
@@ -10,6 +10,16 @@ const backoffIntervalMs = { primary: 2000, old: 5000 };
  * leader may never be answered, and waiting for its timeout would inflate the measured outage.
  */
 const unblockAfterMs = 150;
+/**
+ * A port-forward reports a closed connection one second late (containerd, sandbox_portforward_linux.go), and Sentinel
+ * closes the connections of the replica that it promotes. So a check is repeated on a new connection once it has taken
+ * `factor` times as long as the previous one.
+ */
+const overdueCheck = { factor: 3, minMs: 40 };
+/** Less than `unblockAfterMs`, to make up for the time that it takes to open a port-forward. */
+const forwardedProxyUnblockMs = 90;
+/** Each port-forward costs the API server a TLS handshake, so a member that refuses one is not tried on every tick. */
+const forwardedRetryMs = 150;
 
 export type LedgerWriter = {
   readonly member: string;
@@ -25,6 +35,7 @@ export type LedgerWriter = {
 type WriterOptions = {
   readonly store: LedgerStore;
   readonly member: string;
+  readonly isPortForwarded: boolean;
   readonly timeoutMs: number;
   readonly attemptLog: WriteAttemptLog;
 };
@@ -33,7 +44,8 @@ type WriterOptions = {
  * Writes to one member over one connection, one operation at a time unless one hangs. Each turn attempts a write if the
  * member is believed to be writable, and otherwise checks whether it has become writable.
  */
-export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: WriterOptions): LedgerWriter {
+export function openLedgerWriter(options: WriterOptions): LedgerWriter {
+  const { store, member, isPortForwarded, timeoutMs, attemptLog } = options;
   const stopping = new AbortController();
   const running = new Set<Promise<void>>();
   let current: LedgerConnection | null = null;
@@ -48,17 +60,25 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
   let writable = false;
   let isOldPrimary = false;
   let hung = { consecutive: 0, at: 0 };
+  let lastCheckMs = timeoutMs;
+  let retryAt = 0;
 
   const drop = (connection = current) => {
     connection?.close();
     if (connection === current) current = null;
   };
-  /** After `unblockAfterMs`, lets the next turn start without waiting for this one. */
-  const scheduleUnblock = (connection: LedgerConnection, free: () => void) =>
+  /** After `afterMs`, lets the next turn start without waiting for this one. */
+  const scheduleUnblock = (connection: LedgerConnection, free: () => void, afterMs = unblockAfterMs) =>
     setTimeout(() => {
       if (current === connection) current = null;
       free();
-    }, unblockAfterMs);
+    }, afterMs);
+  const scheduleCheckUnblock = (connection: LedgerConnection, free: () => void, isFresh: boolean) => {
+    if (store.isProxy)
+      return scheduleUnblock(connection, free, isPortForwarded ? forwardedProxyUnblockMs : unblockAfterMs);
+    if (!isPortForwarded || isFresh) return undefined;
+    return scheduleUnblock(connection, free, Math.max(overdueCheck.minMs, overdueCheck.factor * lastCheckMs));
+  };
   const begin = (work: Promise<void>) => {
     running.add(work);
     work.finally(() => running.delete(work));
@@ -71,7 +91,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
   function turn(): boolean {
     if (stopping.signal.aborted) return false;
     if (noTimeoutConnection !== null && !isNoTimeoutBusy) begin(turnWithoutTimeout(noTimeoutConnection));
-    if (busy !== null || isBackingOff()) return false;
+    if (busy !== null || isBackingOff() || performance.now() < retryAt) return false;
     if (current?.isDead()) drop();
     // Once another member accepts writes, an unreachable member is no longer assumed to be the primary.
     if (current === null && attemptLog.isSuperseded(member)) writable = false;
@@ -93,11 +113,14 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
     const connection = current ?? store.connect(member);
     current = connection;
     if (fresh || attempt === null) {
-      const unblockTimer = store.isProxy ? scheduleUnblock(connection, free) : undefined;
+      const unblockTimer = scheduleCheckUnblock(connection, free, fresh);
+      const checkedAt = performance.now();
       try {
         writable = await withDeadline(connection.check(), deadline);
+        if (!fresh) lastCheckMs = performance.now() - checkedAt;
       } catch (error) {
         drop(connection);
+        if (fresh && isPortForwarded && !store.isProxy) retryAt = performance.now() + forwardedRetryMs;
         if (attempt !== null) attemptLog.end(attempt, { outcome: 'failed', why: `not sent: ${errorMessageOf(error)}` });
         return;
       } finally {
@@ -107,9 +130,12 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
       if (writable) {
         if (store.isProxy && (current === null || !verified.has(current))) current = connection;
         verified.add(connection);
+        // Opening a port-forward may use up the time, and a write that times out would cost the connection.
+        if (isPortForwarded) deadline = performance.now() + timeoutMs;
       }
       if (!writable && !isOldPrimary) {
         if (store.isProxy) dropReadOnlyConnection(connection);
+        else if (connection !== current) connection.close();
         if (attempt !== null) attemptLog.end(attempt, { outcome: 'failed', why: 'not sent: read-only member' });
         return;
       }
@@ -227,10 +253,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
 const minTimeoutMs = 50;
 
 /** Settles like `work`, or rejects at the deadline. The work itself continues until its connection is closed. */
-function withDeadline<T>(work: Promise<T>, deadline: number): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const left = Math.max(minTimeoutMs, deadline - performance.now());
-    const stop = startCountdown(left, () => reject(new Error('no answer before the timeout')));
-    work.then(resolve, reject).finally(stop);
+const withDeadline = <T>(work: Promise<T>, deadline: number): Promise<T> =>
+  withTimeout(work, Math.max(minTimeoutMs, deadline - performance.now()), () => {
+    throw new Error('no answer before the timeout');
   });
-}

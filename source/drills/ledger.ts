@@ -7,7 +7,15 @@ import { openLedgerWriter } from './ledger-writer.ts';
 export function createLedger(store: LedgerStore, options: LedgerOptions): Ledger {
   const { access, run, perSecond, timeoutMs, maxAttempts } = options;
   const attemptLog = createWriteAttemptLog(run, maxAttempts);
-  const writers = access.map(({ member }) => openLedgerWriter({ store, member: member.name, timeoutMs, attemptLog }));
+  const writers = access.map(({ member, endpoint }) =>
+    openLedgerWriter({
+      store,
+      member: member.name,
+      isPortForwarded: endpoint?.via === 'port-forward',
+      timeoutMs,
+      attemptLog,
+    }),
+  );
   let timer: NodeJS.Timeout | null = null;
   let next = 0;
 

@@ -1,14 +1,22 @@
 import { StackError } from '../base/errors.ts';
-import type { Engine, MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { Platform } from '../platform/platform.ts';
 import type { LedgerStore } from '../systems/kit/drills/ledger-store.ts';
-import type { Ledger, LedgerOptions, MeasuredSystem } from '../systems/kit/drills/types.ts';
+import type { DrillPlan, Ledger, LedgerOptions, MeasuredSystem } from '../systems/kit/drills/types.ts';
 import { createLedger } from './ledger.ts';
-import { backendSystemOf, proxyWriteSupportOf, writeSupportOf } from './measured-systems.ts';
+import { backendSystemOf, measuredSystems, proxyWriteSupportOf, writeSupportOf } from './measured-systems.ts';
 
 /** Creates a system's ledger, using only that system's members from `access`. Does not connect yet. */
 export async function openLedger(system: MeasuredSystem, options: LedgerOptions): Promise<Ledger> {
-  const access = reachableMembersOf(system, options.access);
-  return createLedger(await openStore(system, options.run, access), { ...options, access });
+  const access = [...reachableMembersOf(system, options.access)];
+  const ledger = createLedger(await openStore(system, options.run, access), { ...options, access });
+  return { ...ledger, relocate: (now) => replaceInPlace(access, reachableMembersOf(system, now)) };
+}
+
+/** A store looks a member up in its list for each new connection. */
+function replaceInPlace(access: MemberAccess[], now: readonly MemberAccess[]): void {
+  for (const [index, old] of access.entries())
+    access[index] = now.find(({ member }) => member.name === old.member.name) ?? old;
 }
 
 /**
@@ -17,10 +25,11 @@ export async function openLedger(system: MeasuredSystem, options: LedgerOptions)
  */
 export async function openLedgerThroughProxy(
   proxy: MeasuredSystem,
-  options: LedgerOptions & { readonly engine: Engine },
+  options: LedgerOptions & { readonly engine: Platform },
 ): Promise<Ledger | null> {
   const { engine } = options;
-  const direct = reachableMembersOf(backendSystemOf(proxy), options.access);
+  const backend = backendIn(proxy, options.access);
+  const direct = reachableMembersOf(backend, options.access);
   const containers = await engine.list();
   const proxies = options.access.flatMap((access) => {
     const details = containers.find(({ container }) => container.name === access.member.container);
@@ -28,16 +37,36 @@ export async function openLedgerThroughProxy(
   });
   const access = (await proxyWriteSupportOf(proxy)?.connections(proxies, direct)) ?? [];
   if (access.length === 0) return null;
-  const run = ledgerRunIdOf(proxy, options.run);
-  const proxyStore = await openStore(proxy, run, access);
-  const database = await proxyStore.database?.();
-  const backendStore = await openStore(proxy, run, inDatabase(direct, database));
-  const ledger = createLedger(
-    { ...backendStore, system: proxy, isMultiWriter: true, isProxy: true, connect: proxyStore.connect },
-    { ...options, access },
-  );
-  return database === undefined ? ledger : { ...ledger, database };
+  return openIndirectLedger(proxy, backend, { ...options, run: ledgerRunIdOf(proxy, options.run), access }, direct);
 }
+
+/** Creates a ledger that writes through `options.access`, and reads back from the `direct` members of `backend`. */
+export async function openIndirectLedger(
+  system: MeasuredSystem,
+  backend: MeasuredSystem,
+  options: LedgerOptions,
+  direct: readonly MemberAccess[],
+): Promise<Ledger> {
+  const { run, access } = options;
+  const proxyStore = await openStore(system, run, access);
+  // Either request also proves that the route works.
+  const database = await (proxyStore.database?.() ?? proxyStore.durability().then(() => undefined));
+  const stored = [...inDatabase(direct, database)];
+  const backendStore = await openStore(system, run, stored);
+  const ledger = createLedger(
+    { ...backendStore, system, isMultiWriter: true, isProxy: true, connect: proxyStore.connect },
+    options,
+  );
+  const relocate = (now: readonly MemberAccess[]) =>
+    replaceInPlace(stored, inDatabase(reachableMembersOf(backend, now), database));
+  return { ...ledger, relocate, ...(database !== undefined && { database }) };
+}
+
+const backendIn = (proxy: MeasuredSystem, access: readonly MemberAccess[]): MeasuredSystem =>
+  backendSystemOf(
+    proxy,
+    Object.groupBy(access, ({ member }) => member.system),
+  );
 
 const inDatabase = (access: readonly MemberAccess[], database: string | undefined): readonly MemberAccess[] =>
   access.map((item) =>
@@ -65,20 +94,41 @@ async function openStore(system: MeasuredSystem, run: string, access: readonly M
 }
 
 /** Returns the system's members that have an address to connect to. The others receive no writes. */
-const reachableMembersOf = (system: MeasuredSystem, access: readonly MemberAccess[]): readonly MemberAccess[] =>
+export const reachableMembersOf = (system: MeasuredSystem, access: readonly MemberAccess[]): readonly MemberAccess[] =>
   access.filter((item) => item.member.system === system && (item.postgres ?? item).endpoint !== null);
 
 /** Returns the proxy's ledger, or the reason why the proxy cannot be measured. The drill runs in either case. */
-export async function tryOpenProxyLedger(
+async function tryOpenProxyLedger(
   ...[system, options]: Parameters<typeof openLedgerThroughProxy>
 ): Promise<Ledger | string> {
   try {
     return (
       (await openLedgerThroughProxy(system, options)) ??
-      `found no way to write to ${backendSystemOf(system)} through it`
+      `found no way to write to ${backendIn(system, options.access)} through it`
     );
   } catch (error) {
     if (error instanceof StackError) return error.message;
     throw error;
   }
+}
+
+/** Opens a ledger for each system that the drill measures. A proxy that cannot be measured is left out. */
+export async function openLedgers(
+  plan: DrillPlan,
+  options: LedgerOptions & { readonly engine: Platform },
+  onClose: (close: () => void) => void,
+  onUnmeasured: (text: string) => void,
+): Promise<readonly Ledger[]> {
+  const ledgers: Ledger[] = [];
+  for (const system of measuredSystems().filter((each) => plan.drill.expects[each] !== undefined)) {
+    const isProxy = proxyWriteSupportOf(system) !== null;
+    const ledger = await (isProxy ? tryOpenProxyLedger(system, options) : openLedger(system, options));
+    if (typeof ledger === 'string') {
+      onUnmeasured(`${system} is not measured: ${ledger}`);
+      continue;
+    }
+    ledgers.push(ledger);
+    onClose(() => ledger.close());
+  }
+  return ledgers;
 }

@@ -1,33 +1,43 @@
 import type { Member, SystemName as Name } from '../base/topology.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
+import { relatedDependenciesOf } from '../systems/by-system.ts';
 import type { MeasuredSystem } from '../systems/kit/drills/types.ts';
 import type { DirectWriteSupport, ProxyWriteSupport, System, SystemTypes } from '../systems/system.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';
 
+/** Anything that has a value for each system that is present, such as a snapshot, a report or a drill's expectations. */
+type PresentSystems = { readonly [System in Name]?: unknown };
+
 /** Returns the system that stores the writes: the backend of a proxy, or else the system itself. */
-export const backendSystemOf = (system: MeasuredSystem): MeasuredSystem =>
-  systemByName(system)?.writes?.backend ?? system;
+export function backendSystemOf(system: MeasuredSystem, present: PresentSystems): MeasuredSystem {
+  const backends = systemByName(system)?.writes?.backends;
+  return backends?.find((name) => present[name] != null) ?? backends?.[0] ?? system;
+}
 
 /** Returns how a proxy forwards writes, or null if the system is not a proxy. */
 export function proxyWriteSupportOf(system: MeasuredSystem): ProxyWriteSupport | null {
   const writes = systemByName(system)?.writes;
-  return writes?.backend === undefined ? null : writes;
+  return writes?.backends === undefined ? null : writes;
 }
 
-/** Returns the write configuration of the system, or of its backend if it is a proxy. */
+/** Returns the write configuration of the system, or of its first backend if it is a proxy: all its backends are written to alike. */
 export function writeSupportOf(system: MeasuredSystem): DirectWriteSupport {
-  const writes = systemByName(backendSystemOf(system))?.writes;
-  if (writes === undefined || writes.backend !== undefined) throw new Error(`${system} does not accept writes`);
+  const writes = systemByName(backendSystemOf(system, {}))?.writes;
+  if (writes === undefined || writes.backends !== undefined) throw new Error(`${system} does not accept writes`);
   return writes;
 }
 
 /** Returns the report heading for a measured system, which names the component that receives the writes. */
-export const writeTargetTitleOf = (system: MeasuredSystem): string => {
+export const writeTargetTitleOf = (
+  system: MeasuredSystem,
+  measured: readonly { readonly system: string }[],
+): string => {
+  const present = Object.groupBy(measured, (each) => each.system);
   const title = systemTitle(system);
   return proxyWriteSupportOf(system) === null
     ? (writeSupportOf(system).writerName ?? title)
-    : `${title}, in front of ${systemTitle(backendSystemOf(system))}`;
+    : `${title}, in front of ${systemTitle(backendSystemOf(system, present))}`;
 };
 
 /**
@@ -43,7 +53,9 @@ export function systemsInDrillOrder(): readonly string[] {
     .map(([name]) => name);
   const names = writableSystems.flatMap((writableSystem) => [
     writableSystem,
-    ...all.flatMap(([name]) => (name !== writableSystem && measuredSystemOf(name) === writableSystem ? name : [])),
+    ...all.flatMap(([name, { writes }]) =>
+      measuredSystemOf(name, {}) === writableSystem ? [...(writes?.backends ?? []), name] : [],
+    ),
   ]);
   return [...new Set([...names, ...all.map(([name]) => name)])];
 }
@@ -52,8 +64,8 @@ export const measuredSystems = (): readonly MeasuredSystem[] =>
   systemsInDrillOrder().filter((system) => systemByName(system)?.writes !== undefined);
 
 /** Returns the system to write to when testing `system`: itself, its backend, or one that depends on it. Null if none. */
-export function measuredSystemOf(system: string): MeasuredSystem | null {
-  if (systemByName(system)?.writes !== undefined) return backendSystemOf(system);
+export function measuredSystemOf(system: string, present: PresentSystems): MeasuredSystem | null {
+  if (systemByName(system)?.writes !== undefined) return backendSystemOf(system, present);
   const dependent = Object.entries<System>(systems).find(
     ([, { dependsOn, writes }]) => dependsOn?.some((name) => name === system) && writes?.ledger,
   );
@@ -61,8 +73,8 @@ export function measuredSystemOf(system: string): MeasuredSystem | null {
 }
 
 /** Returns the systems that must be healthy for a failover: `system`, its dependencies, and `measuredSystemOf(system)`. */
-export function systemsNeededForFailover(system: string): readonly string[] {
-  return [system, ...(systemByName(system)?.dependsOn ?? []), measuredSystemOf(system)].filter((name) => name !== null);
+export function systemsNeededForFailover(system: string, present: PresentSystems): readonly string[] {
+  return [system, ...relatedDependenciesOf(system), measuredSystemOf(system, present)].filter((name) => name !== null);
 }
 
 /** Returns a system's members in the snapshot. Empty if the stack does not have the system. */

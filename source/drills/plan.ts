@@ -12,6 +12,7 @@ import { drillSupportBySystem } from './drill-support.ts';
 import { hostPartitionDrills } from './host-partition.ts';
 import { reasonCodes, reasonIf, reasonTexts } from './judge.ts';
 import { backendSystemOf, measuredSystems, membersOf, systemReportOf } from './measured-systems.ts';
+import { orchestratorDrills } from './orchestrator/orchestrator-drills.ts';
 import { faultToleranceOf, findUnmetPreconditions } from './precondition.ts';
 import { predictDowntime } from './prediction.ts';
 import { extendRecoveryTarget } from './report/limits.ts';
@@ -40,8 +41,9 @@ export function planDrill(drill: Drill, state: StackState, facts: DrillFacts): D
   };
 }
 
-/** In a multi-host stack, returns the names of the hosts where a fault is injected. */
+/** In a multi-host stack, returns the names of the hosts where a fault is injected. A cluster goes by its context instead. */
 function targetHosts(breaks: DrillPlan['breaks'], { snapshot }: StackState): string {
+  if (snapshot.engine.orchestrator !== undefined) return '';
   const targeted = new Set(breaks.flatMap(({ targets }) => targets.map(({ container }) => container)));
   return [...new Set(snapshot.containers.flatMap(({ name, host }) => (targeted.has(name) ? (host ?? []) : [])))].join();
 }
@@ -70,18 +72,19 @@ export function findStalePlanReasons(planned: DrillPlan, now: DrillPlan): readon
 
 /** Adapts a drill to the live stack: the systems it can measure, their guarantees, and what the kernel supports. Idempotent. */
 export function adaptDrillToStack(drill: Drill, state: StackState, facts: DrillFacts): Drill {
-  // Recompute host partitions, because the leaders on a host change between runs.
-  let adapted = hostPartitionDrills(state).find(({ id }) => id === drill.id) ?? drill;
+  // Recompute the drills for a host, because the leaders on a host change between runs.
+  let adapted =
+    [...hostPartitionDrills(state), ...orchestratorDrills(state)].find(({ id }) => id === drill.id) ?? drill;
   for (const { adapt } of drillSupportBySystem.values()) adapted = adapt?.(adapted, state, facts) ?? adapted;
   const expects: Record<MeasuredSystem, DrillExpectation> = {};
   for (const system of measuredSystems()) {
     if (membersOf(state.snapshot, system).length === 0) continue;
     const ownExpectation = adapted.expects[system];
-    const backendExpectation = expects[backendSystemOf(system)];
+    const backendExpectation = expects[backendSystemOf(system, state.snapshot)];
     if (ownExpectation !== undefined) expects[system] = extendRecoveryTarget(ownExpectation, drill.limits?.[system]);
     // A proxy inherits its backend's expectation, except for the leader change, which is checked on the backend.
     else if (backendExpectation !== undefined)
       expects[system] = extendRecoveryTarget({ ...backendExpectation, change: 'either' }, drill.limits?.[system]);
   }
-  return { ...adapted, expects };
+  return { ...adapted, expects, ...(drill.limits && { limits: drill.limits }) };
 }

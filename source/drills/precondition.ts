@@ -1,7 +1,8 @@
-import { formatList, plural } from '../base/format.ts';
+import { formatList, plural, sanitizeLine } from '../base/format.ts';
+import { platformTitleOf } from '../model/snapshot.ts';
 import type { StackState } from '../model/view.ts';
 import { ambiguousClusterMessage } from '../stack/clusters.ts';
-import { makesMemberUnavailable } from '../systems/kit/drills/fault-kinds.ts';
+import { makesMemberUnavailable, removesPod } from '../systems/kit/drills/fault-kinds.ts';
 import type {
   Drill,
   DrillFacts,
@@ -16,7 +17,9 @@ import { drillSupportBySystem } from './drill-support.ts';
 import { isCrossHostMemberPartition } from './host-partition.ts';
 import { reasonIf } from './judge.ts';
 import { membersOf, systemReportOf, systemsNeededForFailover } from './measured-systems.ts';
-import { findRequestFault } from './request-faults.ts';
+import { isFaultSupported } from './orchestrator/orchestrator-drills.ts';
+import { leaderOf } from './recovery.ts';
+import { findRequestFault, needsContainer } from './request-faults.ts';
 import { findRoleDefinition, systemOfMemberName } from './targets.ts';
 
 /** The number of verdict reasons quoted per system. The rest are shown in the TUI anyway. */
@@ -33,8 +36,13 @@ export function findUnmetPreconditions(
   const ambiguity = ambiguousClusterMessage(state.report, involved);
   const obstacles = involved.flatMap((system) => drillSupportBySystem.get(system)?.blockers?.(state) ?? []);
   const blockers = [
-    ...reasonIf(state.snapshot.engine.state !== 'connected', 'no-engine', noEngineText),
+    ...reasonIf(
+      state.snapshot.engine.state !== 'connected',
+      'no-engine',
+      `${platformTitleOf(state.snapshot.engine)} ${noEngineText}`,
+    ),
     ...reasonIf(ambiguity !== null, 'precondition.ambiguous-cluster', ambiguity ?? ''),
+    ...drill.breaks.flatMap(({ fault }) => platformBlockers(fault, state, facts)),
     ...concurrentRunBlockers(facts),
     ...journalBlockers(facts),
     ...involved.flatMap((system) => verdictBlockers(system, state)),
@@ -45,19 +53,51 @@ export function findUnmetPreconditions(
     ),
     ...breaks.flatMap(({ fault, targets }) => targets.flatMap((target) => containerBlockers(target, fault, state))),
     ...toleranceBlockers(drill, breaks, state),
-    ...netemBlockers(drill, facts),
+    ...volatileDataBlockers(breaks, state),
+    ...(state.snapshot.engine.orchestrator === undefined ? netemBlockers(drill, facts) : []),
     ...reasonIf(isCrossHostMemberPartition(drill, state), 'precondition.multi-host-partition', multiHostText),
   ];
   return [...new Map(blockers.map((blocker) => [blocker.text, blocker])).values()];
 }
-const noEngineText = 'the container engine did not answer; wait until paws-top has reconnected';
+const noEngineText = 'did not answer; wait until paws-top has reconnected';
 const multiHostText = 'cannot partition a single member of a multi-host stack; use host-cut:HOST to partition its host';
 
 /** Returns the systems that the drill targets or measures, and the systems that those need for a failover. */
 function involvedSystems(drill: Drill, breaks: DrillPlan['breaks'], { snapshot }: StackState): readonly string[] {
   const targeted = breaks.flatMap(({ targets }) => targets.map((target) => target.system));
-  const all = new Set([...targeted, ...Object.keys(drill.expects)].flatMap(systemsNeededForFailover));
+  const all = new Set(
+    [...targeted, ...Object.keys(drill.expects)].flatMap((name) => systemsNeededForFailover(name, snapshot)),
+  );
   return Object.keys(systems).filter((system) => all.has(system) && membersOf(snapshot, system).length > 0);
+}
+
+/** Without a failover, the leader's own data must survive its restart. */
+function volatileDataBlockers(breaks: DrillPlan['breaks'], { snapshot, report }: StackState): readonly DrillReason[] {
+  const stopped = breaks.flatMap(({ fault, targets }) =>
+    ['kill', 'stop'].includes(fault.kind) || removesPod(fault) ? targets : [],
+  );
+  return stopped.flatMap(({ system, name, container }) => {
+    const mayHoldData = drillSupportBySystem.get(system)?.mayHoldData;
+    if (mayHoldData === undefined || leaderOf(report, system) !== name || faultToleranceOf(system, report) !== 0)
+      return [];
+    const paths = snapshot.containers.find((each) => each.name === container)?.volatilePaths ?? [];
+    const path = paths.find((each) => each === '/' || mayHoldData(each));
+    const why = path === '/' ? 'its container is removed when it stops' : `${sanitizeLine(path ?? '')} is a tmpfs`;
+    const text = `stopping ${name} would destroy its data, because ${why}; keep the data in a volume, without --rm`;
+    return reasonIf(path !== undefined, 'precondition.volatile-data', text);
+  });
+}
+
+function platformBlockers(fault: Fault, state: StackState, { forbidden = {} }: DrillFacts): readonly DrillReason[] {
+  if (!isFaultSupported(fault, state))
+    return [
+      {
+        code: 'precondition.unsupported',
+        text: `this platform cannot inject the fault "${fault.kind}"; see paws-top drill --list`,
+      },
+    ];
+  const missing = forbidden[fault.kind];
+  return reasonIf(missing !== undefined, 'precondition.not-permitted', missing ?? '');
 }
 
 function concurrentRunBlockers({ running: other }: DrillFacts): readonly DrillReason[] {
@@ -98,11 +138,10 @@ function noTargetBlocker(target: TargetSelector): DrillReason {
   return { code, text: findRoleDefinition(target).role?.missingMessage ?? `unknown role "${target}"` };
 }
 
-function containerBlockers(target: DrillTarget, { kind }: Fault, { snapshot }: StackState): readonly DrillReason[] {
+function containerBlockers(target: DrillTarget, fault: Fault, { snapshot }: StackState): readonly DrillReason[] {
   if (target.container === '') {
-    const request = findRequestFault(kind)?.request;
     const text = `${target.name} is known only by its address; this fault requires access to its container engine`;
-    return reasonIf(request === undefined || request.timestampClock === 'engine', 'precondition.engine-required', text);
+    return reasonIf(needsContainer(fault), 'precondition.engine-required', text);
   }
   const container = snapshot.containers.find(({ name }) => name === target.container);
   const state = container === undefined || container.id === '' ? 'missing' : container.state;

@@ -1,7 +1,10 @@
+import type { SystemName } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
+import type { PredictionInput } from '../systems/kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Drill, DrillFacts, DrillPlan } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './drill-support.ts';
 import { backendSystemOf, measuredSystems, proxyWriteSupportOf } from './measured-systems.ts';
+import { equivalentFault } from './orchestrator/orchestrator-drills.ts';
 
 /** Shifts a prediction for staggered faults: the last fault determines recovery, but times count from the first. */
 function shiftPrediction(prediction: DowntimePrediction, lastMs: number): DowntimePrediction {
@@ -19,16 +22,20 @@ export function predictDowntime(
   facts: DrillFacts,
 ): DrillPlan['predictions'] {
   const faultedMembers = breaks.flatMap(({ fault, targets }) =>
-    targets.map(({ name, system }) => ({ fault, name, system })),
+    targets.map(({ name, system }) => ({ fault: equivalentFault(fault, stackState), name, system })),
   );
-  const input = { faultedMembers, hold: drill.hold, stackState, facts };
+  const input: PredictionInput = {
+    ...{ faultedMembers, hold: drill.hold, stackState, facts },
+    quorumOf: (system) => drillSupportBySystem.get(system)?.quorumImpact?.(input) ?? null,
+    throughProxy: (proxy, backend) => proxyWriteSupportOf(proxy)?.predict?.(input, backend) ?? backend,
+  };
   const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);
   const lastMs = Math.max(0, ...breaks.map(({ afterMs = 0 }) => afterMs));
   return Object.fromEntries(
     measured.flatMap((system) => {
-      const direct = drillSupportBySystem.get(backendSystemOf(system))?.predict?.(input);
+      const direct = drillSupportBySystem.get(backendSystemOf(system, stackState.snapshot))?.predict?.(input);
       if (direct === undefined) return [];
-      const prediction = shiftPrediction(proxyWriteSupportOf(system)?.predict?.(input, direct) ?? direct, lastMs);
+      const prediction = shiftPrediction(input.throughProxy(system as SystemName, direct), lastMs);
       return [[system, direct.untilHealed ? { ...prediction, untilHealed: true } : prediction]];
     }),
   );
@@ -38,4 +45,4 @@ export function predictDowntime(
 const defaultStopMs = 1000;
 /** Returns the deadline for writes to stop, in ms since the last fault. It applies to drills that block writes until healed. */
 export const writeStopDeadlineMs = (system: string, state: StackState): number =>
-  drillSupportBySystem.get(backendSystemOf(system))?.stopsByMs?.(state) ?? defaultStopMs;
+  drillSupportBySystem.get(backendSystemOf(system, state.snapshot))?.stopsByMs?.(state) ?? defaultStopMs;

@@ -49,8 +49,8 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
   /** `writableAt` is the time at which the ledger shows that writes resumed. */
   function phasesOf(system: MeasuredSystem, writableAt: number | null): RecoveryPhases {
     return {
-      detectedMs: firstSignalMs(backendSystemOf(system), 'detected'),
-      electedMs: firstSignalMs(backendSystemOf(system), 'elected'),
+      detectedMs: firstSignalMs(backendSystemOf(system, plan.drill.expects), 'detected'),
+      electedMs: firstSignalMs(backendSystemOf(system, plan.drill.expects), 'elected'),
       writableMs: sinceInjection(writableAt),
       redundantMs: sinceInjection(redundantAt[system]),
     };

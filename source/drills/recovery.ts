@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { plural } from '../base/format.ts';
+import { pause, waitUntil } from '../base/wait.ts';
 import type { Report } from '../model/report.ts';
 import type { StackState } from '../model/view.ts';
 import { maxRecoveryWaitMs } from '../systems/kit/drills/durations.ts';
@@ -27,7 +27,7 @@ export const canCauseSplitBrain = ({ kind }: Fault): boolean =>
 
 /** Returns the leader of the system (or of a proxy's backend) according to the report. Null if unknown. */
 export function leaderOf(report: Report, system: MeasuredSystem): string | null {
-  const [leader] = Object.values(drillSupportBySystem.get(backendSystemOf(system))?.roles ?? {});
+  const [leader] = Object.values(drillSupportBySystem.get(backendSystemOf(system, report))?.roles ?? {});
   return leader?.membersIn(report)[0] ?? null;
 }
 
@@ -35,14 +35,14 @@ export function leaderOf(report: Report, system: MeasuredSystem): string | null 
 const isRedundant = ({ report }: StackState, system: MeasuredSystem): boolean =>
   systemReportOf(report, system) !== null &&
   Object.keys(systems).every((name) => {
-    const isMonitor = measuredSystemOf(name) === system && proxyWriteSupportOf(name) === null;
-    const isInvolved = name === system || name === backendSystemOf(system) || isMonitor;
+    const isMonitor = measuredSystemOf(name, report) === system && proxyWriteSupportOf(name) === null;
+    const isInvolved = name === system || name === backendSystemOf(system, report) || isMonitor;
     return !isInvolved || (systemReportOf(report, name)?.verdict ?? 'ok') === 'ok';
   });
 
 /** Whether the system accepts writes, even if it is degraded. */
 export function isSystemWritable({ report }: StackState, system: MeasuredSystem): boolean {
-  const part = systemReportOf(report, backendSystemOf(system));
+  const part = systemReportOf(report, backendSystemOf(system, report));
   if (part?.writable !== undefined) return part.writable === true;
   return leaderOf(report, system) !== null && part?.verdict !== 'down';
 }
@@ -57,7 +57,7 @@ type RecoveryContext = {
   readonly signal: AbortSignal;
 };
 
-const pollIntervalMs = 100;
+const intervalMs = 100;
 /** How long writes must succeed before a fault is injected. */
 const leadInMs = 2_000;
 const leadInTimeoutMs = 20_000;
@@ -70,7 +70,7 @@ const recoveryTimeoutMs = 120_000;
 /** Resolves once every ledger's writes are steadily acknowledged. @throws StackError on timeout */
 export async function waitForSteadyWrites(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
   const isFlowing = (ledger: Ledger): boolean => ackSpanMs(acksOf(ledger)) >= leadInMs;
-  if (await pollUntil(() => ledgers.every(isFlowing), leadInTimeoutMs, signal)) return;
+  if (await waitUntil(() => ledgers.every(isFlowing), { intervalMs, timeoutMs: leadInTimeoutMs, signal })) return;
   const silent = ledgers.filter((ledger) => !isFlowing(ledger));
   const why = silent.map((ledger) => {
     const last = ledger.attempts().findLast((attempt) => attempt.why !== null)?.why;
@@ -84,20 +84,20 @@ export async function waitWhileFaultIsHeld(context: RecoveryContext): Promise<vo
   const { plan, ledgers, signal } = context;
   const { hold } = plan.drill;
   if (typeof hold === 'object') {
-    await pollUntil(() => false, hold.ms, signal);
+    await pause(hold.ms, signal);
     return;
   }
   const start = performance.now();
   const isDecided = (ledger: Ledger): boolean =>
     hasResumedWrites(ledger, context) || performance.now() - start >= maxRecoveryWaitMs(plan, ledger.system);
-  await pollUntil(() => ledgers.every(isDecided), Number.POSITIVE_INFINITY, signal);
+  await waitUntil(() => ledgers.every(isDecided), { intervalMs, timeoutMs: Number.POSITIVE_INFINITY, signal });
 }
 
 /** Waits briefly for a recent acknowledgement in every ledger, so that a drill does not end during a short stall. */
 export async function waitForRecentWrites(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
   const isFlowing = (ledger: Ledger): boolean =>
     performance.now() - (ledger.attempts().findLast(({ outcome }) => outcome === 'acked')?.endedAt ?? 0) < steadyMs;
-  await pollUntil(() => ledgers.every(isFlowing), stallTimeoutMs, signal);
+  await waitUntil(() => ledgers.every(isFlowing), { intervalMs, timeoutMs: stallTimeoutMs, signal });
 }
 
 /** Tracks the time at which each system last became redundant, in monotonic ms. It is null while a system is not redundant. */
@@ -157,19 +157,20 @@ export async function readBackWrites(
   ledger: Ledger,
   state: StackState | null,
   recorder: DrillRecorder,
+  label: string = ledger.system,
 ): Promise<ReadonlySet<string> | null> {
   const { system } = ledger;
   const primary = state === null || !isSystemWritable(state, system) ? null : leaderOf(state.report, system);
   if (primary === null) {
-    recorder.note('paws-top', `${system}: cannot read the test writes back: no writable leader`);
+    recorder.note('paws-top', `${label}: cannot read the test writes back: no writable leader`);
     return null;
   }
   try {
     const read = await ledger.read(primary);
-    recorder.note('paws-top', `${system}: ${plural(read.size, 'test write')} read back from ${primary}`);
+    recorder.note('paws-top', `${label}: ${plural(read.size, 'test write')} read back from ${primary}`);
     return read;
   } catch (error) {
-    recorder.note('paws-top', `${system}: cannot read the test writes back: ${toProblem(error).message}`);
+    recorder.note('paws-top', `${label}: cannot read the test writes back: ${toProblem(error).message}`);
     return null;
   }
 }
@@ -189,14 +190,4 @@ const acksOf = (ledger: Ledger) => ledger.attempts().filter(({ outcome }) => out
 function ackSpanMs(acks: readonly WriteAttempt[]): number {
   const [first, last] = [acks[0], acks.at(-1)];
   return first === undefined || last === undefined ? -1 : (last.endedAt ?? 0) - (first.endedAt ?? 0);
-}
-
-/** Polls until the condition holds. Returns false on timeout or if the drill is stopped. */
-async function pollUntil(isMet: () => boolean, timeoutMs: number, signal: AbortSignal): Promise<boolean> {
-  const deadline = performance.now() + timeoutMs;
-  while (!signal.aborted && performance.now() < deadline) {
-    if (isMet()) return true;
-    await sleep(pollIntervalMs, undefined, { signal }).catch(() => {});
-  }
-  return false;
 }

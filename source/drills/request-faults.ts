@@ -1,3 +1,4 @@
+import type { Fault } from '../systems/kit/drills/types.ts';
 import type { System, SystemRequestContext, SystemRequestFault } from '../systems/system.ts';
 import { systemByName, systems } from '../systems/systems.ts';
 import type { FaultContext } from './faults/faults.ts';
@@ -32,3 +33,9 @@ export const bindRequestFaults = (context: SystemRequestContext): FaultContext['
       return [[name, bound]];
     }),
   );
+
+/** Whether a fault is injected through a member's container, and not by a request to its address. */
+export function needsContainer({ kind }: Fault): boolean {
+  const request = findRequestFault(kind)?.request;
+  return request === undefined || request.timestampClock === 'engine';
+}

@@ -1,10 +1,9 @@
 import { join } from 'node:path';
 import type { HealthCheckedApp } from '../base/app.ts';
-import { errorCodeOf, toProblem } from '../base/errors.ts';
+import { errorCodeOf, fallbackOnStackError, toProblem } from '../base/errors.ts';
 import { latencyMultiplier } from '../base/timeout-multiplier.ts';
-import { stackStateDir, writeInStateDir } from '../engine/state-dir.ts';
-import type { Engine } from '../engine/types.ts';
 import type { StackState } from '../model/view.ts';
+import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
 import { watchdogDelayMs } from '../systems/kit/drills/durations.ts';
 import type {
   DrillContext,
@@ -13,8 +12,6 @@ import type {
   DrillProgress,
   DrillReason,
   DrillReport,
-  Ledger,
-  LedgerOptions,
 } from '../systems/kit/drills/types.ts';
 import { startAppProbe, waitForAppRecovery } from './app/probe.ts';
 import { addRemediesToReport } from './app/remedies.ts';
@@ -22,14 +19,15 @@ import { addStrandedClientsToReport } from './app/stranded.ts';
 import { readPreInjectionFacts } from './facts.ts';
 import { openFailoverWatches } from './failover-watches.ts';
 import { needsNettoolsImage } from './faults/fault-network.ts';
-import { injectFaults } from './faults/inject-faults.ts';
+import { injectFaults, prepareInjections } from './faults/inject-faults.ts';
 import type { Journal } from './journal/journal.ts';
 import { journalLedgerCleanup, stopAndCleanLedgers } from './journal/ledger-cleanup.ts';
 import { tryLock } from './journal/lock.ts';
 import { type DrillSafetyNet, startSafetyNet } from './journal/safety-net.ts';
 import { drillStoppedReason, joinSentences, reasonIf } from './judge.ts';
-import { openLedger, tryOpenProxyLedger } from './ledgers.ts';
-import { backendSystemOf, measuredSystems } from './measured-systems.ts';
+import { openLedgers } from './ledgers.ts';
+import { watchForLostConnection } from './orchestrator/lost-connection.ts';
+import { addServiceResults, openServiceWriters } from './orchestrator/service-writes.ts';
 import { findStalePlanReasons, unmetPreconditionsOf } from './plan.ts';
 import { writeStopDeadlineMs } from './prediction.ts';
 import { createDrillRecorder, type DrillRecorder } from './recorder.ts';
@@ -79,12 +77,13 @@ const slowResponseMs = 2_000;
 export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   const recorder = createDrillRecorder(options.plan, options.onProgress);
   recorder.enter('preparing', 'the preconditions to be checked');
-  const opened: OpenResources = { ledgers: [], unmeasured: [], close: [] };
+  const opened: OpenResources = { unmeasured: [], close: [] };
   const identity = { plan: options.plan, stack: options.context.project, recorder };
   const report = await performDrill(options, recorder, opened).catch((error: unknown) =>
     buildNotRunReport(identity, [toAbortReason(error, options.signal)]),
   );
   const hostLoad = opened.load?.stop();
+  opened.connection?.stop();
   for (const close of opened.close.reverse()) {
     try {
       await close();
@@ -94,7 +93,8 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   }
   // All outputs, live and stored, get this same report; nothing may change the verdict after this point.
   const why = [report.why, ...opened.unmeasured].join(' ');
-  const judged = enforceDrillLimits({ ...report, why }, options.plan.drill.limits);
+  const limited = enforceDrillLimits({ ...report, why }, options.plan.drill.limits);
+  const judged = opened.connection?.discount(limited) ?? limited;
   const final = { ...judged, ...(hostLoad === undefined ? {} : { hostLoad }), timeline: recorder.timeline() };
   recorder.end(final);
   return final;
@@ -109,9 +109,9 @@ function toAbortReason(error: unknown, signal: AbortSignal): DrillReason {
 }
 
 type OpenResources = {
-  ledgers: readonly Ledger[];
-  /** One sentence per proxy that could not be measured, giving the reason. */
+  /** One sentence per proxy or Service that could not be measured, giving the reason. */
   readonly unmeasured: string[];
+  connection?: ReturnType<typeof watchForLostConnection>;
   load?: ReturnType<typeof startHostLoadSampling>;
   readonly close: (() => unknown)[];
 };
@@ -130,14 +130,25 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
   opened.close.push(lock.release);
   // A drill that is already blocked must not write to the databases.
   if (plan.missing.length > 0) return buildNotRunReport(identity, unmetPreconditionsOf(plan));
-  if (plan.breaks.some(({ fault }) => needsNettoolsImage(fault)))
+  const { orchestrator } = context.engine;
+  if (orchestrator === undefined && plan.breaks.some(({ fault }) => needsNettoolsImage(fault)))
     await options.ensureNettools((step) => recorder.enter('preparing', `the helper image (${step})`));
   recorder.enter('preparing', 'connections to the members');
   const run = `${plan.drill.id.replaceAll(/[^a-z0-9]/gi, '')}${recorder.startedAt.toString(36)}`.slice(-40);
   const access = await context.survey();
-  const ledgers = await openLedgers(plan, { access, run, perSecond, engine: context.engine }, recorder, opened);
+  const timeoutMs = Math.round(attemptTimeoutMs * latencyMultiplier());
+  const ledgerOptions = { access, run, perSecond, timeoutMs, maxAttempts };
+  const onClose = (close: () => unknown): void => void opened.close.push(close);
+  const onUnmeasured = (text: string): void => {
+    recorder.note('paws-top', text);
+    opened.unmeasured.push(joinSentences([text]));
+  };
+  const ledgers = await openLedgers(plan, { ...ledgerOptions, engine: context.engine }, onClose, onUnmeasured);
   const monitor = await context.openMonitor();
-  opened.close.push(() => monitor.stop());
+  onClose(() => monitor.stop());
+  // An orchestrator may refuse a fault, for example by its security policy. Find that out before anything is written.
+  const stackState = orchestrator && (await monitor.refresh().then(monitor.latest));
+  if (stackState) await prepareInjections({ plan, context, access, recorder, stackState });
   const systems = ledgers.map(({ system }) => system);
   const watches = await openFailoverWatches({ access, systems, onSignal: recorder.signal });
   opened.close.push(() => watches.close());
@@ -146,13 +157,17 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
   try {
     const durability = await Promise.all(ledgers.map((ledger) => ledger.durability()));
     for (const ledger of ledgers) await ledger.open();
+    const forServices = { plan, ledgerOptions, safety, recorder, onClose, onUnmeasured };
+    const services =
+      orchestrator && stackState ? await openServiceWriters({ ...forServices, orchestrator, state: stackState }) : [];
+    const writers = [...ledgers, ...services.map(({ ledger }) => ledger)];
     recorder.follow(ledgers);
-    for (const ledger of ledgers) ledger.start();
+    for (const ledger of writers) ledger.start();
     const startedProbes = (await options.apps()).map((app) => startAppProbe(app));
     opened.close.push(() => startedProbes.map((probe) => probe.stop()));
     opened.load = startHostLoadSampling();
     recorder.enter('writing', '2 s of successful test writes');
-    await waitForSteadyWrites(ledgers, signal);
+    await waitForSteadyWrites(writers, signal);
     await waitForAppRecovery(startedProbes, signal, slowResponseMs); // one late response is not an outage
     const probes = startedProbes.filter((probe) => !probe.isDiscovered || probe.error() === null);
     const unhealthy = probes.flatMap(({ name, error }) =>
@@ -171,6 +186,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     if (changes.length > 0) return buildNotRunReport(identity, changes);
     const redundancy = trackRedundancy(monitor, systems);
     opened.close.push(redundancy.stop);
+    if (orchestrator !== undefined) opened.connection = watchForLostConnection(monitor);
 
     recorder.enter('breaking', 'the fault to take effect');
     const shared = { ...options, plan: finalPlan, ledgers, recorder };
@@ -179,16 +195,19 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const allInjectedMs = performance.now() - injection.injectedAt;
     recorder.enter('recovering', 'writes to resume');
     const recovery = { ...shared, monitor, before, injectedAt: injection.injectedAt };
-    await waitWhileFaultIsHeld(recovery);
+    await waitWhileFaultIsHeld({ ...recovery, ledgers: writers });
 
     recorder.enter('healing', 'the stack to be healthy again');
     const healingAt = injection.hasUndo ? performance.now() : null;
     const first = await healFaults(safety, recorder);
+    // If the members cannot be listed now, their earlier addresses are the best guess.
+    const moved = injection.hasUndo ? await context.survey().catch(fallbackOnStackError([])) : [];
+    for (const ledger of writers) ledger.relocate?.(moved);
     const isRedundant = await waitForRedundancy(recovery, redundancy);
     // Retry a failed heal: the engine may be reachable again, or the watchdog may have undone the fault.
     const undone = first === 'failed' && (await healFaults(safety, recorder)) !== 'failed' ? 'undone' : first;
 
-    if (isRedundant) await waitForRecentWrites(ledgers, signal);
+    if (isRedundant) await waitForRecentWrites(writers, signal);
     if (probes.length > 0) {
       recorder.enter('healing', 'the application to recover');
       await waitForAppRecovery(probes, signal);
@@ -196,7 +215,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     recorder.enter('reading', 'the test writes to be read back');
     const after = monitor.latest();
     const writtenUntil = performance.now();
-    await Promise.all(ledgers.map((ledger) => ledger.stop()));
+    await Promise.all(writers.map((ledger) => ledger.stop()));
     // Until all members have recovered, a demoted member may still act as primary, so the read would be unreliable.
     const skipRead = signal.aborted && !isRedundant;
     const reads = skipRead ? [] : await Promise.all(ledgers.map((ledger) => readBackWrites(ledger, after, recorder)));
@@ -212,7 +231,13 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const ending = { healed, healingAt, stopped: signal.aborted, wasHealedExternally: undone === 'already-undone' };
     const measurements = { observations, probes, before, after, perSecond, writtenUntil };
     const measured = buildDrillReport({ ...identity, plan: finalPlan, ...measurements, ...ending });
-    const report = await addStateToReport(measured, after);
+    const withServices = await addServiceResults(measured, services, {
+      ...shared,
+      ...measurements,
+      healingAt,
+      skipRead,
+    });
+    const report = await addStateToReport(withServices, after);
     const clientContext = { ...context, connections: access, signal, note: recorder.note };
     return await addRemediesToReport(await addStrandedClientsToReport(report, after, clientContext));
   } catch (error) {
@@ -234,27 +259,4 @@ async function healFaults(safety: DrillSafetyNet, recorder: DrillRecorder) {
     recorder.note('paws-top', toProblem(error).message);
     return 'failed';
   }
-}
-
-async function openLedgers(
-  plan: DrillPlan,
-  ledgerOptions: Pick<LedgerOptions, 'access' | 'run' | 'perSecond'> & { readonly engine: Engine },
-  { note }: DrillRecorder,
-  opened: OpenResources,
-): Promise<readonly Ledger[]> {
-  const systems = measuredSystems().filter((system) => plan.drill.expects[system] !== undefined);
-  const options = { ...ledgerOptions, timeoutMs: Math.round(attemptTimeoutMs * latencyMultiplier()), maxAttempts };
-  for (const system of systems) {
-    const isProxy = backendSystemOf(system) !== system;
-    const ledger = await (isProxy ? tryOpenProxyLedger(system, options) : openLedger(system, options));
-    if (typeof ledger === 'string') {
-      const text = `${system} is not measured: ${ledger}`;
-      note('paws-top', text);
-      opened.unmeasured.push(joinSentences([text]));
-      continue;
-    }
-    opened.ledgers = [...opened.ledgers, ledger];
-    opened.close.push(() => ledger.close());
-  }
-  return opened.ledgers;
 }

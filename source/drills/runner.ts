@@ -35,7 +35,7 @@ export function createDrillRunner({ context, watchdogArgv, ensureNettools }: Dri
     facts: () => facts,
     async refresh(network, onStep = () => {}) {
       facts = await readDrillFacts(context, journal, facts);
-      if (!network || facts.netem !== null) return;
+      if (!network || facts.netem !== null || engine.orchestrator !== undefined) return;
       await ensureNettools(onStep);
       facts = { ...facts, netem: await detectNetemSupport(engine, project) };
     },

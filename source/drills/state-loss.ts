@@ -1,7 +1,7 @@
 import { fallbackOnStackError } from '../base/errors.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { StackState } from '../model/view.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { DrillReport } from '../systems/kit/drills/types.ts';

@@ -1,6 +1,8 @@
 import { statfs } from 'node:fs/promises';
 import { StackError } from '../base/errors.ts';
-import type { ContainerDetails, Engine } from '../engine/types.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
+import { requireCapability } from '../platform/platform.ts';
 import { systemErrorCodeOf } from '../systems/kit/failures.ts';
 import { type Gauge, nearLimitRatio } from '../systems/kit/inspection.ts';
 
@@ -29,11 +31,11 @@ export function onlyVolumeOf({ mounts = [] }: ContainerDetails): string | null {
 
 /** Reads the disk through /proc, at almost no cost. Returns null unless the engine is local and permissions allow it. */
 export async function readLocalDiskSpace(
-  engine: Engine,
-  { pid, container }: ContainerDetails,
+  engine: Platform,
+  { pid, container, origin }: ContainerDetails,
   directory: string,
 ): Promise<DiskSpace | null> {
-  if (pid === null || !(engine.hosts?.of(container.id) ?? engine).local || engine.swarm !== undefined) return null;
+  if (pid === null || !(engine.hosts?.of(container.id) ?? engine).local || origin.isReplaceable) return null;
   const path = directory.startsWith('/') ? `/proc/${pid}/root${directory}` : `/proc/${pid}/cwd/${directory}`;
   try {
     const { bsize, blocks, bfree, bavail } = await statfs(path);
@@ -45,8 +47,8 @@ export async function readLocalDiskSpace(
 }
 
 /** Runs `df` in the container. POSIX defines the columns of `df -Pk`. @throws StackError */
-export async function runDf(engine: Engine, { container }: ContainerDetails, directory: string): Promise<DiskSpace> {
-  const { output } = await engine.control.command(container.id, ['df', '-Pk', '--', directory]);
+export async function runDf(engine: Platform, { container }: ContainerDetails, directory: string): Promise<DiskSpace> {
+  const { output } = await requireCapability(engine, 'control').command(container.id, ['df', '-Pk', '--', directory]);
   const [, used, available] = /\s\d+\s+(\d+)\s+(\d+)\s+\d+%/.exec(output) ?? [];
   if (used === undefined) throw new StackError('rejected', `df failed in the container: ${output.trim()}`);
   return { usedBytes: Number(used) * 1_024, availableBytes: Number(available) * 1_024 };

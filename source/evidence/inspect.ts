@@ -160,7 +160,7 @@ export function createStackInspection(options: FailoverTrackerOptions) {
   return async (input: InspectionInput, inspections: Inspections): Promise<Evidence> => {
     const unchecked = createReadFailureCollector();
     const clustersOf: Context['clustersOf'] = (system) => clustersIn(input.report, system).map(({ report }) => report);
-    const context = { ...input, unchecked, clustersOf, hasKnownProblem: hasKnownProblemIn(input.report) };
+    const context = { ...input, inspections, unchecked, clustersOf, hasKnownProblem: hasKnownProblemIn(input.report) };
     const [found, recurrences, failovers] = await Promise.all([
       Promise.all([...inspections].map(([system, inspection]) => inspectSystem(system, inspection, context))),
       readLogs(inspections, context),

@@ -1,8 +1,6 @@
 import { clip, formatDuration, sanitizeLine } from '../base/format.ts';
 import { findMemberByAddress } from '../base/members.ts';
 import type { SystemName } from '../base/topology.ts';
-import { createLogRedactor } from '../engine/compose/log-redactor.ts';
-import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { parseLogLevel } from '../logs/levels.ts';
 import { parseLogLine } from '../logs/parse-line.ts';
 import type { ProbedMember } from '../model/by-system.ts';
@@ -10,6 +8,9 @@ import type { RecurringLogLine } from '../model/evidence.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Reason } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { createLogRedactor } from '../platform/docker/compose/log-redactor.ts';
+import type { Platform } from '../platform/platform.ts';
 import { readLogText } from '../systems/kit/facts-logs.ts';
 import type { LogRules } from '../systems/kit/inspection.ts';
 import { obstacleReason } from './obstacles.ts';
@@ -37,7 +38,7 @@ const maxPauseMs = 70_000;
 const maxVerdictPauseMs = 10_000;
 
 /** Reads a container's last lines since `since`, by the engine's clock. @throws StackError */
-export async function readRecentLines(engine: Engine, id: string, since: number, now: number): Promise<TimedLine[]> {
+export async function readRecentLines(engine: Platform, id: string, since: number, now: number): Promise<TimedLine[]> {
   const range = { since: `${Math.floor(Math.max(since, now - windowMs) / 1_000)}.0`, tail: maxLines };
   return (await readLogText({ engine, id }, range, maxBytes)).split(/\r?\n/).flatMap((line) => {
     const space = line.indexOf(' ');

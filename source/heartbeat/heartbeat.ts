@@ -3,7 +3,7 @@ import type { EventInput } from '../base/events.ts';
 import { formatElapsed, sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import { currentProcessIdentity, isProcessAlive } from '../drills/journal/process-identity.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { Heartbeat } from '../monitor/heartbeat.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';

@@ -1,6 +1,6 @@
-import { startCountdown } from '../base/countdown.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import { startCountdown } from '../base/wait.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';

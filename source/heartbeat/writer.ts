@@ -1,5 +1,5 @@
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import { errorMessageOf } from '../systems/kit/failures.ts';
 import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/kit/heartbeat.ts';
 import { withMemberTimeout } from '../systems/kit/timeout.ts';

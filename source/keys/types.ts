@@ -1,3 +1,4 @@
+import type { UserCapability } from '../platform/platform.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
 
@@ -15,6 +16,9 @@ export type KeyIntent =
   | { readonly ui: 'open' | 'back' | 'zoom' | 'filter' | 'sort' | 'stopped' | 'hold' | 'graph-span' | 'refresh' }
   | { readonly ui: 'events' | 'palette' | 'help' | 'quit' | 'quit-now' }
   | { readonly ui: 'accept' | 'erase' | 'erase-all' }
+  /** Opens the list of other stacks, or restarts paws-top on the one that these flags select. */
+  | { readonly ui: 'stacks' }
+  | { readonly ui: 'switch'; readonly flags: readonly string[] }
   | DrillIntent
   | LogIntent
   | ActionIntent
@@ -36,6 +40,8 @@ export type KeyBinding = {
   readonly changesStack?: true;
   /** The binding opens an optional system's pane and is unavailable if the stack lacks that system. */
   readonly isOptionalPane?: true;
+  /** The binding is not offered on a platform without this capability. */
+  readonly needs?: UserCapability;
   /**
    * The footer hint. In a narrow terminal, hints with a low priority are dropped first. Set `keys` and `label` to
    * show one hint for two bindings, such as up and down.

@@ -3,7 +3,8 @@ import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
 import type { Container, DashboardServer, SystemName } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
-import type { HostStatus } from '../engine/types.ts';
+import type { OrchestratorStatus } from '../platform/orchestrator.ts';
+import type { HostStatus, UserCapability } from '../platform/platform.ts';
 import type { BySystem, MembersBySystem } from './by-system.ts';
 import type { Evidence } from './evidence.ts';
 
@@ -35,8 +36,12 @@ export type EngineConnectionStatus = {
   /** When the connection entered this state, in epoch ms. */
   readonly since: number;
   readonly problem: Problem | null;
+  /** The capabilities that the platform lacks; absent if it has all. */
+  readonly lacks?: readonly UserCapability[];
   /** The state of each engine if there are several, as long as at least one responds. */
   readonly hosts?: readonly HostStatus[];
+  /** Kept, without its findings, while the connection is lost. */
+  readonly orchestrator?: OrchestratorStatus;
 };
 
 /**
@@ -64,6 +69,13 @@ export type Snapshot = {
   /** Results of the heartbeat writes; absent if none are sent. */
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
 } & BySystem<MembersBySystem>;
+
+/** Names what paws-top is connected to, for messages. */
+export const platformTitleOf = (engine: Pick<EngineConnectionStatus, 'version'> | undefined): string =>
+  engine?.version?.startsWith('Kubernetes') ? 'the Kubernetes API server' : 'the container engine';
+
+export const containerEventSourceOf = (engine: EngineConnectionStatus | undefined): 'docker' | 'k8s' =>
+  engine?.orchestrator === undefined ? 'docker' : 'k8s';
 
 /** @throws StackError `usage` if a project file or `--cluster` is invalid, so that the stack does not just look missing */
 export function assertValidProjectFiles({ engine: { problem } }: Snapshot): void {

@@ -1,7 +1,7 @@
 import type { EventInput, StackComponent } from '../base/events.ts';
 import type { SystemName, Topology } from '../base/topology.ts';
-import type { EngineEvent } from '../engine/types.ts';
 import type { Report } from '../model/report.ts';
+import type { ContainerEvent } from '../platform/container.ts';
 import { componentDependenciesOf, systemSupportedBy } from '../stack/components.ts';
 import { componentOf } from '../stack/incident-signals.ts';
 import { systemNames } from '../systems/by-system.ts';
@@ -103,7 +103,7 @@ export function triggerOfEvents(events: readonly EventInput[]): PollTrigger | nu
 
 /** Returns null unless an event concerns a container of the stack. */
 export function triggerOfEngineEvents(
-  events: readonly Pick<EngineEvent, 'name'>[],
+  events: readonly Pick<ContainerEvent, 'name'>[],
   topology?: Topology,
 ): PollTrigger | null {
   const names = new Set(events.map(({ name }) => name));

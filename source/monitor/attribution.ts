@@ -1,6 +1,7 @@
 import type { EventInput, StackEvent } from '../base/events.ts';
 import type { Container } from '../base/topology.ts';
-import type { EngineEvent } from '../engine/types.ts';
+import { containerEventSourceOf, type EngineConnectionStatus } from '../model/snapshot.ts';
+import type { ContainerEvent, ContainerEventType } from '../platform/container.ts';
 import { runningActionOn } from '../stack/announced-actions.ts';
 import { containerLabelOf } from '../stack/container-rules.ts';
 import type { createShutdownTracker } from './engine-times.ts';
@@ -10,7 +11,7 @@ import type { createShutdownTracker } from './engine-times.ts';
  * `container` is null for a request made to a system rather than a container. `at` is the time in epoch ms.
  */
 export type InitiatorLookup = (
-  container: { readonly id: string; readonly action: string } | null,
+  container: { readonly id: string; readonly type: ContainerEventType } | null,
   at: number,
 ) => string | null;
 
@@ -18,22 +19,30 @@ type AttributionDependencies = {
   readonly findInitiator: InitiatorLookup;
   readonly shutdowns: ReturnType<typeof createShutdownTracker>;
   readonly containers: () => ReadonlyMap<string, Container>;
+  readonly engine?: () => EngineConnectionStatus | undefined;
   readonly log: () => readonly StackEvent[];
 };
 
 /** Creates the functions that add an accurate time and the initiator (a drill or action) to events that lack them. */
-export function createMonitorEventAttributor({ findInitiator, shutdowns, containers, log }: AttributionDependencies) {
+export function createMonitorEventAttributor({
+  findInitiator,
+  shutdowns,
+  containers,
+  log,
+  engine,
+}: AttributionDependencies) {
   return {
     /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
-    attributeContainerEvent(event: EventInput, events: readonly EngineEvent[]): EventInput {
-      if (event.source !== 'docker') return event;
+    attributeContainerEvent(given: EventInput, events: readonly ContainerEvent[]): EventInput {
+      if (given.source !== 'docker') return given;
+      const event = { ...given, source: containerEventSourceOf(engine?.()) };
       const found = events.findLast(({ name }) => {
         const container = containers().get(name);
         return container !== undefined && containerLabelOf(container) === event.subject;
       });
       if (found === undefined) return event;
       const at = shutdowns.shutdownStartOf(found);
-      const by = findInitiator({ id: found.containerId, action: found.action }, at);
+      const by = findInitiator({ id: found.containerId, type: found.type }, at);
       return { ...event, at, by: by ?? (event.mark === 'cause' ? runningActionOn(log(), event.subject, at) : null) };
     },
     /** Adds the initiator to an event such as a requested failover, because the system does not report who asked for it. */

@@ -1,8 +1,8 @@
-import type { ContainerDetails, EngineEvent } from '../engine/types.ts';
+import type { ContainerDetails, ContainerEvent, ContainerEventType } from '../platform/container.ts';
 
 /** Signals that terminate a process unless it handles them: INT, QUIT, ABRT, KILL, TERM (signal(7)). */
-const terminatingSignals: ReadonlySet<string> = new Set(['2', '3', '6', '9', '15']);
-const shutdownActions: ReadonlySet<string> = new Set(['kill', 'die', 'stop', 'oom']);
+const terminatingSignals: ReadonlySet<number> = new Set([2, 3, 6, 9, 15]);
+const shutdownEvents: ReadonlySet<ContainerEventType> = new Set(['signalled', 'exited', 'stopped', 'out-of-memory']);
 /** A container that has not exited this long after a signal is assumed to have survived it. */
 const maxShutdownMs = 60_000;
 /** Events that accompany an exit arrive within this time. Later, the container may have restarted unnoticed. */
@@ -16,34 +16,33 @@ export function createShutdownTracker() {
   const signalledAt = new Map<string, number>();
   const exitedAt = new Map<string, number>();
   return {
-    record(events: readonly EngineEvent[]): void {
-      for (const { containerId, action, at, attributes } of events) {
-        if (action === 'start' || action === 'destroy') {
+    record(events: readonly ContainerEvent[]): void {
+      for (const { containerId, type, at, signal } of events) {
+        if (type === 'started' || type === 'removed') {
           signalledAt.delete(containerId);
           exitedAt.delete(containerId);
         }
-        if (action === 'die') exitedAt.set(containerId, at);
-        const { signal } = attributes;
-        if (action !== 'kill' || (signal !== undefined && !terminatingSignals.has(signal))) continue;
+        if (type === 'exited') exitedAt.set(containerId, at);
+        if (type !== 'signalled' || (signal !== undefined && !terminatingSignals.has(signal))) continue;
         const before = signalledAt.get(containerId);
         if (before === undefined || at - before > maxShutdownMs) signalledAt.set(containerId, at);
       }
     },
     /** Whether the container has just exited and not been started since, regardless of its last inspected state. */
-    hasEnded: ({ containerId, at }: EngineEvent): boolean =>
+    hasEnded: ({ containerId, at }: ContainerEvent): boolean =>
       at - (exitedAt.get(containerId) ?? Number.NEGATIVE_INFINITY) <= exitWindowMs,
     /** Returns the start time of the shutdown that the event belongs to. For any other event, returns the event's time. */
-    shutdownStartOf({ containerId, action, at }: EngineEvent): number {
-      const since = shutdownActions.has(action) ? signalledAt.get(containerId) : undefined;
+    shutdownStartOf({ containerId, type, at }: ContainerEvent): number {
+      const since = shutdownEvents.has(type) ? signalledAt.get(containerId) : undefined;
       return since !== undefined && since <= at && at - since <= maxShutdownMs ? since : at;
     },
   };
 }
 
-/** Converts a SIGKILL event to the `die` event that must follow 50 to 150 ms later. Returns null for any other event. */
-export function sigkillToDieEvent(event: EngineEvent): EngineEvent | null {
-  if (event.action !== 'kill' || event.attributes.signal !== '9') return null;
-  return { ...event, action: 'die', attributes: { ...event.attributes, exitCode: '137' } };
+/** Converts a SIGKILL event to the exit that must follow 50 to 150 ms later. Returns null for any other event. */
+export function sigkillToExitEvent(event: ContainerEvent): ContainerEvent | null {
+  if (event.type !== 'signalled' || event.signal !== 9) return null;
+  return { ...event, type: 'exited', exitCode: 137 };
 }
 
 /**
@@ -51,13 +50,11 @@ export function sigkillToDieEvent(event: EngineEvent): EngineEvent | null {
  * Docker blocks inspect calls for a container that has just died until its network is torn down, 120 ms later (it holds
  * the container's lock: moby daemon/monitor.go), so until then the event is the only source.
  */
-export function applyContainerEvent(details: ContainerDetails, event: EngineEvent): ContainerDetails | null {
-  const { action, attributes } = event;
+export function applyContainerEvent(details: ContainerDetails, event: ContainerEvent): ContainerDetails | null {
+  const { type, exitCode = null } = event;
   const { container } = details;
-  if (action === 'pause') return { ...details, container: { ...container, state: 'paused' } };
-  if (action === 'unpause') return { ...details, container: { ...container, state: 'running' } };
-  if (action !== 'die') return null;
-  const code = Number.parseInt(attributes.exitCode ?? '', 10);
-  const exitCode = Number.isNaN(code) ? null : code;
+  if (type === 'paused') return { ...details, container: { ...container, state: 'paused' } };
+  if (type === 'resumed') return { ...details, container: { ...container, state: 'running' } };
+  if (type !== 'exited') return null;
   return { ...details, pid: null, container: { ...container, state: 'exited', startedAt: null, exitCode } };
 }

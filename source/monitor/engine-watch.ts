@@ -1,11 +1,14 @@
 import { toProblem } from '../base/errors.ts';
-import type { ContainerDetails, Engine, EngineEvent } from '../engine/types.ts';
+import { pause } from '../base/wait.ts';
 import type { EngineConnectionStatus } from '../model/snapshot.ts';
-import { applyContainerEvent, sigkillToDieEvent } from './engine-times.ts';
+import type { ContainerDetails, ContainerEvent } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
+import { userCapabilities } from '../platform/platform.ts';
+import { applyContainerEvent, sigkillToExitEvent } from './engine-times.ts';
 
 /** Keeps the list of the engine's containers up to date by following the engine's event stream. */
 export type EngineWatcher = {
-  readonly engine: Engine | null;
+  readonly engine: Platform | null;
   readonly view: EngineConnectionStatus;
   readonly details: readonly ContainerDetails[];
   /** Retries the inspection of containers that could not be inspected when they changed. */
@@ -18,15 +21,15 @@ export type EngineWatcher = {
 };
 
 export type EngineWatcherOptions = {
-  readonly connect: () => Promise<Engine>;
+  readonly connect: () => Promise<Platform>;
   readonly now: () => number;
   /**
    * Called with the events that may have changed a container: once when they are applied optimistically, and again after
    * the containers are inspected. The list is empty after a full resync or a lost connection.
    */
-  readonly onChange: (events: readonly EngineEvent[]) => void;
+  readonly onChange: (events: readonly ContainerEvent[]) => void;
   /** Called with each event on arrival, before any inspection. All event times are converted to the local clock. */
-  readonly onEvent?: (event: EngineEvent) => void;
+  readonly onEvent?: (event: ContainerEvent) => void;
 };
 
 const settleMs = 5; // a kill produces several events within a millisecond
@@ -41,16 +44,18 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
   const pendingInspections = new Map<string, symbol>();
   /** Containers that were killed but have no exit event yet. Inspecting them now would report them as running. */
   const dying = new Set<string>();
-  let engine: Engine | null = null;
+  let engine: Platform | null = null;
   let details: readonly ContainerDetails[] = [];
   let view: EngineConnectionStatus = { state: 'reconnecting', version: null, since: now(), problem: null };
   let failures = 0;
   let pingNow = () => {};
 
-  function publish(events: readonly EngineEvent[]): void {
+  function publish(events: readonly ContainerEvent[]): void {
     if (stopping.signal.aborted) return;
     details = [...known.values()];
     if (view.state === 'connected' && engine?.hosts !== undefined) view = { ...view, hosts: engine.hosts.statuses() };
+    if (view.state === 'connected' && engine?.orchestrator)
+      view = { ...view, orchestrator: engine.orchestrator.status() };
     onChange(events);
     firstDone.resolve();
   }
@@ -62,7 +67,14 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
         await session(engine);
       } catch (error) {
         const since = view.state === 'reconnecting' ? view.since : now();
-        view = { state: 'reconnecting', version: view.version, since, problem: toProblem(error) };
+        const orchestrator = view.orchestrator && { ...view.orchestrator, problems: [], leaderRoutes: [] };
+        view = {
+          state: 'reconnecting',
+          version: view.version,
+          since,
+          problem: toProblem(error),
+          ...(orchestrator && { orchestrator }),
+        };
         publish([]);
       }
       engine?.close();
@@ -75,7 +87,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
    * Runs until the event stream ends. Containers are listed after the stream is open, so that no change is missed. A
    * container that changes during the listing may be stale in it and is inspected again.
    */
-  async function session(current: Engine): Promise<void> {
+  async function session(current: Platform): Promise<void> {
     pendingInspections.clear();
     dying.clear();
     const ended = new AbortController();
@@ -102,7 +114,8 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
       const [version, list] = await Promise.all([current.version(), current.list(), skew]);
       known.clear();
       for (const entry of list) known.set(entry.container.id, entry);
-      view = { state: 'connected', version, since: now(), problem: null };
+      const lacks = [...userCapabilities.filter((name) => current[name] === undefined), ...(current.lacks ?? [])];
+      view = { state: 'connected', version, since: now(), problem: null, ...(lacks.length > 0 && { lacks }) };
       failures = 0;
       publish([]);
       void resync();
@@ -115,15 +128,15 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
   }
 
   /** Inspects all containers again because events may have been missed, e.g. while one of several hosts was down. */
-  async function catchUp(current: Engine): Promise<void> {
+  async function catchUp(current: Platform): Promise<void> {
     if (view.state === 'connected') publish([]);
     for (const { container } of [...(await current.list()), ...known.values()]) markForInspection(container.id);
     await resync();
   }
 
   /** Batches events briefly, then inspects each affected container once. */
-  function createEventBatcher(current: Engine, signal: AbortSignal): (event: EngineEvent) => void {
-    let pending: EngineEvent[] = [];
+  function createEventBatcher(current: Platform, signal: AbortSignal): (event: ContainerEvent) => void {
+    let pending: ContainerEvent[] = [];
     let touched = new Set<string>();
     async function settle(): Promise<void> {
       const [events, ids] = [pending, [...touched]];
@@ -136,17 +149,17 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
       if (isCurrent()) publish(events);
     }
     return (event) => {
-      const end = sigkillToDieEvent(event);
+      const end = sigkillToExitEvent(event);
       onEvent(end ?? event);
       if (end === null) touched.add(event.containerId);
       else touched.delete(event.containerId);
-      if (event.action === 'die') dying.delete(event.containerId);
+      if (event.type === 'exited') dying.delete(event.containerId);
       else if (end !== null) dying.add(event.containerId);
       if (pending.push(end ?? event) === 1) setTimeout(() => void settle(), settleMs);
     };
   }
 
-  function applyEventOptimistically(event: EngineEvent): boolean {
+  function applyEventOptimistically(event: ContainerEvent): boolean {
     const before = known.get(event.containerId);
     const after = before === undefined ? null : applyContainerEvent(before, event);
     if (after !== null) known.set(event.containerId, after);
@@ -155,7 +168,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
   }
 
   /** Inspects a container. A response that a newer event has made stale is dropped; a failed request is retried later. */
-  async function reinspect(current: Engine, id: string): Promise<void> {
+  async function reinspect(current: Platform, id: string): Promise<void> {
     if (dying.has(id)) return;
     const ticket = markForInspection(id);
     try {
@@ -182,7 +195,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
     publish([]);
   }
 
-  async function pingPeriodically(current: Engine, signal: AbortSignal): Promise<never> {
+  async function pingPeriodically(current: Platform, signal: AbortSignal): Promise<never> {
     while (!signal.aborted) {
       await pause(pingIntervalMs, signal);
       if (signal.aborted) break;
@@ -232,17 +245,4 @@ function oneAtATime(work: () => Promise<void>): () => void {
       isRunning = false;
     });
   };
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener('abort', done);
-  });
 }

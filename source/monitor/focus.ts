@@ -1,5 +1,5 @@
 import { formatList } from '../base/format.ts';
-import type { DiscoveredStack } from '../engine/types.ts';
+import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { assessSnapshot } from '../stack/assess.ts';

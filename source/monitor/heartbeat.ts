@@ -1,7 +1,7 @@
 import type { EventInput } from '../base/events.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Member } from '../base/topology.ts';
-import type { DiscoveredStack, MemberAccess } from '../engine/types.ts';
+import type { DiscoveredStack, MemberAccess } from '../model/access.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import type { System } from '../systems/system.ts';

@@ -6,7 +6,8 @@ import {
   type StoreServer,
   serviceWithHostSuffix,
 } from '../base/topology.ts';
-import type { ContainerDetails, DiscoveredStack } from '../engine/types.ts';
+import type { DiscoveredStack } from '../model/access.ts';
+import type { ContainerDetails } from '../platform/container.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
 export const mergeDiscovery = (before: DiscoveredStack | null, found: DiscoveredStack): DiscoveredStack =>
@@ -59,7 +60,9 @@ function keepRemovedServers(was: StateStore | undefined, is: StateStore | undefi
 function keepMissingMembers(before: DiscoveredStack, found: DiscoveredStack): DiscoveredStack {
   if (found.topology.profile !== null) return found;
   const present = new Set(found.topology.containers.map(identity));
-  const gone = before.topology.containers.filter((old) => old.role !== null && !present.has(identity(old)));
+  const gone = before.topology.containers.filter(
+    (old) => old.role !== null && !old.hasController && !present.has(identity(old)),
+  );
   if (gone.length === 0) return found;
   const members = new Set(found.topology.members.map(nameOf));
   const missing = before.access

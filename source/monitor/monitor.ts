@@ -1,12 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startCountdown } from '../base/countdown.ts';
 import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import { type Container, compareByName } from '../base/topology.ts';
-import type { ContainerDetails, DiscoveredStack, EngineEvent } from '../engine/types.ts';
+import { startCountdown } from '../base/wait.ts';
+import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
+import type { ContainerDetails, ContainerEvent } from '../platform/container.ts';
 import { assessSnapshot } from '../stack/assess.ts';
 import { engineEventToChangeEvent } from '../stack/container-differences.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
@@ -62,8 +63,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const { attributeContainerEvent, attributePushedEvent } = createMonitorEventAttributor({
     findInitiator: options.findInitiator ?? (() => null),
     shutdowns,
-    containers: () => containers,
-    log: () => log.events,
+    ...{ containers: () => containers, log: () => log.events, engine: () => watch?.view },
   });
   const getState = () => ({ ...watch, discovered, snapshot: store.get()?.snapshot });
   const stranded = createStrandedClientTracker(getState, addEvent);
@@ -88,7 +88,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   let containers: ReadonlyMap<string, Container> = new Map();
 
   /** Applies new container states at once, then runs discovery. Runs are queued, so their results stay in order. */
-  function rediscover(events: readonly EngineEvent[]): void {
+  function rediscover(events: readonly ContainerEvent[]): void {
     const { details = [], view } = watch ?? {};
     const updated =
       view?.state === 'connected' && discovered !== null ? updateContainerStates(discovered, details) : discovered;
@@ -107,14 +107,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
           discoveryError = error;
         }
       }
-      const { state, problem, hosts } = watch?.view ?? {};
+      const { state, problem, hosts, orchestrator } = watch?.view ?? {};
       const error = discoveryError && toProblem(discoveryError);
-      const key = JSON.stringify([discovered?.topology, state, problem, hosts, error]);
+      const key = JSON.stringify([discovered?.topology, state, problem, hosts, orchestrator, error]);
       if (key === lastDiscoveryKey) return; // only unrelated containers changed
       lastDiscoveryKey = key;
       startFastPolling(triggerOfEngineEvents(events, discovered?.topology));
       publish(events);
-      if (events.some(({ action }) => action === 'start' || action === 'unpause')) void pollRound();
+      if (events.some(({ type }) => type === 'started' || type === 'resumed')) void pollRound();
     });
   }
 
@@ -160,7 +160,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   /** Publishes the current state. `quick` marks an extra fast poll, which is published only if more than metrics changed. */
-  function publish(events: readonly EngineEvent[], quick = false): void {
+  function publish(events: readonly ContainerEvent[], quick = false): void {
     if (watch === null) return; // already stopped
     const at = now();
     const current = selectClusterInSnapshot(options.cluster, snapshot(at));
@@ -209,8 +209,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
         : null;
     const stack = discovered?.topology.stack;
     if (engine && stack) unhealed = (await options.readUnhealed?.(stack, engine.address)) ?? [];
-    const timeout = sleep(roundMs * latencyMultiplier(), undefined, { ref: false });
-    await Promise.race([Promise.all([polled, sampled]), timeout]);
+    await Promise.race([Promise.all([polled, sampled]), sleep(roundMs * latencyMultiplier(), null, { ref: false })]);
     publish([], quick);
     isRoundOver = true;
     await polled.then(settleIfAllPolled);
@@ -223,12 +222,12 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   /** Logs each container event as it arrives, because inspecting would show two exits in quick succession as one. */
-  function onEvent(event: EngineEvent): void {
+  function onEvent(event: ContainerEvent): void {
     shutdowns.record([event]);
     const container = containers.get(event.name);
     if (container === undefined || !settled) return;
     // Ignore the network disconnect that accompanies a container's exit.
-    if (event.action.startsWith('network-') && shutdowns.hasEnded(event)) return;
+    if (event.type.startsWith('network-') && shutdowns.hasEnded(event)) return;
     const change = engineEventToChangeEvent(container, event);
     if (change !== null) log.add([attributeContainerEvent({ ...change, at: event.at }, [event])], now());
   }

@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { ProbeResults } from '../model/by-system.ts';
 import type { OpenProbe, Probe } from '../systems/kit/connection.ts';
 import { systems } from '../systems/systems.ts';
@@ -16,6 +16,7 @@ export async function openProbe<Kind extends ProbeKind>(
   access: MemberAccess,
   timeoutMs = 1000,
 ): Promise<Probe<ProbeResults[Kind]>> {
-  const open = await loaders[probeKind]();
+  const own: Partial<typeof loaders> = systems[access.member.system].probes as object;
+  const open = await (own[probeKind] ?? loaders[probeKind])();
   return open(access, timeoutMs);
 }

@@ -1,5 +1,5 @@
 import type { EventInput, PushNotification } from '../base/events.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { openSystemSubscriptions } from './subscriptions.ts';
 
 /** Loads the code that opens the systems' event subscriptions. Called once there is a member to watch. */

@@ -19,7 +19,8 @@ export function createRequestTimeLookup(snapshot: Snapshot): RequestTimeLookup {
   const { engine } = snapshot;
   const isStreamSettled = engine.state === 'connected' && snapshot.at - engine.since > settleMs;
   return (source) => {
-    if (source === 'docker') return isStreamSettled ? snapshot.at - settleMs : Number.POSITIVE_INFINITY;
+    if (source === 'docker' || source === 'k8s')
+      return isStreamSettled ? snapshot.at - settleMs : Number.POSITIVE_INFINITY;
     if (source === 'paws-top') return Number.POSITIVE_INFINITY;
     const { reportingDelay }: System = systems[source];
     const readings = [source, reportingDelay?.of ?? source].flatMap((name) => readingsOf(snapshot, name));

@@ -2,12 +2,13 @@ import { toProblem } from '../base/errors.ts';
 import { emptyReading, type LastProbeResult, type Reading, toReading } from '../base/reading.ts';
 import type { Container } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
-import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform, UsageSampler } from '../platform/platform.ts';
 
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
 export function createResourceUsageTracker(now: () => number) {
   const histories = new Map<string, LastProbeResult<ResourceUsageSample>>();
-  let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
+  let sampler: { engine: Platform; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
   const everyMs = (): number => sampler?.sampler.intervalMs ?? 0;
   /** A container counts as new until it has two samples, which rates require. */
@@ -17,7 +18,8 @@ export function createResourceUsageTracker(now: () => number) {
   };
 
   return {
-    async sample(engine: Engine, details: readonly ContainerDetails[], wanted: (name: string) => boolean) {
+    async sample(engine: Platform, details: readonly ContainerDetails[], wanted: (name: string) => boolean) {
+      if (engine.usage === undefined) return;
       if (sampler?.engine !== engine) sampler = { engine, sampler: engine.usage() };
       const running = details.filter(({ container }) => container.state === 'running' && wanted(container.name));
       if (performance.now() - sampledAt < 0.9 * everyMs() && !running.some(isNew)) return;

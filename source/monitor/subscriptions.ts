@@ -1,5 +1,5 @@
 import type { PushNotification } from '../base/events.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { EventSubscription, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

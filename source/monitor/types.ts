@@ -1,7 +1,9 @@
 import type { EventInput } from '../base/events.ts';
-import type { ContainerDetails, DiscoveredStack, Engine } from '../engine/types.ts';
+import type { DiscoveredStack } from '../model/access.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState, StackView } from '../model/view.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
 import type { InitiatorLookup } from './attribution.ts';
 import type { EngineWatcher } from './engine-watch.ts';
 import type { PastIncidentLookup } from './event-log.ts';
@@ -93,10 +95,10 @@ export type Monitor = {
 };
 
 export type MonitorOptions = {
-  readonly connect: () => Promise<Engine>;
+  readonly connect: () => Promise<Platform>;
   /** Discovers the stack and its members' endpoints among the engine's containers. `stack` is the one monitored so far. */
   readonly discover: (
-    engine: Engine,
+    engine: Platform,
     details: readonly ContainerDetails[],
     stack: string | null,
   ) => Promise<DiscoveredStack>;

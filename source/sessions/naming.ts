@@ -1,6 +1,6 @@
 import { uptime } from 'node:os';
 import { findMemberByAddress, hostOfAddress } from '../base/members.ts';
-import type { Engine, MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import {
   accessForPeer,
   containerNamesByAddress,
@@ -9,12 +9,14 @@ import {
   programNamesBySession,
 } from '../monitor/clients/names.ts';
 import { createLocalProgramFinder } from '../monitor/clients/programs.ts';
+import type { Platform } from '../platform/platform.ts';
+import { requireCapability } from '../platform/platform.ts';
 import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { Session } from '../systems/kit/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
-export type SessionContext = ConnectionStringInput & { readonly engine: Pick<Engine, 'peers'> };
+export type SessionContext = ConnectionStringInput & { readonly engine: Pick<Platform, 'peers'> };
 
 /** Names the clients of one member: by container, otherwise by local program, otherwise by address. */
 export function createClientNamer(memberAccess: MemberAccess) {
@@ -50,7 +52,7 @@ export function createClientNamer(memberAccess: MemberAccess) {
       const backends = access.map(({ member }) => member).filter(({ system }) => dependsOn.includes(system));
       const own = ownAddresses();
       const byAddress = containerNamesByAddress(containers);
-      const peers = await engine.peers({ id: details.container.id, pid: details.pid });
+      const peers = await requireCapability(engine, 'peers')({ id: details.container.id, pid: details.pid });
       const others = peers
         .map(hostOfAddress)
         .filter((host) => !own.has(host) && findMemberByAddress(backends, host) === null);

@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { roleDisplayName } from '../base/format.ts';
 import type { Member } from '../base/topology.ts';
-import type { MemberAccess } from '../engine/types.ts';
+import { pause } from '../base/wait.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { Report } from '../model/report.ts';
 import { createStore } from '../monitor/store.ts';
 import { clustersIn, membersIn } from '../stack/clusters.ts';
@@ -76,7 +76,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
 
     const isWanted = (): boolean => !signal.aborted && (!isPaused() || latest.get() === null);
     while (!signal.aborted) {
-      const nextPoll = sleep(pollIntervalMs, undefined, { signal }).catch(() => {}); // the view was closed
+      const nextPoll = pause(pollIntervalMs, signal);
       if (isWanted()) {
         const state = await poll().catch((error: unknown) => ({
           rows: [],
@@ -139,6 +139,6 @@ function describeMember({ system, name }: Member, report: Report | null): Omit<M
     member: name,
     isLeader: report !== null && clustersIn(report, system).some((cluster) => leader?.(cluster.report) === name),
     role:
-      writes?.backend === undefined ? roleDisplayName(row !== undefined && 'role' in row ? row.role : null) : 'proxy',
+      writes?.backends === undefined ? roleDisplayName(row !== undefined && 'role' in row ? row.role : null) : 'proxy',
   };
 }

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import { containerNamesByAddress } from '../monitor/clients/names.ts';
 import type { OpenProbe } from '../systems/kit/connection.ts';
 import {
@@ -45,7 +45,7 @@ export async function openSessionSource(view: SessionView, access: MemberAccess)
       : null;
   };
 
-  if (view === 'clients' && clients === undefined && system.writes?.backend !== undefined) {
+  if (view === 'clients' && clients === undefined && system.writes?.backends !== undefined) {
     return {
       async poll(at, context) {
         const byClient = [...Map.groupBy(await naming.nameSockets(context), String)];

@@ -6,12 +6,13 @@ import type { ReportsBySystem } from '../model/by-system.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { ClusterReport, Reason, Report } from '../model/report.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
-import { buildRecordBySystem, systemNames } from '../systems/by-system.ts';
+import { buildRecordBySystem, splitIntoClusters, systemNames } from '../systems/by-system.ts';
 import type { Cluster } from '../systems/kit/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { assessContainers } from './container-rules.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
+import { orchestratorReasons } from './orchestrator.ts';
 import { strandedClientReasons } from './stranded.ts';
 import { isSnapshotStale, overallVerdict } from './verdict.ts';
 
@@ -39,14 +40,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     at: new Date(snapshot.at).toISOString(),
     stack: snapshot.stack,
     profile: snapshot.profile,
-    verdict: overallVerdict(snapshot, [
-      ...unreachableHostReasons(snapshot),
-      ...reasons.map((reason) => withOverdueStep(reason, snapshot)),
-      ...evidenceReasons.filter(({ system }) => system === 'engine'),
-      ...containers.reasons,
-      ...strandedClientReasons(snapshot),
-      ...unhealedReasons(snapshot),
-    ]),
+    verdict: { level: 'unknown', reasons: [] }, // replaced below, because some reasons depend on the rest
     engine: { state: engine.state, version: engine.version, ...errorFieldsOf(engine.problem) },
     containers: containers.rows,
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
@@ -55,7 +49,16 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...(several.length === 0 ? {} : { clusters: clusterReports }),
     ...buildRecordBySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
   };
-  return addHostRows(result, snapshot);
+  const verdict = overallVerdict(snapshot, [
+    ...unreachableHostReasons(snapshot),
+    ...orchestratorReasons(snapshot, result),
+    ...reasons.map((reason) => withOverdueStep(reason, snapshot)),
+    ...evidenceReasons.filter(({ system }) => system === 'engine'),
+    ...containers.reasons,
+    ...strandedClientReasons(snapshot),
+    ...unhealedReasons(snapshot),
+  ]);
+  return addHostRows({ ...result, verdict }, snapshot);
 }
 
 const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Reason[] =>
@@ -72,8 +75,7 @@ type AssessedCluster = { readonly name: string; readonly assessment: SystemAsses
 /** Assesses the systems in list order. A system's dependencies are assessed first, from the same cluster's snapshot. */
 function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedCluster[]> {
   const assessed = new Map<Snapshot, Map<Name, SystemAssessment | null>>();
-  const clustersOf = (name: Name): readonly Cluster[] =>
-    (systems[name] as System).clusters?.(snapshot) ?? [{ name: '', snapshot }];
+  const clustersOf = (name: Name): readonly Cluster[] => splitIntoClusters(snapshot, name);
   const assess = (name: Name, clusterSnapshot: Snapshot): SystemAssessment | null => {
     const assessments = assessed.get(clusterSnapshot) ?? new Map<Name, SystemAssessment | null>();
     assessed.set(clusterSnapshot, assessments);

@@ -3,7 +3,7 @@ import type { SystemName as Name } from '../base/topology.ts';
 import type { ReportsBySystem } from '../model/by-system.ts';
 import type { ClusterReport, Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
-import { systemNames } from '../systems/by-system.ts';
+import { relatedDependenciesOf, relatedSystemNames, splitIntoClusters, systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
@@ -26,9 +26,12 @@ export function membersIn<Kind extends Name>(report: Report, system: Kind): read
 }
 
 /** Returns an error message if any system in `targets`, or one that it depends on, has several clusters; else null. */
-export function ambiguousClusterMessage({ clusters = [] }: Report, targets: readonly (string | null)[] = systemNames) {
+export function ambiguousClusterMessage(
+  { clusters = [] }: Report,
+  targets: readonly (string | null)[] = relatedSystemNames,
+) {
   const concerned = systemNames.flatMap((name) =>
-    targets.includes(name) ? [name, ...((systems[name] as System).dependsOn ?? [])] : [],
+    targets.includes(name) ? [name, ...relatedDependenciesOf(name)] : [],
   );
   const names = [...new Set(clusters.filter(({ system }) => concerned.includes(system)).map(({ name }) => name))];
   if (names.length === 0) return null;
@@ -54,14 +57,14 @@ export function narrowReportToCluster(report: Report, { system, name }: Pick<Clu
 /** Keeps the named cluster, its dependencies and the single-cluster systems. Returns null if no cluster has that name. */
 export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snapshot | null {
   const several = systemNames.flatMap((system) => {
-    const clusters = (systems[system] as System).clusters?.(snapshot) ?? [];
+    const clusters = splitIntoClusters(snapshot, system);
     const match = clusters.find((cluster) => cluster.name === name && name !== '');
     // A system's only cluster may still match by name, because the system may have had several clusters earlier.
     return clusters.length < 2 && match === undefined ? [] : [{ system, match }];
   });
   const matches = several.filter(({ match }) => match !== undefined);
   if (matches.length === 0) return null;
-  const dependencies = new Set(matches.flatMap(({ system }) => (systems[system] as System).dependsOn ?? []));
+  const dependencies = new Set(matches.flatMap(({ system }) => relatedDependenciesOf(system)));
   const others = several.filter(({ system, match }) => match === undefined && !dependencies.has(system));
   const without = { ...snapshot, ...Object.fromEntries(others.map(({ system }) => [system, null])) };
   const kept = matches.reduce<Snapshot>((all, { match }) => intersectMembers(all, match?.snapshot ?? all), without);

@@ -1,8 +1,8 @@
 import type { ChangeEvent, EventCode, Fact } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Container } from '../base/topology.ts';
-import type { EngineEvent } from '../engine/types.ts';
 import type { ContainerRow } from '../model/report.ts';
+import type { ContainerEvent } from '../platform/container.ts';
 import { containerLabelOf } from './container-rules.ts';
 
 type EventLevel = ChangeEvent['level'];
@@ -35,18 +35,23 @@ export function containerDifferences(
 
 /**
  * Converts an engine event to a timeline event, or returns null if it is irrelevant or incomplete. Comparing reports
- * would miss an exit that is followed by an immediate restart. See docs.docker.com, Engine API, system events.
+ * would miss an exit that is followed by an immediate restart.
  */
 export function engineEventToChangeEvent(
   container: ComparedContainer,
-  { containerId, action, attributes }: Pick<EngineEvent, 'containerId' | 'action' | 'attributes'>,
+  {
+    containerId,
+    type,
+    exitCode,
+    network: name,
+    text,
+  }: Pick<ContainerEvent, 'containerId' | 'type' | 'exitCode' | 'network' | 'text'>,
 ): ChangeEvent | null {
   const was = (state: ComparedContainer['state']): ComparedContainer => ({ ...container, state, health: 'starting' });
   const is = (state: ComparedContainer['state'], more = {}) => ({ ...container, id: containerId, state, ...more });
   const networkChange = (value: 'on' | 'off'): readonly ChangeEvent[] => {
     // The engine also disconnects or connects the network when a container stops or starts.
     if (!isRunning(container)) return [];
-    const { name } = attributes;
     // Docker reports a forced disconnect twice.
     const fact = { topic: `network.${keyOf(container)}`, value: `${value} ${name ?? ''}` };
     if (!isOwnNetwork(container, name)) {
@@ -58,18 +63,20 @@ export function engineEventToChangeEvent(
       : [stateChangeEvent(container, 'bad', ['network-disconnected', 'disconnected from its network'], fact)];
   };
   const changes = (): readonly ChangeEvent[] => {
-    const exitCode = Number.parseInt(attributes.exitCode ?? '', 10);
     // Without an exit code in the event, wait until the container is inspected.
-    if (action === 'die')
-      return Number.isNaN(exitCode) ? [] : stateDifference(was('running'), is('exited', { exitCode }));
-    if (action === 'start') return stateDifference(was('exited'), is('running'));
-    if (action === 'pause') return stateDifference(was('running'), is('paused'));
-    if (action === 'unpause') return stateDifference(was('paused'), is('running'));
-    if (action === 'network-disconnect') return networkChange('off');
-    if (action === 'network-connect') return networkChange('on');
-    if (action === 'oom') return [stateChangeEvent(container, 'bad', ['out-of-memory', 'ran out of memory'])];
-    const health = /^health_status: (healthy|unhealthy)$/.exec(action)?.[1] as ComparedContainer['health'] | undefined;
-    return health === undefined ? [] : healthDifference(was('running'), is('running', { health }));
+    if (type === 'exited')
+      return exitCode === undefined ? [] : stateDifference(was('running'), is('exited', { exitCode }));
+    if (type === 'started') return stateDifference(was('exited'), is('running'));
+    if (type === 'paused') return stateDifference(was('running'), is('paused'));
+    if (type === 'resumed') return stateDifference(was('paused'), is('running'));
+    if (type === 'network-disconnected') return networkChange('off');
+    if (type === 'network-connected') return networkChange('on');
+    if (type === 'notice' || type === 'warning')
+      return [containerEvent(container, type === 'notice' ? 'info' : type, [type, text ?? ''])];
+    if (type === 'out-of-memory') return [stateChangeEvent(container, 'bad', ['out-of-memory', 'ran out of memory'])];
+    return type === 'healthy' || type === 'unhealthy'
+      ? healthDifference(was('running'), is('running', { health: type }))
+      : [];
   };
   return changes()[0] ?? null;
 }

@@ -1,6 +1,7 @@
 import type { ChangeEvent, EventInput } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Report } from '../model/report.ts';
+import { platformTitleOf } from '../model/snapshot.ts';
 import { describeStackSize } from './clusters.ts';
 import { containerDifferences } from './container-differences.ts';
 import { connectionEvent, hostDifferences } from './hosts.ts';
@@ -33,7 +34,7 @@ function differencesBetween({ report: previous, systems, levels }: DiffBaseline,
   const [engine = null, ...hosts] =
     previous.engine.state === next.engine.state
       ? hostDifferences(previous, next)
-      : [connectionEvent('engine', 'the container engine', next.engine)];
+      : [connectionEvent('engine', platformTitleOf(next.engine), next.engine)];
   // Merge a lost or restored engine connection and the resulting verdict change into one event.
   const engineVerdict = engine === null ? undefined : verdicts.find(({ system }) => system === 'engine');
   return [

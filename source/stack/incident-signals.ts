@@ -59,7 +59,7 @@ export function componentOf(event: StackEvent): StackComponent | null {
   if (topic.startsWith(verdictTopicPrefix)) return topic.slice(verdictTopicPrefix.length) as StackComponent;
   const { system: component = system } = factMeaningOf(event);
   if (component !== undefined) return component;
-  return source === 'docker' || source === 'paws-top' ? null : source;
+  return source === 'docker' || source === 'k8s' || source === 'paws-top' ? null : source;
 }
 
 /** Asks the system to interpret the event's fact. A topic begins with the name of its system. */

@@ -2,7 +2,7 @@ import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { levelRanks, worstLevelOf } from '../base/levels.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Reason, Report } from '../model/report.ts';
-import type { Snapshot } from '../model/snapshot.ts';
+import { platformTitleOf, type Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
 
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */
@@ -14,7 +14,8 @@ export function overallVerdict(snapshot: Snapshot, reasons: readonly Reason[]): 
   const engine = engineReason(snapshot, watched);
   if (engine !== null && (!watched || isSnapshotStale(snapshot))) return { level: 'unknown', reasons: [engine] };
   if (!watched) {
-    const text = 'nothing to watch: no container of a supported system was found';
+    const where = snapshot.engine.orchestrator === undefined ? '' : ` in namespace ${snapshot.stack}`;
+    const text = `nothing to watch: no container of a supported system was found${where}`;
     return { level: 'unknown', reasons: [createReason('engine.nothing-to-watch', 'unknown', null, text)] };
   }
   const all = sortReasons(engine === null ? reasons : [engine, ...reasons]);
@@ -45,8 +46,9 @@ function engineReason(snapshot: Snapshot, watched: boolean): Reason | null {
   }
   if (engine.version === null && !watched)
     return createReason('engine.unavailable', 'unknown', null, message ?? 'no container engine has answered yet');
+  const state = engine.problem?.kind === 'not-permitted' ? 'has denied access' : 'has not answered';
   const stale = isSnapshotStale(snapshot) ? ', so the data is stale' : '';
-  const text = `the container engine has not answered for ${formatDuration(snapshot.at - engine.since)}${stale}`;
+  const text = `${platformTitleOf(engine)} ${state} for ${formatDuration(snapshot.at - engine.since)}${stale}`;
   return createReason('engine.disconnected', 'unknown', null, message === null ? text : `${text}: ${message}`);
 }
 

@@ -1,9 +1,17 @@
 import type { SystemName as Name } from '../base/topology.ts';
 import type { BySystem, ProbeResults } from '../model/by-system.ts';
 import type { Snapshot } from '../model/snapshot.ts';
-import { coreSystems, systems } from './systems.ts';
+import type { Cluster } from './kit/clusters.ts';
+import type { System } from './system.ts';
+import { coreSystems, systemByName, systems } from './systems.ts';
 
 export const systemNames = Object.keys(systems) as readonly Name[];
+
+/** The systems that drills and actions on the whole stack are about. */
+export const relatedSystemNames = systemNames.filter((name) => !systems[name].mayBeUnrelated);
+
+export const relatedDependenciesOf = (name: string): readonly Name[] =>
+  (systemByName(name)?.dependsOn ?? []).filter((other) => relatedSystemNames.includes(other));
 
 /** Returns the system that a member belongs to; null if the snapshot has no such member. */
 export const systemOfMember = (snapshot: Snapshot | null, name: string): Name | null =>
@@ -25,3 +33,9 @@ export const buildRecordBySystem = <Of extends Record<Name, unknown>>(
       .map((name) => [name, read(name)] as const)
       .filter(([name, value]) => value !== null || name in coreSystems),
   ) as unknown as BySystem<Of>;
+
+/** Splits a snapshot into a system's clusters. A system that does not name its clusters has one, with the name ''. */
+export const splitIntoClusters = (snapshot: Snapshot, name: Name): readonly Cluster[] =>
+  (systems[name] as System).clusters?.(snapshot, (other) => splitIntoClusters(snapshot, other)) ?? [
+    { name: '', snapshot },
+  ];

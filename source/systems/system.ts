@@ -2,10 +2,11 @@ import type { ChangeEvent, EventInput, Fact, PushNotification } from '../base/ev
 import type { Level } from '../base/levels.ts';
 import type { TypesBySystem } from '../base/system-types.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import type { Engine, MemberAccess } from '../engine/types.ts';
+import type { MemberAccess } from '../model/access.ts';
 import type { MemberRowBase, Reason } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import type { StackState } from '../model/view.ts';
+import type { Platform } from '../platform/platform.ts';
 import type { DiscoveryRules } from './find/discovery-types.ts';
 import type { SystemOperations } from './kit/actions/operations.ts';
 import type { DoctorCheck } from './kit/check.ts';
@@ -56,8 +57,10 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly discovery: DiscoveryRules;
   /** The systems without which this one cannot work or fail over. They are assessed first, and `assess` gets the results. */
   readonly dependsOn?: readonly Name[];
+  /** It often has nothing to do with the rest of the stack, so drills and actions on other systems ignore it. */
+  readonly mayBeUnrelated?: true;
   /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
-  clusters?(snapshot: Snapshot): readonly Cluster[];
+  clusters?(snapshot: Snapshot, clustersOf: (dependency: Name) => readonly Cluster[]): readonly Cluster[];
   /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
   assess(snapshot: Snapshot, dependencies: DependencyAssessments): SystemAssessment<S> | null;
   /** How many members can fail at once without an outage. Omit it if failure tolerance does not apply to the system. */
@@ -116,12 +119,12 @@ export type System<S extends SystemTypes = SystemTypes> = {
 /** Undoes one change and verifies it; idempotent. Returns what it did, or null if already undone. @throws StackError */
 export type RunUndo = (
   step: SystemUndo,
-  context: { readonly engine: Engine; readonly access: MemberAccessList },
+  context: { readonly engine: Platform; readonly access: MemberAccessList },
 ) => Promise<string | null>;
 
 /** Defines how a drill writes to a system, and how much downtime and data loss are acceptable. */
 export type DirectWriteSupport = {
-  readonly backend?: undefined;
+  readonly backends?: undefined;
   /** The name of the role that accepts writes. */
   readonly role: string;
   /** The name of the component that accepts writes, if it differs from the system's title. */
@@ -140,8 +143,8 @@ export type DirectWriteSupport = {
  * same targets, and reports a separate result: the downtime as clients see it.
  */
 export type ProxyWriteSupport = {
-  /** The backend system that ultimately accepts the writes. */
-  readonly backend: string;
+  /** The systems that it can forward writes to. Its backend is the first of them that the stack has. */
+  readonly backends: readonly [Name, ...Name[]];
   /**
    * Returns connections to the backend through each proxy, as if the proxy were a backend member. Proxies that forward
    * no writes are omitted. `direct` has the connections that bypass the proxy, with a client's credentials.
@@ -190,7 +193,7 @@ export type SystemRequestFault = {
   readonly undo?: (target: DrillTarget, context: SystemRequestContext) => Promise<readonly UndoStep[]>;
 };
 export type SystemRequestContext = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly access: MemberAccessList;
   readonly stackState: StackState;
   readonly note: (source: string, text: string, at: number) => void;

@@ -1,10 +1,17 @@
 import type { LogPipeline } from '../logs/types.ts';
 import type { RecordingControls, TimeTravel } from '../monitor/types.ts';
+import type { StackChoice } from '../platform/orchestrator.ts';
 import type { Doctor } from '../systems/kit/check.ts';
 import type { ConnectionStringSource, ConsoleFinder } from '../systems/kit/console-types.ts';
 import type { DrillController, DrillReport } from '../systems/kit/drills/types.ts';
 import type { SessionMonitor } from '../systems/kit/sessions.ts';
 import type { ActionController } from '../systems/kit/types.ts';
+
+export type StackSwitcher = {
+  list(): Promise<readonly StackChoice[]>;
+  /** Makes paws-top start again with these flags when the screen closes. */
+  restartOnExit(flags: readonly string[]): void;
+};
 
 /** The optional services that the UI can use besides monitoring. If a service is null, its keys are unavailable. */
 export type UiDependencies = {
@@ -24,6 +31,7 @@ export type UiDependencies = {
   readonly reportAt: ((at: number) => DrillReport | null) | null;
   /** The recorder that `R` starts and stops, or null if recording is not possible, as in a replay. */
   readonly recording: RecordingControls | null;
+  readonly stacks: StackSwitcher | null;
 };
 
 export const noUiDependencies: UiDependencies = {
@@ -38,6 +46,7 @@ export const noUiDependencies: UiDependencies = {
   readOnlyReason: null,
   reportAt: null,
   recording: null,
+  stacks: null,
 };
 
 /** Returns which features have their keys enabled. A replay enables live-only keys too, so they can show an error. */
@@ -55,6 +64,7 @@ export function featureAvailability(dependencies: UiDependencies) {
     timeTravel: timeTravel !== null,
     replay,
     hasDrillReports: reportAt !== null,
+    canSwitchStack: dependencies.stacks !== null,
     canRecord: recording !== null,
     readOnlyReason,
   } as const;

@@ -1,5 +1,6 @@
 import type { KeyIntent } from '../keys/types.ts';
 import type { GraphSpan } from '../model/view.ts';
+import type { StackChoice } from '../platform/orchestrator.ts';
 import type { DrillPlan } from '../systems/kit/drills/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
@@ -13,7 +14,8 @@ import type { SessionDetailLayer, SessionListLayer } from './sessions/session-ty
 export type Layer =
   | Readonly<{ kind: 'detail'; pane: PaneId; key: string; top: number; filter: string }>
   | { readonly kind: 'help' | 'events'; readonly top: number; readonly filter: string }
-  | { readonly kind: 'palette'; readonly index: number; readonly filter: string }
+  /** With `stacks`, it lists the stacks to switch to instead of the commands; a string stands in for that list. */
+  | Readonly<{ kind: 'palette'; index: number; filter: string; stacks?: readonly StackChoice[] | string }>
   | { readonly kind: 'sort'; readonly index: number }
   | DrillLayer
   | LogLayer

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { createActionController } from '../../source/actions/actions.ts';
 import { createActionPreview } from '../../source/systems/kit/preview.ts';
 import type { Action, ActionController, ActionProgress, ActionRunContext } from '../../source/systems/kit/types.ts';
-import { errorWith } from '../engine/error-with.ts';
 import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
+import { errorWith } from '../platform/error-with.ts';
 import { fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';
 
 /** Sets up an action whose preview names the leader and that runs until it is released or stopped. */

@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
-import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
+import { parseComposeFile } from '../../source/platform/docker/compose/compose-file.ts';
 import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
-import { fullStack } from '../engine/containers.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
 import {
   container,
@@ -13,6 +12,8 @@ import {
   withContainerFields,
   withMemberStatus,
 } from '../helpers/snapshots.ts';
+import { fullStack } from '../platform/containers.ts';
+import { primary, snapshotOf, standby } from '../systems/postgres/servers.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';
 import { fakePatroni } from './fake-patroni.ts';
 
@@ -60,6 +61,8 @@ const snapshotsByAction: Readonly<Record<string, Snapshot>> = {
     withMemberStatus('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] })),
   ),
   ...Object.fromEntries(proxied.map((id) => [id, withProxies()])),
+  'postgres.backup': snapshotOf(primary('db1')),
+  'postgres.rolling-restart': snapshotOf(primary('db1'), standby('db2', 'db1')),
   'pgbouncer.resume': withProxies({ paused: true }),
   'stack.up': withChanges(healthySnapshot(), stopped('patroni3')),
   'stack.resume': withChanges(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
@@ -92,12 +95,18 @@ test('each action has a unique id, a label of at most three words and a short de
 test('exactly the irreversible actions are marked as destructive', () => {
   const destroying = catalogue.filter(({ danger }) => danger === 'destroys').map(({ id }) => id);
   expect(destroying).toEqual([
-    ...['container.remove', 'patroni.reinitialise', 'patroni.restore', 'etcd.rejoin', 'stack.down'],
+    ...['container.remove', 'patroni.reinitialise', 'patroni.restore', 'etcd.rejoin', 'postgres.restore', 'stack.down'],
   ]);
 });
 
 /** These need a backup file or a database, and are tested in backup.test.ts and sessions.integration.test.ts. */
-const testedElsewhere = new Set(['patroni.restore', 'patroni.end-session', 'redis.end-session']);
+const testedElsewhere = new Set([
+  'patroni.restore',
+  'postgres.restore',
+  'patroni.end-session',
+  'postgres.end-session',
+  'redis.end-session',
+]);
 
 test.each(catalogue.filter(({ id }) => !testedElsewhere.has(id)).map((action) => [action.id, action] as const))(
   '%s: the preview changes nothing and shows the requests without secrets',

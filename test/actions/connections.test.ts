@@ -2,14 +2,15 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { buildConnectionStrings, createConnectionStringSource } from '../../source/actions/connections.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
-import type { ContainerDetails, MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { parseHaproxyConfig } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
-import { containerWith, fullStack } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
+import { containerWith, fullStack } from '../platform/containers.ts';
 
 const report = assessSnapshot(healthySnapshot());
 const systems = await loadSystemOperations();

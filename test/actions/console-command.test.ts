@@ -2,10 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { consoleExecArgs, shellCommand } from '../../source/actions/consoles.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { Endpoint, MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
+import type { Endpoint } from '../../source/platform/platform.ts';
 import type { ConsoleCommand, ConsoleContext } from '../../source/systems/kit/actions/console.ts';
 import { patronictlConsole } from '../../source/systems/patroni/console.ts';
-import { containerWith } from '../engine/containers.ts';
+import { containerWith } from '../platform/containers.ts';
 
 const published = (port: number): Endpoint => ({ via: 'published', host: '127.0.0.1', port });
 

@@ -2,11 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { type ConsoleDependencies, createConsoleFinder } from '../../source/actions/consoles.ts';
 import type { ErrorCode } from '../../source/base/errors.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { ContainerDetails, MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { ConsoleKind } from '../../source/systems/kit/console-types.ts';
 import type { ActionTarget } from '../../source/systems/kit/types.ts';
-import { containerWith } from '../engine/containers.ts';
-import { errorWith } from '../engine/error-with.ts';
+import { containerWith } from '../platform/containers.ts';
+import { errorWith } from '../platform/error-with.ts';
 
 const redis: ActionTarget = { name: 'redis1', system: 'redis', member: 'redis1', container: 'paws-redis1-1' };
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { containerActions } from '../../source/actions/container-actions.ts';
 import { recreateActions } from '../../source/actions/container-recreate.ts';
-import type { ContainerControl } from '../../source/engine/types.ts';
+import type { ContainerControl } from '../../source/platform/platform.ts';
 import { cancelledMessage } from '../../source/systems/kit/preview.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
-import { containerWith } from '../engine/containers.ts';
-import { errorWith } from '../engine/error-with.ts';
 import { healthySnapshot, missing, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
+import { containerWith } from '../platform/containers.ts';
+import { errorWith } from '../platform/error-with.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-dependencies.ts';
 
 const all = [...containerActions, ...recreateActions];

@@ -1,9 +1,11 @@
 import { StackError } from '../../source/base/errors.ts';
 import type { Reading } from '../../source/base/reading.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { ContainerControl, ContainerDetails, Engine, MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { StackState } from '../../source/model/view.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
+import type { ContainerControl, Platform } from '../../source/platform/platform.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type {
   ActionDependencies,
@@ -50,7 +52,7 @@ export function fakeActionDependencies(
     throw new StackError('precondition', 'this test has no Compose');
   };
   const dependencies: ActionDependencies = {
-    engine: { address: 'fake:', control, list: async () => containers } as unknown as Engine,
+    engine: { address: 'fake:', control, list: async () => containers } as unknown as Platform,
     env: {},
     project: 'paws',
     access: async () => access,

@@ -1,6 +1,8 @@
 import { Duplex } from 'node:stream';
-import type { ContainerDetails, Engine, ExecOptions, MemberAccess } from '../../source/engine/types.ts';
-import { containerWith } from '../engine/containers.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
+import type { Capabilities, ExecOptions } from '../../source/platform/platform.ts';
+import { containerWith } from '../platform/containers.ts';
 
 export type FakeProcess = {
   readonly argv: readonly string[];
@@ -15,7 +17,7 @@ export type FakeProcess = {
 };
 
 /** A fake engine exec whose processes are controlled by `act`. */
-export function fakeExec(act: (process: FakeProcess) => void): Engine['exec'] {
+export function fakeExec(act: (process: FakeProcess) => void): Capabilities['exec'] {
   return async (_id, argv, options: ExecOptions = {}) => {
     const written: Buffer[] = [];
     const stdin = Promise.withResolvers<string>();

@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import { startHttp } from '../drills/fake-etcd.ts';
 import { threeMembersOf } from '../drills/signals.ts';
 import { accessTo } from '../systems/fake-server.ts';

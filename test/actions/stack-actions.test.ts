@@ -3,13 +3,13 @@ import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import { rollingRestartAction } from '../../source/actions/rolling-restart.ts';
 import { stackPauseActions } from '../../source/actions/stack-pause.ts';
 import { stackUpDownActions } from '../../source/actions/stack-up-down.ts';
-import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
+import { parseComposeFile } from '../../source/platform/docker/compose/compose-file.ts';
 import { cancelledMessage } from '../../source/systems/kit/preview.ts';
 import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
-import { containerWith } from '../engine/containers.ts';
-import { errorWith } from '../engine/error-with.ts';
 import { healthySnapshot, missing, noLeader, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
+import { containerWith } from '../platform/containers.ts';
+import { errorWith } from '../platform/error-with.ts';
 import { clusterTarget, fakeActionDependencies, stateFromSnapshot } from './fake-dependencies.ts';
 
 const rollingRestarts = (await loadSystemOperations()).map(rollingRestartAction);

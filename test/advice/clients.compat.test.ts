@@ -2,15 +2,16 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { buildConnectionStrings } from '../../source/actions/connections.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { parseHaproxyConfig } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
 import { postgresClientRemedies } from '../../source/systems/postgres/clients/remedies.ts';
-import { containerWith } from '../engine/containers.ts';
 import { postgresPassword } from '../helpers/postgres-server.ts';
 import { freePort } from '../helpers/programs.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
+import { containerWith } from '../platform/containers.ts';
+import { primary as primaryNamed, snapshotOf } from '../systems/postgres/servers.ts';
 import { type Env, installClients, node, portQuery, runners, sqlalchemy } from './runners.ts';
 import {
   installServers,
@@ -31,9 +32,11 @@ beforeAll(installClients, 900_000);
 
 const systems = await loadSystemOperations();
 const healthy = assessSnapshot(healthySnapshot());
+const { postgres } = assessSnapshot(snapshotOf(primaryNamed('postgres3')));
 const stackReport = {
   ...healthy,
   patroni: healthy.patroni && { ...healthy.patroni, leader: 'patroni3' },
+  ...(postgres && { postgres }),
   redis: healthy.redis && { ...healthy.redis, master: 'redis2', masterName: 'shop' },
 };
 
@@ -44,7 +47,10 @@ function member(system: SystemName, number: number, port: number, more: Partial<
     member: { name, system, container: name, aliases: [name] },
     endpoint,
     credentials: { username: null, password: null },
-    postgres: system === 'patroni' ? { endpoint, credentials: postgresUser, database: 'my shop' } : null,
+    postgres:
+      system === 'patroni' || system === 'postgres'
+        ? { endpoint, credentials: postgresUser, database: 'my shop' }
+        : null,
     tls: false,
     ...more,
   };
@@ -99,7 +105,7 @@ beforeAll(async () => {
 
 test('every system that prints connection strings has a test here', () => {
   const printing = systems.flatMap(({ system, connections }) => (connections === undefined ? [] : [system]));
-  expect(printing.sort()).toEqual(['etcd', 'patroni', 'redis']);
+  expect(printing.sort()).toEqual(['etcd', 'patroni', 'postgres', 'redis']);
 });
 
 test('PostgreSQL: writers reach the primary and readers the standby', async () => {
@@ -117,6 +123,12 @@ test('PostgreSQL: writers reach the primary and readers the standby', async () =
 
   await expectAllToReach(all, (title) => (title.endsWith('reads') ? standby.port : primary.port));
   await expect(runners['node-postgres'](textOf(all, 'psql, libpq: writes'))).rejects.toThrow('Invalid URL');
+});
+
+test('PostgreSQL without Patroni: writers reach the primary and readers the standby', async () => {
+  const { primary, standby, members } = sharedPostgres;
+  const all = stringsFor(members.map(({ endpoint }, index) => member('postgres', index + 1, endpoint?.port ?? 0)));
+  await expectAllToReach(all, (title) => (title.endsWith('reads') ? standby.port : primary.port));
 });
 
 test('the node-postgres snippet follows a switchover and a crash without a restart', async () => {

@@ -7,7 +7,7 @@ import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import type { Credentials } from '../../source/engine/types.ts';
+import type { Credentials } from '../../source/model/access.ts';
 import { certificatesFor } from '../helpers/certificates.ts';
 import { startPostgres } from '../helpers/postgres-server.ts';
 import { ensureDebianPackages, freePort } from '../helpers/programs.ts';

@@ -7,7 +7,7 @@ import { deliverAlert } from '../../source/alerts/deliver.ts';
 import type { AlertMessage } from '../../source/alerts/message.ts';
 import { openAlertOutbox } from '../../source/alerts/outbox.ts';
 import { type AlertReceiver, loadAlertReceiver } from '../../source/alerts/receivers.ts';
-import { parseProjectFile } from '../../source/engine/project-file.ts';
+import { parseProjectFile } from '../../source/config/project-file.ts';
 import { stopped } from '../helpers/snapshots.ts';
 import { startWebhookReceiver } from './receiver.ts';
 import { sanitizedHostileName, simulateAlertMessages, withHostileName } from './scenario.ts';

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { runAlertNotifier } from '../../source/alerts/notifier.ts';
-import { projectStateDir, selectedEngineEnvVar, writePrivateFile } from '../../source/engine/state-dir.ts';
 import { createStore } from '../../source/monitor/store.ts';
+import { projectStateDir, selectedEngineEnvVar, writePrivateFile } from '../../source/platform/state-dir.ts';
 import { tempStateEnv } from '../drills/journal-entries.ts';
 import { startWebhookReceiver } from './receiver.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findHttpProxy } from '../../source/alerts/proxy.ts';
+import { findHttpProxy } from '../../source/base/http-proxy.ts';
 
 const proxy = 'http://proxy.example:3128/';
 

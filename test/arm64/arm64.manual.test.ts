@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { debianMirror } from '../../source/engine/setup/setup-apt.ts';
-import { readMachineInfo } from '../../source/engine/setup/setup-machine.ts';
+import { debianMirror } from '../../source/platform/docker/setup/setup-apt.ts';
+import { readMachineInfo } from '../../source/platform/docker/setup/setup-machine.ts';
 import { stackEnvironment } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { createMachine, type Machine } from '../helpers/machine.ts';

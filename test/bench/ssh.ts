@@ -4,10 +4,10 @@ import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import Docker from 'dockerode';
-import { createSite, terminalOn } from '../engine/remote/site.ts';
 import { generatedLinePattern, startGenerator } from '../helpers/log-generator.ts';
 import type { Machine } from '../helpers/machine.ts';
 import { now } from '../helpers/pty.ts';
+import { createSite, terminalOn } from '../platform/remote/site.ts';
 import { cpuMeter, processTree } from './processes.ts';
 import { quantile } from './quantile.ts';
 

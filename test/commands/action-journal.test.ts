@@ -5,14 +5,14 @@ import { openActionJournal } from '../../source/commands/action-journal.ts';
 import type { ApplyUndo } from '../../source/drills/journal/heal.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
 import { type FileLock, tryLock } from '../../source/drills/journal/lock.ts';
-import { stackStateDir } from '../../source/engine/state-dir.ts';
-import type { Engine } from '../../source/engine/types.ts';
+import type { Platform } from '../../source/platform/platform.ts';
+import { stackStateDir } from '../../source/platform/state-dir.ts';
 import { tempStateEnv } from '../drills/journal-entries.ts';
 
 const journalIn = (env: NodeJS.ProcessEnv, applyUndo: ApplyUndo = async () => null) =>
   openActionJournal({
     applyUndo,
-    connect: async () => ({ close: () => {} }) as Engine,
+    connect: async () => ({ close: () => {} }) as Platform,
     env,
     project: 'shop',
     host: null,
@@ -59,7 +59,7 @@ test('a temporary change starts only if the watchdog that would undo it is runni
     ...{ env, project: 'shop', host: null, engine: 'unix:///var/run/docker.sock' },
     program: [process.execPath, '-e', 'process.exit(3)'],
     applyUndo: async () => null,
-    connect: async () => ({ close: () => {} }) as Engine,
+    connect: async () => ({ close: () => {} }) as Platform,
   });
   await expect(withoutWatchdog.journalUndo('leadership moves', undo)).rejects.toThrow(/watchdog.*exit code 3/);
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toEqual([]);

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { standardEngineRoutes, startFakeHttpEngine } from '../engine/http-engine.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
+import { standardEngineRoutes, startFakeHttpEngine } from '../platform/http-engine.ts';
 
 const cli = join(import.meta.dirname, '../../source/cli.ts');
 

@@ -3,16 +3,17 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import type { RunSubprocess } from '../../source/base/run.ts';
 import { readMachineFacts } from '../../source/doctor/doctor-facts.ts';
 import { readEngineFacts } from '../../source/doctor/facts-engine.ts';
-import { findDriftedContainers } from '../../source/doctor/facts-engine-images.ts';
-import type { ComposeProject } from '../../source/engine/compose/compose.ts';
-import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
-import type { RunSubprocess } from '../../source/engine/run.ts';
-import { findStaleNatRules } from '../../source/engine/stale-nat-rules.ts';
-import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
-import { containerWith } from '../engine/containers.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
+import type { ComposeProject } from '../../source/platform/docker/compose/compose.ts';
+import { parseComposeFile } from '../../source/platform/docker/compose/compose-file.ts';
+import { findDriftedContainers } from '../../source/platform/docker/compose/drift.ts';
+import { findStaleNatRules } from '../../source/platform/docker/stale-nat-rules.ts';
+import type { Platform } from '../../source/platform/platform.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
+import { containerWith } from '../platform/containers.ts';
 
 /** A fake `RunSubprocess` that returns the given output for matching commands, and "not found" for all others. */
 const fakeRun =
@@ -62,7 +63,7 @@ const outputs = {
   'image inspect': JSON.stringify([{ Id: 'sha256:new', RepoTags: ['redis:latest'] }]),
 };
 
-async function engineOf(change: Partial<Engine> = {}): Promise<Engine> {
+async function engineOf(change: Partial<Platform> = {}): Promise<Platform> {
   return { ...(await fakeEngine([]).connect()), ...change };
 }
 

@@ -1,9 +1,11 @@
 import type { SystemName } from '../../source/base/topology.ts';
 import { createReason } from '../../source/model/member-reasons.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import { primary, snapshotOf, standby } from '../systems/postgres/servers.ts';
 import { recordedMember, recordedStatusOf } from './healthy.ts';
 import { type DoctorCase, doctorCase } from './stack-cases.ts';
 
-const inspected: readonly SystemName[] = ['etcd', 'sentinel', 'haproxy', 'pgbouncer'];
+const inspected: readonly SystemName[] = ['etcd', 'sentinel', 'haproxy', 'pgbouncer', 'postgres'];
 
 /** Doctor test cases for what an inspection or a comparison finds. */
 export const evidenceCases: readonly DoctorCase[] = [
@@ -22,6 +24,22 @@ export const evidenceCases: readonly DoctorCase[] = [
       Object.assign(facts.stackState?.snapshot ?? {}, { evidence: { at: 30_000, recurringLogLines: [line] } });
     },
   ),
+  doctorCase('postgres.stream', 'the WAL is gone', ['bad', 'db2', /already removed/], (facts) => {
+    const { postgres } = assessSnapshot(snapshotOf(primary('db1'), standby('db2', 'db1', { isStreaming: false })));
+    Object.assign(facts.stackState?.report ?? {}, { postgres });
+    facts.lastLogLines['paws-db2-1'] = [
+      'ERROR:  requested WAL segment 000000010000000000000003 has already been removed',
+    ];
+  }),
+  doctorCase('postgres.slots', 'a slot has lost its WAL', ['bad', 'db1', /slot old /], (facts) => {
+    const slots = [{ name: 'old', active: false, walStatus: 'lost', heldBytes: null, since: null }];
+    Object.assign(facts, { postgres: [{ member: 'db1', postgres: { ...facts.patroni[0]?.postgres, slots } }] });
+  }),
+  doctorCase('postgres.archive', 'archiving fails', ['bad', 'db1', /archive/], (facts) => {
+    Object.assign(facts, {
+      postgres: [{ member: 'db1', postgres: { ...facts.patroni[0]?.postgres, archiveFailing: true } }],
+    });
+  }),
   doctorCase('patroni.logical-slots', 'only the leader has a slot', ['warning', null, /slot cdc /], (facts) => {
     const leader = facts.stackState?.snapshot.patroni?.find(
       ({ name }) => name === facts.stackState?.report.patroni?.leader,

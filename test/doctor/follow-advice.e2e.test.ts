@@ -1,6 +1,6 @@
 // @module-tag slow
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createSubprocessRunner } from '../../source/engine/run.ts';
+import { createSubprocessRunner } from '../../source/base/run.ts';
 import { patroniAccessList, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { withActions } from '../helpers/action-driver.ts';

@@ -16,7 +16,8 @@ const recorded: Readonly<Record<string, DoctorFacts>> = {
 
 /** Returns the recorded doctor facts of a healthy stack, without machine facts. */
 export function healthyFacts(profile: 'full' | 'minimal' = 'full'): Draft<DoctorFacts> {
-  return structuredClone(recorded[profile]) as Draft<DoctorFacts>;
+  const facts = structuredClone(recorded[profile]) as Draft<DoctorFacts>;
+  return { ...facts, postgres: [], containers: facts.containers.map((each) => ({ ...each, origin: {} })) };
 }
 
 /** Returns the facts of the healthy full stack with `change` applied. */

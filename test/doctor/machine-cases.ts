@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { emptyMemberFacts } from '../../source/doctor/facts-stack.ts';
-import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
-import type { ContainerDetails } from '../../source/engine/types.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
+import { parseComposeFile } from '../../source/platform/docker/compose/compose-file.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { CheckProblem } from '../../source/systems/kit/check.ts';
 import type { DoctorFacts, EngineFacts, MachineFacts } from '../../source/systems/kit/doctor-facts.ts';
-import { fullStack } from '../engine/containers.ts';
 import { healthySnapshot, now, withChanges, withContainerFields } from '../helpers/snapshots.ts';
+import { fullStack } from '../platform/containers.ts';
 
 const compose = join(import.meta.dirname, '..', '..', 'compose', 'compose.yaml');
 const file = parseComposeFile(readFileSync(compose, 'utf8'), {});

@@ -5,11 +5,11 @@ import { containerChecks } from '../../source/doctor/checks-containers.ts';
 import { machineChecks } from '../../source/doctor/checks-machine.ts';
 import { unverifiedConnectionCheck } from '../../source/doctor/checks-tls.ts';
 import { evaluateChecks } from '../../source/doctor/doctor.ts';
-import { toContainerDetails } from '../../source/engine/details.ts';
+import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
-import { containerWith } from '../engine/containers.ts';
 import { healthySnapshot, withChanges, withContainerFields } from '../helpers/snapshots.ts';
+import { containerWith } from '../platform/containers.ts';
 import { healthyMachine, machineProblemCases } from './machine-cases.ts';
 
 const diagnosisOf = (facts: DoctorFacts) => evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 1 });

@@ -1,6 +1,6 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { connectEngine } from '../../source/engine/connect.ts';
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { patroniAccessList, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import type { RedisCommand } from '../../source/systems/redis/probes/client.ts';
@@ -13,7 +13,7 @@ let access: readonly MemberAccess[];
 
 beforeAll(async () => {
   await ensureStack();
-  const engine = await connectEngine({ host: null, env: process.env });
+  const engine = await connectPlatform({ host: null, env: process.env });
   access = (await discoverTopology(engine, await engine.list(), { project })).access;
   engine.close();
 });

@@ -5,14 +5,14 @@
  */
 
 import { readMemberAndLogFacts } from '../../source/doctor/facts-stack.ts';
-import { connectEngine } from '../../source/engine/connect.ts';
-import type { ContainerDetails } from '../../source/engine/types.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 
 const project = process.argv[2] ?? 'paws';
-const connect = () => connectEngine({ host: null, env: process.env });
+const connect = () => connectPlatform({ host: null, env: process.env });
 const monitor = createMonitor({
   connect,
   discover: (engine, details) => runStackDiscovery(engine, details, { project }),
@@ -35,7 +35,7 @@ const facts = await readMemberAndLogFacts({ engine, access, details });
 engine.close();
 
 /** Removes a container's arguments, environment and labels, which may contain secrets. */
-const redact = (each: ContainerDetails): ContainerDetails => ({ ...each, argv: [], env: {}, labels: {} });
+const redact = (each: ContainerDetails): ContainerDetails => ({ ...each, argv: [], env: {}, labels: {}, origin: {} });
 const stackState = { snapshot: view.snapshot, report: view.report };
 const text = JSON.stringify(
   { stackState, machine: null, engine: null, compose: null, containers: details.map(redact), ...facts },

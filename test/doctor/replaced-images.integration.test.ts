@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
-import { readStaleImages } from '../../source/doctor/facts-engine-images.ts';
-import { toContainerDetails } from '../../source/engine/details.ts';
-import type { RunSubprocess } from '../../source/engine/run.ts';
+import type { RunSubprocess } from '../../source/base/run.ts';
+import { readStaleImages } from '../../source/platform/docker/compose/drift.ts';
+import { toContainerDetails } from '../../source/platform/docker/details.ts';
 
 const docker = (...args: readonly string[]): string => execFileSync('docker', args, { encoding: 'utf8' }).trim();
 const cli: RunSubprocess = async (argv) => ({ exitCode: 0, stdout: docker(...argv), stderr: '' });

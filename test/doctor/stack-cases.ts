@@ -79,6 +79,18 @@ export const stackCases: readonly DoctorCase[] = [
       unhealed: [{ what: 'partition: redis1', since: 0, error: 'no iptables' }],
     });
   }),
+  doctorCase('containers.kubernetes', 'a pod is Pending', ['warning', null, /db-0 is Pending/], (facts) => {
+    const problems = [{ code: 'containers.pending', level: 'degraded', text: 'db-0 is Pending' }];
+    const orchestrator = {
+      name: 'Kubernetes',
+      faults: [],
+      problems,
+      leaderRoutes: [],
+      unreachableHosts: [],
+      zones: {},
+    };
+    Object.assign(facts.stackState?.snapshot.engine ?? {}, { state: 'connected', orchestrator });
+  }),
   doctorCase(
     'patroni.writes',
     'sessions wait for a lock',

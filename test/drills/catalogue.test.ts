@@ -19,8 +19,10 @@ test('the catalogue contains each planned drill exactly once', () => {
   );
 });
 
-test('only the quorum loss drill exceeds the tolerance', () => {
-  expect(ids(drillCatalogue.filter((drill) => drill.beyondTolerance))).toEqual(['etcd-quorum-loss']);
+const withoutPlainPostgres = drillCatalogue.filter(({ id }) => !id.startsWith('postgres-'));
+
+test('only the quorum loss drill exceeds the tolerance of a highly available system', () => {
+  expect(ids(withoutPlainPostgres.filter((drill) => drill.beyondTolerance))).toEqual(['etcd-quorum-loss']);
 });
 
 test.each(drillCatalogue.map((drill) => [drill.id, drill] as const))(
@@ -49,12 +51,12 @@ test('only drills with an unplanned Redis failover allow data loss', () => {
 
 describe('the drills offered for a stack', () => {
   test('the full stack gets all drills', () => {
-    expect(applicableDrills(stackStateWith())).toEqual(drillCatalogue);
+    expect(applicableDrills(stackStateWith())).toEqual(withoutPlainPostgres);
   });
 
   test('a stack without Sentinels gets no drill that uses or kills one', () => {
     const offered = ids(applicableDrills(stackStateOf(h.healthySnapshot({ sentinel: null }))));
-    expect(ids(drillCatalogue).filter((id) => !offered.includes(id))).toEqual([
+    expect(ids(withoutPlainPostgres).filter((id) => !offered.includes(id))).toEqual([
       'redis-failover',
       'redis-switchover',
       'sentinel-kill',

@@ -1,15 +1,15 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { epochToMonotonicMs, watchInjectionEvents } from '../../source/drills/injection-time.ts';
-import type { EngineEvent } from '../../source/engine/types.ts';
+import type { ContainerEvent, ContainerEventType } from '../../source/platform/container.ts';
 
 /** A fake engine whose clock is `clockSkewMs` ahead of ours, and whose events the test emits. */
 function engine({ clockSkewMs = 0 } = {}) {
-  let emit: (event: EngineEvent) => void = () => {};
+  let emit: (event: ContainerEvent) => void = () => {};
   let lose: (error: Error) => void = () => {};
-  async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<EngineEvent> {
+  async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<ContainerEvent> {
     opened();
     for (;;) {
-      const next = new Promise<EngineEvent | null>((resolve, reject) => {
+      const next = new Promise<ContainerEvent | null>((resolve, reject) => {
         emit = resolve;
         lose = reject;
         signal.addEventListener('abort', () => resolve(null));
@@ -23,8 +23,8 @@ function engine({ clockSkewMs = 0 } = {}) {
   return {
     watched: { events, skew },
     lose: () => lose(new Error('gone')),
-    emit: (containerId: string, action: string, at: number) =>
-      emit({ containerId, action, at, name: containerId, project: null, attributes: {} }),
+    emit: (containerId: string, type: ContainerEventType, at: number) =>
+      emit({ containerId, type, at, name: containerId, project: null }),
   };
 }
 
@@ -50,15 +50,15 @@ test('returns the timestamp of the first event that matches the container and ac
   const { ready, timeOf } = watch(docker);
   await ready;
   const since = Date.now();
-  const eventTime = timeOf('abc', ['kill', 'die'], since, 2_000);
-  for (const [id, action, at] of [
-    ['other', 'kill', since + 1],
-    ['abc', 'kill', since - 60_000],
-    ['abc', 'exec_die', since + 2],
-    ['abc', 'kill', since + 3.25],
-    ['abc', 'die', since + 9],
+  const eventTime = timeOf('abc', ['signalled', 'exited'], since, 2_000);
+  for (const [id, type, at] of [
+    ['other', 'signalled', since + 1],
+    ['abc', 'signalled', since - 60_000],
+    ['abc', 'updated', since + 2],
+    ['abc', 'signalled', since + 3.25],
+    ['abc', 'exited', since + 9],
   ] as const) {
-    docker.emit(id, action, at);
+    docker.emit(id, type, at);
     await new Promise(setImmediate);
   }
   expect(await eventTime).toBe(since + 3.25);
@@ -69,9 +69,9 @@ test('an event that arrived before the query is found too', async () => {
   const { ready, timeOf } = watch(docker);
   await ready;
   const at = Date.now() + 0.5;
-  docker.emit('abc', 'pause', at);
+  docker.emit('abc', 'paused', at);
   await new Promise(setImmediate);
-  expect(await timeOf('abc', ['pause'], at - 100, 1_000)).toBe(at);
+  expect(await timeOf('abc', ['paused'], at - 100, 1_000)).toBe(at);
 });
 
 test('events are matched correctly when the engine’s clock is skewed', async () => {
@@ -79,9 +79,9 @@ test('events are matched correctly when the engine’s clock is skewed', async (
   const { ready, timeOf, skewMs } = watch(docker);
   await ready;
   const since = Date.now();
-  docker.emit('abc', 'kill', since + 90_010);
+  docker.emit('abc', 'signalled', since + 90_010);
   await new Promise(setImmediate);
-  const eventTime = await timeOf('abc', ['kill'], since, 1_000);
+  const eventTime = await timeOf('abc', ['signalled'], since, 1_000);
   expect(eventTime).toBe(since + 90_010);
   expect(Math.abs(epochToMonotonicMs(eventTime ?? 0, skewMs()) - epochToMonotonicMs(since + 10))).toBeLessThan(50);
 });
@@ -91,12 +91,12 @@ test('a missing event gives null after the timeout, even if the stream was lost'
   const { ready, timeOf } = watch(docker);
   await ready;
   docker.lose();
-  expect(await timeOf('abc', ['kill'], Date.now(), 50)).toBeNull();
+  expect(await timeOf('abc', ['signalled'], Date.now(), 50)).toBeNull();
 });
 
 test('ready rejects if the engine refuses the event stream', async () => {
   const { watched } = engine();
-  const refuse = async function* (): AsyncGenerator<EngineEvent> {
+  const refuse = async function* (): AsyncGenerator<ContainerEvent> {
     yield await Promise.reject(new Error('permission denied'));
   };
   const watching = watchInjectionEvents({ ...watched, events: refuse });

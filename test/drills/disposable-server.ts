@@ -1,5 +1,5 @@
 import { afterAll } from 'vitest';
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import { docker } from '../helpers/stack.ts';
 import { accessTo } from '../systems/fake-server.ts';
 

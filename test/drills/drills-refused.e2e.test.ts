@@ -57,7 +57,8 @@ describe.concurrent('while a Sentinel is down', () => {
     [
       'an unknown drill name',
       ['redis-master-kil', '--yes'],
-      ['redis-master-kil', ...drillCatalogue.map(({ id }) => id)],
+      // The stack has no PostgreSQL without Patroni.
+      ['redis-master-kil', ...drillCatalogue.map(({ id }) => id).filter((id) => !id.startsWith('postgres-'))],
     ],
     ['no drill name', ['--yes'], ['random']],
     ['a missing file', ['--file', 'nowhere.yaml', '--yes'], ['nowhere.yaml']],

@@ -55,7 +55,13 @@ test('a drill reports the preparing stage immediately, before any member is quer
   const state = mkdtempSync(join(tmpdir(), 'paws-top-drills-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
   const survey = () => Promise.reject(new Error('discovery failed'));
-  const context = { env: { XDG_STATE_HOME: state }, project: 'paws', host: null, survey } as unknown as DrillContext;
+  const context = {
+    env: { XDG_STATE_HOME: state },
+    project: 'paws',
+    host: null,
+    engine: {},
+    survey,
+  } as unknown as DrillContext;
   const drilling = createDrillRunner({ context, watchdogArgv: [], ensureNettools: async () => {} });
   const stages: string[] = [];
   const onProgress = ({ stage }: DrillProgress) => stages.push(stage);

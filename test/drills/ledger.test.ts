@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLedger } from '../../source/drills/ledger.ts';
+import type { Endpoint } from '../../source/platform/platform.ts';
 import type { Ledger } from '../../source/systems/kit/drills/types.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 import { accessTo } from '../systems/fake-server.ts';
@@ -8,14 +9,20 @@ import { acked, type FakeMember, fakeMember, fakeStore, neverAnswers } from './f
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
+type LedgerChoices = { spread?: boolean; maxAttempts?: number; isProxy?: true; via?: Endpoint['via'] };
+
 function ledgerOf(
   members: Readonly<Record<string, FakeMember>>,
-  { spread = false, maxAttempts = 1000, ...overrides }: { spread?: boolean; maxAttempts?: number; isProxy?: true } = {},
+  { spread = false, maxAttempts = 1000, via = 'published', ...overrides }: LedgerChoices = {},
 ): Ledger {
   const names = Object.keys(members);
   const access = names.map((name) => {
     const connection = accessTo(1);
-    return { ...connection, member: { ...connection.member, name } };
+    return {
+      ...connection,
+      endpoint: connection.endpoint && { ...connection.endpoint, via },
+      member: { ...connection.member, name },
+    };
   });
   const options = { access, run: 'r1', perSecond: 20, timeoutMs: 300, maxAttempts };
   return createLedger({ ...fakeStore(members, spread), ...overrides }, options);
@@ -62,6 +69,24 @@ test('an attempt is recorded before it is sent', async () => {
   await advance(60);
   expect(noted).toMatchObject({ id: 'r1-1', member: 'a' });
   await ledger.stop();
+});
+
+test.each([
+  ['port-forward', true],
+  ['published', false],
+] as const)('a check that hangs on a %s connection is repeated early: %s', async (via, isEarly) => {
+  const b = fakeMember(false);
+  const ledger = ledgerOf({ b }, { via });
+  ledger.start();
+  await advance(210);
+  b.writable = 'hangs';
+  await advance(50);
+  b.writable = true;
+  await advance(100);
+  expect(b.received.length > 0).toBe(isEarly);
+  await advance(400);
+  expect(b.connections.map(({ dead }) => dead).slice(0, 2)).toEqual([true, false]);
+  await ended(ledger);
 });
 
 test('a new primary is written to within two ticks', async () => {

@@ -1,8 +1,9 @@
 import { beforeAll, expect, test } from 'vitest';
 import { deleteTestWrites, openLedger } from '../../source/drills/ledgers.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
-import { connectEngine } from '../../source/engine/connect.ts';
-import type { Engine, MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
+import { connectEngines } from '../../source/platform/docker/connect.ts';
+import type { ContainerPlatform } from '../../source/platform/platform.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { ensureStack, eventually, okReport, project } from '../helpers/stack.ts';
@@ -10,7 +11,7 @@ import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
 type WritableSystem = 'patroni' | 'redis' | 'etcd';
 
-let engine: Engine;
+let engine: ContainerPlatform;
 let access: readonly MemberAccess[];
 let primaryOf: Readonly<Record<WritableSystem, string>>;
 
@@ -18,7 +19,7 @@ beforeAll(async () => {
   await ensureStack();
   const { patroni, redis, etcd } = await okReport();
   primaryOf = { patroni: patroni?.leader ?? '', redis: redis?.master ?? '', etcd: etcd?.leader ?? '' };
-  engine = await connectEngine({ host: null, env: process.env });
+  engine = await connectEngines({ host: null, env: process.env });
   access = (await discoverTopology(engine, await engine.list(), { project })).access;
   return () => engine.close();
 });

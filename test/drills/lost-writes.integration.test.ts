@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../source/drills/ledgers.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { eventually } from '../helpers/stack.ts';

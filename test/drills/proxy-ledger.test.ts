@@ -5,8 +5,9 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openLedgerThroughProxy } from '../../source/drills/ledgers.ts';
 import { measuredSystems } from '../../source/drills/measured-systems.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
-import type { Engine, MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
+import type { Platform } from '../../source/platform/platform.ts';
 import { systems } from '../../source/systems/systems.ts';
 import * as h from '../helpers/snapshots.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
@@ -24,7 +25,7 @@ const member = { name: 'turnstile1', container: 'paws-turnstile1-1', aliases: []
 const stateWithProxy = () => stackStateOf({ ...h.healthySnapshot(), turnstile: [member] } as Snapshot);
 
 test('a drill that measures a proxy’s backend also measures the proxy, with its added delay', () => {
-  expect(measuredSystems()).toEqual(['patroni', 'haproxy', 'pgbouncer', 'turnstile', 'redis', 'etcd']);
+  expect(measuredSystems()).toEqual(['patroni', 'postgres', 'haproxy', 'pgbouncer', 'turnstile', 'redis', 'etcd']);
   const { drill, predictions, missing } = planOf('patroni-leader-kill', stateWithProxy());
   expect(missing).toEqual([]);
   expect(Object.keys(drill.expects)).toEqual(['patroni', 'turnstile']);
@@ -86,7 +87,7 @@ test('the outage measured through a proxy matches what an independent client see
     accessTo(old.port, 'patroni'),
     { ...through, postgres: null, member: { ...member, system: 'turnstile' } } as unknown as MemberAccess,
   ];
-  const engine = { list: async () => [{ container: { name: member.container } }] } as unknown as Engine;
+  const engine = { list: async () => [{ container: { name: member.container } }] } as unknown as Platform;
   const options = { access, run: 'r1', perSecond: 20, timeoutMs: 1000, maxAttempts: 1000, engine };
   const ledger = await openLedgerThroughProxy('turnstile', options);
   if (ledger === null) throw new Error('no route through the proxy');

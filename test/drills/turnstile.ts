@@ -21,7 +21,7 @@ export const turnstile: System = {
   probes: {},
   operations: async () => ({ describeImpact: () => 'clients are not affected', describeOutage: () => null }),
   writes: {
-    backend: 'patroni',
+    backends: ['patroni'],
     connections: async (proxies, [direct]) =>
       proxies.map(({ access }) => {
         const postgres = direct?.postgres ?? null;

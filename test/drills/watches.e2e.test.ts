@@ -3,10 +3,10 @@ import type Docker from 'dockerode';
 import { beforeAll, expect, test } from 'vitest';
 import { openFailoverWatches } from '../../source/drills/failover-watches.ts';
 import { epochToMonotonicMs, watchInjectionEvents } from '../../source/drills/injection-time.ts';
-import { connectEngine } from '../../source/engine/connect.ts';
-import type { MemberAccess } from '../../source/engine/types.ts';
-import { openEtcdGateway } from '../../source/systems/etcd/probes/gateway.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
+import { openEtcdGateway } from '../../source/systems/kit/etcd-api/gateway.ts';
 import {
   fetchPatroniScope,
   readLeaderKey,
@@ -20,7 +20,7 @@ let memberAccess: readonly MemberAccess[];
 
 beforeAll(async () => {
   await ensureStack();
-  const engine = await connectEngine({ host: null, env: process.env });
+  const engine = await connectPlatform({ host: null, env: process.env });
   memberAccess = (await discoverTopology(engine, await engine.list(), { project })).access;
   engine.close();
 });
@@ -62,7 +62,7 @@ test.concurrent("Patroni's leader key names the leader that the members report, 
 });
 
 test.concurrent('the time of an engine event is converted to the local monotonic clock', async ({ onTestFinished }) => {
-  const engine = await connectEngine({ host: null, env: process.env });
+  const engine = await connectPlatform({ host: null, env: process.env });
   const watching = watchInjectionEvents(engine);
   onTestFinished(() => {
     watching.close();
@@ -74,7 +74,7 @@ test.concurrent('the time of an engine event is converted to the local monotonic
   const [since, before] = [Date.now(), performance.now()];
   await sleeper.pause();
   const after = performance.now();
-  const eventTime = await watching.timeOf(sleeper.id, ['pause'], since, 3_000);
+  const eventTime = await watching.timeOf(sleeper.id, ['paused'], since, 3_000);
   expect(eventTime).not.toBeNull();
   const at = epochToMonotonicMs(eventTime ?? 0, watching.skewMs());
   expect(at).toBeGreaterThan(before - 3);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/doctor.ts';
-import type { Engine } from '../../source/engine/types.ts';
 import { createStackInspection } from '../../source/evidence/inspect.ts';
+import type { Platform } from '../../source/platform/platform.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { SystemInspection } from '../../source/systems/kit/inspection.ts';
 import { healthyMachine } from '../doctor/machine-cases.ts';
@@ -25,7 +25,7 @@ async function inspectRepeatedly(times: number, errors: string[]) {
   };
   const env = { XDG_STATE_HOME: '/nonexistent' };
   const inspect = createStackInspection({ env, isContinuous: false, emit: () => {}, now: () => now });
-  const input = { ...state, engine: {} as Engine, access: [], containers: [], logins: [] };
+  const input = { ...state, engine: {} as Platform, access: [], containers: [], logins: [] };
   let evidence = await inspect(input, new Map([['patroni', inspection]]));
   while (checked.length < times) {
     now += 30_000;

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
 import { generateProjectFile } from '../../source/commands/stack/init.ts';
-import { shippedComposeDir } from '../../source/engine/compose/shipped.ts';
-import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
-import type { ContainerDetails } from '../../source/engine/types.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
+import { shippedComposeDir } from '../../source/platform/docker/compose/shipped.ts';
+import { readShippedSettings } from '../../source/platform/docker/compose/shipped-settings.ts';
 import { loadStackProjectFile } from '../../source/systems/find/project-config.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
-import { errorWith } from '../engine/error-with.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { labelled } from '../platform/containers.ts';
+import { errorWith } from '../platform/error-with.ts';
 
 let root: string;
 let warnings: string[] = [];
@@ -32,7 +33,7 @@ afterEach(() => {
 const folderLabel = 'com.docker.compose.project.working_dir';
 function redis(service: string, project: string, labels: Record<string, string>): ContainerDetails {
   const base = details(service);
-  return { ...base, argv: ['redis-server'], labels, container: { ...base.container, project } };
+  return { ...base, argv: ['redis-server'], ...labelled(labels), container: { ...base.container, project } };
 }
 const shipped = (service = 'redis1') =>
   redis(service, 'paws', { [folderLabel]: otherFolder(), 'paws-top.system': 'redis', 'paws-top.context': 'x' });

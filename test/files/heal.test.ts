@@ -7,9 +7,10 @@ import { defaultFlags } from '../../source/commands/flags.ts';
 import { resolveEngineHosts } from '../../source/commands/hosts.ts';
 import { createHealDependencies } from '../../source/commands/stack/heal-dependencies.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { JournalEntry, UndoStep } from '../../source/systems/kit/drills/types.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { labelled } from '../platform/containers.ts';
 
 // The undo reports the password that it would use for redis1.
 vi.mock('../../source/systems/redis/actions/switchover-cleanup.ts', async (original) => ({
@@ -49,7 +50,7 @@ const journal = () => openJournal({ env: { XDG_STATE_HOME: root }, project: 'paw
 const shipped = { 'paws-top.system': 'redis', 'paws-top.context': 'x' };
 
 async function heal(labels: Record<string, string>): Promise<string | null> {
-  const redis = { ...details('redis1'), argv: ['redis-server'], env: { REDIS_PASSWORD: 'found' }, labels };
+  const redis = { ...details('redis1'), argv: ['redis-server'], env: { REDIS_PASSWORD: 'found' }, ...labelled(labels) };
   const engine = await fakeEngine([{ ...redis, container: { ...redis.container, project: 'paws' } }]).connect();
   const [stored = entry] = (await journal().list()).entries;
   return createHealDependencies({}).applyUndo(undo, stored, engine);

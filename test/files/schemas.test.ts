@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import * as z from 'zod';
+import { projectSchema } from '../../source/config/files/project-schema.ts';
 import { drillFileSchema } from '../../source/drills/file/schema.ts';
-import { projectSchema } from '../../source/engine/files/project-schema.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 type JsonSchema = z.core.JSONSchema.BaseSchema;

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { parseStartAddress } from '../../source/engine/start-address.ts';
+import { parseStartAddress } from '../../source/config/start-address.ts';
 import type { Report } from '../../source/model/report.ts';
 import { discoverFromAddress } from '../../source/systems/find/start-address.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
@@ -179,6 +179,29 @@ describe('Redis', () => {
     const { stack, verdict, redis, sentinel } = await healthy([`redis://127.0.0.1:${port}`], env);
     expect([stack, verdict.level, redis?.canLose]).toEqual(['shop', 'ok', 2]);
     expect([namesIn(redis), namesIn(sentinel)]).toEqual([at(set.master, ...set.replicas), at(...set.sentinels)]);
+  });
+
+  test('the read-only accounts of the manual are enough to watch, and a switchover names the refused command', async () => {
+    const manual = readFileSync(join(import.meta.dirname, '../../source/manual/security.md'), 'utf8');
+    const rulesFor = (system: string) => {
+      const row = manual.split('\n').find((line) => line.startsWith(`| ${system} | \`ACL SETUSER`)) ?? '';
+      return /paws_watch on >… ([^`]+)/.exec(row)?.[1]?.replaceAll('\\|', '|');
+    };
+    const nodes = [set.master, ...set.replicas];
+    for (const port of nodes) await sendCommand(port, `acl setuser paws_watch on >w ${rulesFor('Redis')}`);
+    for (const port of set.sentinels) await sendCommand(port, `acl setuser paws_watch on >w ${rulesFor('Sentinel')}`);
+    for (const port of [set.replicas[0], set.sentinels[0]]) {
+      const { verdict, redis, sentinel } = await healthy([`redis://paws_watch:w@127.0.0.1:${port}`]);
+      expect([verdict, namesIn(redis), namesIn(sentinel)]).toEqual([
+        { level: 'ok', reasons: [] },
+        ...[at(...nodes), at(...set.sentinels)],
+      ]);
+    }
+    const address = `redis://paws_watch:w@127.0.0.1:${set.master}`;
+    const { code, stdout, stderr } = await run(['drill', 'redis-switchover', '--yes-remote', address]);
+    expect(code).not.toBe(0);
+    expect(stdout + stderr).toMatch(/NOPERM/);
+    expect((await healthy([address])).redis?.master).toBe(at(set.master)[0]);
   });
 
   test('a Sentinel with several masters needs a name, and a set without Sentinels is found from its replica', async () => {

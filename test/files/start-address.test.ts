@@ -6,7 +6,7 @@ import { resolveAdvertisedHost } from '../../source/base/members.ts';
 import { parseArguments } from '../../source/commands/arguments.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { selectStartAddress } from '../../source/commands/hosts.ts';
-import { parseStartAddress, registerStartAddress, restoreStartAddress } from '../../source/engine/start-address.ts';
+import { parseStartAddress, registerStartAddress, restoreStartAddress } from '../../source/config/start-address.ts';
 import { etcdOfEnvironment } from '../../source/systems/patroni/start/configuration.ts';
 import { readPasswordFile, resolveLibpqSettings } from '../../source/systems/postgres/libpq.ts';
 

@@ -20,11 +20,11 @@ import { createDrillController } from '../../source/drills/controller.ts';
 import { emptyDrillFacts } from '../../source/drills/facts.ts';
 import { planDrill } from '../../source/drills/plan.ts';
 import type { DrillRunner } from '../../source/drills/runner.ts';
-import { type ComposeFile, parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { StackState } from '../../source/model/view.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { openRecording } from '../../source/monitor/recording/recording.ts';
+import { type ComposeFile, parseComposeFile } from '../../source/platform/docker/compose/compose-file.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
 import type { JournalEntry } from '../../source/systems/kit/drills/types.ts';
@@ -33,7 +33,7 @@ import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions
 import { fakePatroni } from '../actions/fake-patroni.ts';
 import { healthyMachine, machineProblemCases } from '../doctor/machine-cases.ts';
 import { stackCases } from '../doctor/stack-cases.ts';
-import { fullStack } from '../engine/containers.ts';
+import { fullStack } from '../platform/containers.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 
 const catalogue = await loadActionCatalogue();

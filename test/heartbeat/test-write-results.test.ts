@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { HeartbeatState } from '../../source/base/heartbeat.ts';
-import type { DiscoveredStack } from '../../source/engine/types.ts';
+import type { DiscoveredStack } from '../../source/model/access.ts';
 import { createHeartbeatController } from '../../source/monitor/heartbeat.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';

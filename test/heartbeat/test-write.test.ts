@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { MemberAccess } from '../../source/engine/types.ts';
 import { sendTestWrite } from '../../source/heartbeat/test-write.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import { closedPort } from '../systems/fake-server.ts';
 
 const accessWith = (system: string, endpoint: object | null): MemberAccess =>

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { MemberAccess } from '../../source/engine/types.ts';
 import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from '../../source/heartbeat/writer.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { HeartbeatConnection, HeartbeatOutcome } from '../../source/systems/kit/heartbeat.ts';
 
 /** The state of a fake server. */

@@ -1,8 +1,8 @@
 import { openActionDependencies } from '../../source/commands/action-dependencies.ts';
 import { startDrillMonitor } from '../../source/commands/drill/drill-context.ts';
-import { connectEngine } from '../../source/engine/connect.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 import type { ActionDependencies } from '../../source/systems/kit/types.ts';
 import { cli } from './pty.ts';
@@ -24,7 +24,7 @@ export async function withActionDependencies<T>(
     openDrillMonitor: async () => {
       const watch = startDrillMonitor(
         createMonitor({
-          connect: () => connectEngine({ host: null, env }),
+          connect: () => connectPlatform({ host: null, env }),
           discover: (engine, details) => runStackDiscovery(engine, details, { project }),
           openProbe: async (...args) => openProbe(...args),
           mayPollFast: false,

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
-import { projectStateDir, stackStateDir } from '../../source/engine/state-dir.ts';
+import { projectStateDir, stackStateDir } from '../../source/platform/state-dir.ts';
 import type { DrillReport, MeasuredSystem, SystemDrillResult } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from './markers.ts';
 import { cli, plainEnvironment } from './pty.ts';

@@ -1,4 +1,4 @@
-import type { ContainerControl } from '../../source/engine/types.ts';
+import type { ContainerControl } from '../../source/platform/platform.ts';
 
 const refuse = async (): Promise<never> => {
   throw new Error('this test must not change a container');

@@ -1,20 +1,22 @@
 import { PassThrough, Readable } from 'node:stream';
-import { createPublishedPortResolver } from '../../source/engine/machine.ts';
-import type { ContainerControl, ContainerDetails, Engine, EngineEvent } from '../../source/engine/types.ts';
+import type { ContainerDetails, ContainerEvent, ContainerEventType } from '../../source/platform/container.ts';
+import { createPublishedPortResolver } from '../../source/platform/docker/machine.ts';
+import { resolveContainerEndpoint } from '../../source/platform/endpoints.ts';
+import type { ContainerControl, ContainerPlatform } from '../../source/platform/platform.ts';
 import { noControl } from './fake-control.ts';
 
 /** A scripted engine for timing tests: containers come and go, the event stream is lost, the engine hangs. */
 export type FakeEngine = {
-  connect: () => Promise<Engine>;
+  connect: () => Promise<ContainerPlatform>;
   /** Adds or replaces a container without emitting an event. */
   put(details: ContainerDetails): void;
   remove(id: string): void;
   /** Sends an event to every open event stream. */
-  emit(event: Partial<EngineEvent> & { containerId: string; action: string }): void;
+  emit(event: Partial<ContainerEvent> & { containerId: string; type: ContainerEventType }): void;
   /** Sets how far the engine's clock is ahead of the local one, starting with the next connection. */
   setClockSkew(ms: number): void;
   /** Sets the past events that the engine returns. */
-  setPastEvents(events: readonly EngineEvent[]): void;
+  setPastEvents(events: readonly ContainerEvent[]): void;
   /** Ends all streams; connecting fails until `restore`. */
   lose(): void;
   restore(): void;
@@ -30,22 +32,26 @@ type Hold = { requested: PromiseWithResolvers<void>; answer: PromiseWithResolver
 export function fakeEngine(
   initial: readonly ContainerDetails[],
   control: ContainerControl = noControl,
-  logs: Engine['logs'] = async () => ({ stream: Readable.from([]), framed: true, timestampsEachPart: false }),
+  logs: ContainerPlatform['logs'] = async () => ({
+    stream: Readable.from([]),
+    framed: true,
+    timestampsEachPart: false,
+  }),
 ): FakeEngine {
   const containers = new Map(initial.map((details) => [details.container.id, details]));
-  const streams = new Set<{ push(event: EngineEvent): void; end(error: Error): void }>();
+  const streams = new Set<{ push(event: ContainerEvent): void; end(error: Error): void }>();
   const calls = { connect: 0, list: 0, inspect: 0 };
   let lost = false;
   let held: Hold | null = null;
   let heldList: { requested: PromiseWithResolvers<void>; released: PromiseWithResolvers<void> } | null = null;
-  let past: readonly EngineEvent[] = [];
+  let past: readonly ContainerEvent[] = [];
   let aheadMs = 0;
 
-  async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<EngineEvent> {
-    const queue: EngineEvent[] = [];
+  async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<ContainerEvent> {
+    const queue: ContainerEvent[] = [];
     let wake = Promise.withResolvers<void>();
     const stream = {
-      push(event: EngineEvent) {
+      push(event: ContainerEvent) {
         queue.push(event);
         wake.resolve();
       },
@@ -63,7 +69,7 @@ export function fakeEngine(
     }
   }
 
-  const engine: Engine = {
+  const engine: ContainerPlatform = {
     address: 'fake:',
     local: false,
     machine: {
@@ -101,7 +107,9 @@ export function fakeEngine(
     processes: async () => [],
     listeningPorts: async () => [],
     peers: async () => [],
+    endpoint: (details, port) => resolveContainerEndpoint(engine, details, port),
     readFile: async () => '',
+    listFolder: async () => [],
     logs,
     usage: () => ({ sample: async () => new Map() }),
     control,
@@ -119,7 +127,7 @@ export function fakeEngine(
     remove: (id) => containers.delete(id),
     emit(event) {
       for (const stream of streams) {
-        stream.push({ name: `paws-${event.containerId}-1`, project: null, at: 0, attributes: {}, ...event });
+        stream.push({ name: `paws-${event.containerId}-1`, project: null, at: 0, ...event });
       }
     },
     setClockSkew(ms) {
@@ -167,6 +175,7 @@ export function details(id: string, state: ContainerDetails['container']['state'
     argv: [],
     env: {},
     labels: {},
+    origin: {},
     hostname: id,
     pid: null,
     ports: [],

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { projectStateDir } from '../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../source/platform/state-dir.ts';
 import { type CliOptions, type CliResult, runCli } from './cli.ts';
 import { runExclusively } from './programs.ts';
 import { cli, plainEnvironment } from './pty.ts';

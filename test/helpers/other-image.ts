@@ -1,6 +1,6 @@
-import { shippedComposeDir } from '../../source/engine/compose/shipped.ts';
-import { createSubprocessRunner } from '../../source/engine/run.ts';
-import { appendSystemDirsToPath } from '../../source/engine/setup/setup-machine.ts';
+import { createSubprocessRunner } from '../../source/base/run.ts';
+import { shippedComposeDir } from '../../source/platform/docker/compose/shipped.ts';
+import { appendSystemDirsToPath } from '../../source/platform/docker/setup/setup-machine.ts';
 
 const run = createSubprocessRunner(appendSystemDirsToPath(process.env));
 

@@ -1,6 +1,6 @@
 /** Runs the actions of a proxy against a real process, with a journal in memory. */
 
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { StackState } from '../../source/model/view.ts';
 import type { ActionDependencies, SystemUndo } from '../../source/systems/kit/types.ts';

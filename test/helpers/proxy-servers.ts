@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
-import { pollUntil } from '../../source/systems/kit/poll.ts';
+import { pollUntil } from '../../source/base/wait.ts';
 import { postgresPassword } from './postgres-server.ts';
 import { ensureDebianPackages, freePort } from './programs.ts';
 

@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream';
 import type { StackError } from '../../source/base/errors.ts';
-import type { Engine, LogRange } from '../../source/engine/types.ts';
+import type { ContainerPlatform, LogRange } from '../../source/platform/platform.ts';
 import { buildLogFrame } from './frame.ts';
 
 /** Fakes an engine's log API: `since` is inclusive, `tail` is applied first, and the order is always the same. */
 export type FakeLogStore = {
-  readonly logs: Engine['logs'];
+  readonly logs: ContainerPlatform['logs'];
   /** The requests received, oldest first. */
   readonly requests: (LogRange & { readonly id: string })[];
   /** Appends a log line. `at` is in epoch ms. */

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { onTestFinished } from 'vitest';
-import { connectEngine } from '../../source/engine/connect.ts';
-import { readFramedOutput } from '../../source/engine/demux.ts';
 import { createStackLogFollower, type HeadlessLogFollower } from '../../source/logs/follow/following.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
+import { readFramedOutput } from '../../source/platform/demux.ts';
 import { docker, project as stackProject } from '../helpers/stack.ts';
 
 export const project = `${stackProject}-logs`;
@@ -91,7 +91,7 @@ export type ReceivedLine = { readonly kind: string; readonly text: string; reado
 export function followService(service: string, { host = null as string | null, bound = 1_000_000 } = {}) {
   const received: ReceivedLine[] = [];
   const following: HeadlessLogFollower = createStackLogFollower({
-    connect: () => connectEngine({ host, env: process.env }),
+    connect: () => connectPlatform({ host, env: process.env }),
     project: () => project,
     maxLines: bound,
     now: Date.now,

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseArguments } from '../../source/commands/arguments.ts';
 import { commands } from '../../source/commands/command-table.ts';
+import { projectSchema } from '../../source/config/files/project-schema.ts';
 import { drillFileSchema } from '../../source/drills/file/schema.ts';
-import { projectSchema } from '../../source/engine/files/project-schema.ts';
 import { formatTopic, listTopics } from '../../source/manual/manual.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'source', 'manual');

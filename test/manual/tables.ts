@@ -82,7 +82,9 @@ export function keysOfSchemaMarkdown(root: z.ZodType): string {
     }
     for (const { properties = {}, additionalProperties, items } of alternatives) {
       for (const [key, child] of Object.entries(properties)) {
-        const isSystem = (systemNames as readonly string[]).includes(key);
+        // Below a system or a service, `postgres` is the PostgreSQL of a Patroni member.
+        const isSystem =
+          (systemNames as readonly string[]).includes(key) && !['SYSTEM', 'NAME'].includes(path.at(-1) ?? '');
         if (isSystem) systems.add(`\`${key}\``);
         visit(child as Schema, [...path, isSystem ? 'SYSTEM' : key]);
       }

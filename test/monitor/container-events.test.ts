@@ -1,35 +1,35 @@
 import { expect, test } from 'vitest';
-import type { EngineEvent } from '../../source/engine/types.ts';
 import { applyContainerEvent } from '../../source/monitor/engine-times.ts';
+import type { ContainerEvent, ContainerEventType } from '../../source/platform/container.ts';
 import { details } from '../helpers/fake-engine.ts';
 
-const event = (action: string, attributes: Record<string, string> = {}): EngineEvent => ({
+const event = (type: ContainerEventType, details: Partial<ContainerEvent> = {}): ContainerEvent => ({
   containerId: 'a',
   name: 'a',
   project: null,
-  action,
+  type,
   at: 0,
-  attributes,
+  ...details,
 });
 const running = { ...details('a'), pid: 7 };
 
 test('a die event sets the exit code and clears the process ID', () => {
-  expect(applyContainerEvent(running, event('die', { exitCode: '137' }))).toMatchObject({
+  expect(applyContainerEvent(running, event('exited', { exitCode: 137 }))).toMatchObject({
     pid: null,
     container: { state: 'exited', exitCode: 137, startedAt: null },
   });
-  expect(applyContainerEvent(running, event('die'))?.container.exitCode).toBeNull();
+  expect(applyContainerEvent(running, event('exited'))?.container.exitCode).toBeNull();
 });
 
 test('pause and unpause events update the container state', () => {
-  const paused = applyContainerEvent(running, event('pause'));
+  const paused = applyContainerEvent(running, event('paused'));
   expect(paused?.container.state).toBe('paused');
-  expect(applyContainerEvent(paused ?? running, event('unpause'))?.container.state).toBe('running');
+  expect(applyContainerEvent(paused ?? running, event('resumed'))?.container.state).toBe('running');
 });
 
-test.each(['kill', 'start', 'health_status: healthy', 'rename'])(
+test.each(['signalled', 'started', 'healthy', 'renamed'] as const)(
   'a %s event carries too little information, so the container must be inspected',
-  (action) => {
-    expect(applyContainerEvent(running, event(action))).toBeNull();
+  (type) => {
+    expect(applyContainerEvent(running, event(type))).toBeNull();
   },
 );

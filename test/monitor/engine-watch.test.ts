@@ -10,7 +10,7 @@ function open(engine: FakeEngine): { changes: string[][] } {
   watch = watchEngine({
     connect: engine.connect,
     now: Date.now,
-    onChange: (events) => changes.push(events.map(({ action }) => action)),
+    onChange: (events) => changes.push(events.map(({ type }) => type)),
   });
   return { changes };
 }
@@ -28,10 +28,10 @@ test('containers are listed once, then inspected only when an event affects them
   const { changes } = open(engine);
   await watch.firstListing;
   engine.put(details('b', 'exited'));
-  engine.emit({ containerId: 'b', action: 'kill' });
-  engine.emit({ containerId: 'b', action: 'die' });
+  engine.emit({ containerId: 'b', type: 'signalled' });
+  engine.emit({ containerId: 'b', type: 'exited' });
   // Published twice: first from the events, then after inspection.
-  await expect.poll(() => changes).toEqual([[], ['kill', 'die'], ['kill', 'die']]);
+  await expect.poll(() => changes).toEqual([[], ['signalled', 'exited'], ['signalled', 'exited']]);
   expect(states()).toEqual({ a: 'running', b: 'exited' });
   expect(engine.calls).toEqual({ connect: 1, list: 1, inspect: 1 });
 });
@@ -42,17 +42,17 @@ test('a SIGKILL marks a container as exited immediately, and the heartbeat corre
   const engine = fakeEngine([details('a'), details('b')]);
   const { changes } = open(engine);
   await watch.firstListing;
-  for (const signal of ['15', '9']) engine.emit({ containerId: 'a', action: 'kill', attributes: { signal } });
-  engine.emit({ containerId: 'b', action: 'kill', attributes: { signal: '9' } });
+  for (const signal of [15, 9]) engine.emit({ containerId: 'a', type: 'signalled', signal });
+  engine.emit({ containerId: 'b', type: 'signalled', signal: 9 });
   await vi.advanceTimersByTimeAsync(100);
   expect(states()).toEqual({ a: 'exited', b: 'exited' });
   await watch.resync(); // a resync must not revive them
   expect(states()).toEqual({ a: 'exited', b: 'exited' });
   engine.put(details('a', 'exited'));
-  engine.emit({ containerId: 'a', action: 'die', attributes: { exitCode: '137' } });
+  engine.emit({ containerId: 'a', type: 'exited', exitCode: 137 });
   await vi.advanceTimersByTimeAsync(100);
   expect(states()).toEqual({ a: 'exited', b: 'exited' });
-  expect(changes.flat()).toContain('die');
+  expect(changes.flat()).toContain('exited');
   await vi.advanceTimersByTimeAsync(10_100);
   expect(states()).toEqual({ a: 'exited', b: 'running' });
 });
@@ -62,7 +62,7 @@ test('a removed container disappears after its destroy event', async () => {
   open(engine);
   await watch.firstListing;
   engine.remove('a');
-  engine.emit({ containerId: 'a', action: 'destroy' });
+  engine.emit({ containerId: 'a', type: 'removed' });
   await expect.poll(() => states()).toEqual({ b: 'running' });
 });
 
@@ -74,7 +74,7 @@ test('changes made during the initial listing are not overwritten by the stale l
   engine.put(details('a', 'exited'));
   engine.remove('b');
   engine.put(details('d'));
-  for (const id of ['a', 'b', 'd']) engine.emit({ containerId: id, action: 'rename' });
+  for (const id of ['a', 'b', 'd']) engine.emit({ containerId: id, type: 'renamed' });
   await expect.poll(() => engine.calls.inspect).toBe(3);
   list.release();
   await expect.poll(() => states()).toEqual({ a: 'exited', c: 'running', d: 'running' });
@@ -117,7 +117,7 @@ test('a network event gets the container name that the engine omits', async () =
     onEvent: ({ name }) => names.push(name),
   });
   await watch.firstListing;
-  engine.emit({ containerId: 'a', action: 'network-disconnect', name: '' });
+  engine.emit({ containerId: 'a', type: 'network-disconnected', name: '' });
   await expect.poll(() => names).toEqual(['paws-a-1']);
 });
 
@@ -151,10 +151,10 @@ test('an inspect response made stale by a newer event is ignored', async () => {
   open(engine);
   await watch.firstListing;
   const slow = engine.holdInspect();
-  engine.emit({ containerId: 'a', action: 'rename' });
+  engine.emit({ containerId: 'a', type: 'renamed' });
   await slow.requested;
   engine.put(details('a', 'exited'));
-  engine.emit({ containerId: 'a', action: 'die', attributes: { exitCode: '137' } });
+  engine.emit({ containerId: 'a', type: 'exited', exitCode: 137 });
   await expect.poll(() => states()).toEqual({ a: 'exited' });
   slow.answer(details('a'));
   await watch.resync();
@@ -167,7 +167,7 @@ test('resync retries an inspection that failed', async () => {
   await watch.firstListing;
   const slow = engine.holdInspect();
   engine.put(details('a', 'restarting'));
-  engine.emit({ containerId: 'a', action: 'rename' });
+  engine.emit({ containerId: 'a', type: 'renamed' });
   await slow.requested;
   slow.fail(new Error('busy'));
   await watch.resync();

@@ -1,10 +1,10 @@
 // @module-tag serial
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { connectEngine } from '../../source/engine/connect.ts';
 import type { Report } from '../../source/model/report.ts';
 import type { StackView } from '../../source/model/view.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 import { containerOf, ensureStack, eventually, okReport, project, waitUntilHealthy } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
@@ -22,7 +22,7 @@ const rowsOf = (report: Report): readonly Row[] =>
 /** Starts a monitor configured as in the UI and returns a growing list of the views it publishes. */
 async function recordViews() {
   const monitor = createMonitor({
-    connect: () => connectEngine({ host: null, env: process.env }),
+    connect: () => connectPlatform({ host: null, env: process.env }),
     discover: (engine, details) => runStackDiscovery(engine, details, { project }),
     openProbe: async (...args) => openProbe(...args),
     intervalMs,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { DiscoveredStack } from '../../source/engine/types.ts';
+import type { DiscoveredStack } from '../../source/model/access.ts';
 import { mergeDiscovery } from '../../source/monitor/merge-discovery.ts';
 import { details } from '../helpers/fake-engine.ts';
 import { accessTo } from '../systems/fake-server.ts';

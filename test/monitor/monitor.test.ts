@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { printLiveStatus } from '../../source/commands/status/status.ts';
-import type { DiscoveredStack, MemberAccess } from '../../source/engine/types.ts';
+import type { DiscoveredStack, MemberAccess } from '../../source/model/access.ts';
 import type { OpenMemberProbe } from '../../source/monitor/members/members.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
@@ -87,7 +87,7 @@ test('status does not blame the members while the engine is slow to inspect anot
   const inspect = async () => {
     await sleep(600); // the first readings expire
     const { requested } = engine.holdInspect();
-    engine.emit({ containerId: 'other', action: 'create' });
+    engine.emit({ containerId: 'other', type: 'created' });
     await requested;
     engine.holdInspect();
     await monitor.sendTestWrites(); // publishes, as the end of an inspection does
@@ -103,7 +103,7 @@ test('a container that exits is reported as absent without waiting for a timeout
   await monitor.refresh();
   expect(names.map(reading)).toEqual(['ok', 'ok', 'ok']);
   engine.put(details('redis3', 'exited'));
-  engine.emit({ containerId: 'redis3', action: 'die' });
+  engine.emit({ containerId: 'redis3', type: 'exited' });
   await expect.poll(() => reading('redis3')).toBe('absent');
 });
 
@@ -119,10 +119,10 @@ test('a discovery that starts before an exit and finishes after it does not revi
   await expect.poll(() => reading('redis3')).toBe('ok');
   const [end, later] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   [begun, over] = [Promise.withResolvers(), end.promise];
-  engine.emit({ containerId: 'redis1', action: 'update' });
+  engine.emit({ containerId: 'redis1', type: 'updated' });
   await begun.promise;
   engine.put(details('redis3', 'exited'));
-  engine.emit({ containerId: 'redis3', action: 'kill', attributes: { signal: '9' } });
+  engine.emit({ containerId: 'redis3', type: 'signalled', signal: 9 });
   await expect.poll(() => reading('redis3')).toBe('absent');
   [begun, over] = [Promise.withResolvers(), later.promise];
   end.resolve();
@@ -139,7 +139,7 @@ test('a removed member stays in the list as missing', async () => {
   monitor = watch(engine, answer);
   await monitor.refresh();
   engine.remove('redis3');
-  engine.emit({ containerId: 'redis3', action: 'destroy' });
+  engine.emit({ containerId: 'redis3', type: 'removed' });
   await expect
     .poll(() => monitor.store.get()?.report.containers.find(({ service }) => service === 'redis3')?.state)
     .toBe('missing');
@@ -170,7 +170,7 @@ test('nothing is published after stop', async () => {
     published += 1;
   });
   engine.put(details('redis1', 'exited'));
-  engine.emit({ containerId: 'redis1', action: 'die' }); // still in flight when the monitor stops
+  engine.emit({ containerId: 'redis1', type: 'exited' }); // still in flight when the monitor stops
   await monitor.stop();
   await new Promise((resolve) => setTimeout(resolve, 3 * 200));
   expect(published).toBe(0);
@@ -181,7 +181,7 @@ test('later discoveries stay on the stack that was found first', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   monitor = watch(engine, answer, { onDiscovery: (stack) => requestedStacks.push(stack) });
   await monitor.refresh();
-  engine.emit({ containerId: 'redis1', action: 'rename' });
+  engine.emit({ containerId: 'redis1', type: 'renamed' });
   await expect.poll(() => requestedStacks).toEqual([null, 'paws']);
 });
 
@@ -191,7 +191,7 @@ test("container events use the engine's timestamp, converted to the local clock"
   monitor = watch(engine, answer);
   await monitor.refresh();
   engine.put(details('redis3', 'exited'));
-  engine.emit({ containerId: 'redis3', name: 'paws-redis3-1', action: 'die', at: 102_345.5 });
+  engine.emit({ containerId: 'redis3', name: 'paws-redis3-1', type: 'exited', at: 102_345.5 });
   await vi.waitFor(() => {
     const event = monitor.store
       .get()
@@ -211,15 +211,15 @@ test('two quick exits are logged as two events, and later inspection duplicates 
   monitor = watch(engine, answer);
   monitor.start();
   await expect.poll(() => reading('redis3')).toBe('ok');
-  const [kill, at] = [{ exitCode: '137' }, Date.now()];
+  const [kill, at] = [{ exitCode: 137 }, Date.now()];
   engine.put(details('redis3', 'exited'));
-  engine.emit({ containerId: 'redis3', action: 'die', at, attributes: kill });
-  engine.emit({ containerId: 'redis3', action: 'start', at: at + 1 });
-  engine.emit({ containerId: 'redis3', action: 'die', at: at + 2, attributes: kill });
+  engine.emit({ containerId: 'redis3', type: 'exited', at, ...kill });
+  engine.emit({ containerId: 'redis3', type: 'started', at: at + 1 });
+  engine.emit({ containerId: 'redis3', type: 'exited', at: at + 2, ...kill });
   const all = [`${at} container.killed`, `${at + 1} container.started`, `${at + 2} container.killed`];
   await expect.poll(() => eventsOf('redis3')).toEqual(all);
   engine.put(details('redis3'));
-  engine.emit({ containerId: 'redis3', action: 'start', at: at + 300 });
+  engine.emit({ containerId: 'redis3', type: 'started', at: at + 300 });
   // Wait longer than the period in which an inspect result is assumed to predate the last event.
   await expect.poll(() => Date.now() - at).toBeGreaterThan(2_500);
   expect(eventsOf('redis3')).toEqual([...all, `${at + 300} container.started`]);
@@ -235,7 +235,7 @@ test('a change during an engine outage is logged once after reconnecting', async
   engine.restore();
   await expect.poll(() => eventsOf('redis3')).toHaveLength(1);
   engine.put(details('redis3'));
-  engine.emit({ containerId: 'redis3', action: 'start', at: Date.now() });
+  engine.emit({ containerId: 'redis3', type: 'started', at: Date.now() });
   await expect.poll(() => eventsOf('redis3')).toHaveLength(2);
   expect(eventsOf('redis3')?.[0]).toMatch(/ container\.killed$/);
 });

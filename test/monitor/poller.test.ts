@@ -78,3 +78,27 @@ test('a probe that opens after the poller was closed is closed immediately', asy
   expect(closed).toBe(true);
   expect(poller.history.value).toBeNull();
 });
+
+test('the first timeouts after a tunnel was down are put down to the tunnel, later ones to the member', async () => {
+  const down = {
+    kind: 'unreachable',
+    code: 'unreachable.tunnel-down',
+    message: '',
+    cause: null,
+    tookMs: null,
+  } as const;
+  let isDown = true;
+  const poller = createPoller<string>(
+    () => Promise.reject(new StackError('timeout', 'no answer')),
+    () => 0,
+    undefined,
+    () => (isDown ? down : null),
+  );
+  const kinds = [poller.history.problem?.kind];
+  isDown = false;
+  for (let poll = 0; poll < 4; poll++) {
+    await poller.poll();
+    kinds.push(poller.history.problem?.kind);
+  }
+  expect(kinds).toEqual([...Array(4).fill('unreachable'), 'timeout']);
+});

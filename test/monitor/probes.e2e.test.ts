@@ -1,8 +1,8 @@
 import { beforeAll, expect, test } from 'vitest';
-import { connectEngine } from '../../source/engine/connect.ts';
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { ProbeResults } from '../../source/model/by-system.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { ensureStack, eventually, project } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
@@ -12,7 +12,7 @@ let memberAccess: readonly MemberAccess[];
 
 beforeAll(async () => {
   await ensureStack();
-  const engine = await connectEngine({ host: null, env: process.env });
+  const engine = await connectPlatform({ host: null, env: process.env });
   memberAccess = (await discoverTopology(engine, await engine.list(), { project })).access;
   engine.close();
 });

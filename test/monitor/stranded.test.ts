@@ -1,6 +1,6 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import type { Engine } from '../../source/engine/types.ts';
 import { createStrandedClientTracker } from '../../source/monitor/stranded.ts';
+import type { Platform } from '../../source/platform/platform.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { details } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
@@ -27,7 +27,7 @@ function watchBackend() {
   }));
   let peers: readonly string[] = [];
   const currentState = () => ({
-    engine: { local: true, peers: async () => peers } as unknown as Engine,
+    engine: { local: true, peers: async () => peers } as unknown as Platform,
     details: [{ ...backend, pid: 7, container: { ...backend.container, id } }],
     view: { state: 'connected' },
     snapshot,

@@ -7,9 +7,9 @@ import { eventsBetween } from '../../source/stack/differences.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { networkAddressesOf } from '../../source/systems/kit/connection-strings.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from '../actions/fake-dependencies.ts';
-import { containerWith } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
+import { containerWith, labelled } from '../platform/containers.ts';
 
 /** Returns a snapshot in which redis1 to redis3 are the replicas cache-1 to cache-3 of one scaled service. */
 function scaled(): Snapshot {
@@ -49,7 +49,7 @@ test('connection strings for the network name each replica of a scaled etcd', as
   const containers = ['1', '2'].map((number) =>
     containerWith({
       argv: ['etcd'],
-      labels: { 'com.docker.compose.container-number': number },
+      ...labelled({ 'com.docker.compose.container-number': number }),
       container: { id: number, name: `p-etcd-${number}`, service: 'etcd', project: 'p' },
     }),
   );

@@ -21,8 +21,7 @@ beforeAll(async () => {
   vi.doMock(list, async (original) => {
     const listed = await original<typeof import('../../source/systems/systems.ts')>();
     // Remove the real optional systems, which would otherwise take the first pane keys.
-    Reflect.deleteProperty(listed.systems, 'haproxy');
-    Reflect.deleteProperty(listed.systems, 'pgbouncer');
+    for (const name of ['haproxy', 'pgbouncer', 'postgres']) Reflect.deleteProperty(listed.systems, name);
     Object.assign(listed.systems, { gate: extraSystem('gate', 'Gate', 5), pool: extraSystem('pool', 'Pool', 3) });
     return listed;
   });

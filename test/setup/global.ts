@@ -3,11 +3,11 @@ import { rm } from 'node:fs/promises';
 import Docker from 'dockerode';
 import { execa } from 'execa';
 import type { TestProject } from 'vitest/node';
-import { loadComposeProject } from '../../source/engine/compose/compose.ts';
-import { checkImageFreshness } from '../../source/engine/compose/images.ts';
-import { connectEngine } from '../../source/engine/connect.ts';
-import { ensureNettoolsImage } from '../../source/engine/nettools.ts';
-import { ensureEngine } from '../../source/engine/setup/setup.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
+import { loadComposeProject } from '../../source/platform/docker/compose/compose.ts';
+import { checkImageFreshness } from '../../source/platform/docker/compose/images.ts';
+import { ensureNettoolsImage } from '../../source/platform/docker/nettools.ts';
+import { ensureEngine } from '../../source/platform/docker/setup/setup.ts';
 import { type AddressBlock, reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { workers } from './schedule.ts';
@@ -46,7 +46,7 @@ async function prepare(): Promise<readonly AddressBlock[]> {
   const { env } = process;
   const log = (text: string): void => void process.stdout.write(`setup: ${text}\n`);
   await execa(process.execPath, [new URL('../../.esbuild.mjs', import.meta.url).pathname], { stdio: 'inherit' });
-  const { engine, cli } = await ensureEngine({ env, host: null, install: true, log, connect: connectEngine });
+  const { engine, cli } = await ensureEngine({ env, host: null, install: true, log, connect: connectPlatform });
   try {
     const stacks: AddressBlock[] = [];
     while (stacks.length < workers) stacks.push(await reserveAddresses({ reuseStack: true }));

@@ -2,10 +2,10 @@
 import { rm } from 'node:fs/promises';
 import { get, request } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
-import { connectEngine } from '../../source/engine/connect.ts';
-import type { Engine } from '../../source/engine/types.ts';
 import type { Report } from '../../source/model/report.ts';
+import { secretsFilePath } from '../../source/platform/docker/compose/secrets.ts';
+import { connectEngines } from '../../source/platform/docker/connect.ts';
+import type { ContainerPlatform } from '../../source/platform/platform.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { reserveAddresses, stackEnvironment } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -30,12 +30,12 @@ const secondEnv = stackEnvironment(second);
 const runOnSecond = (args: readonly string[], env = secondEnv) =>
   runCli([...args, '--project', second.project], { env, timeoutMs: 170_000 });
 
-let engine: Engine;
+let engine: ContainerPlatform;
 const backendPort = Number(process.env.PAWS_BACKEND_PORT);
 
 beforeAll(async () => {
   await ensureStack();
-  engine = await connectEngine({ host: null, env: process.env });
+  engine = await connectEngines({ host: null, env: process.env });
 });
 afterAll(() => engine.close());
 

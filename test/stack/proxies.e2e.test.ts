@@ -1,7 +1,7 @@
 // @module-tag serial
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { connectEngine } from '../../source/engine/connect.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { openStatsPage } from '../../source/systems/haproxy/stats-page.ts';
 import { patroniAccessOf, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
@@ -109,7 +109,7 @@ test('a pool can be paused and resumed, and waiting clients are reported', async
 }, 90_000);
 
 async function discoverAccess() {
-  const engine = await connectEngine({ host: null, env: process.env });
+  const engine = await connectPlatform({ host: null, env: process.env });
   onTestFinished(() => engine.close());
   return (await discoverTopology(engine, await engine.list(), { project })).access;
 }

@@ -2,9 +2,9 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
-import { connectEngine } from '../../source/engine/connect.ts';
-import type { MemberAccess } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
+import { connectPlatform } from '../../source/platform/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { patroniAccessOf, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { openRedisSession } from '../../source/systems/redis/probes/session.ts';
@@ -44,7 +44,7 @@ async function countStartedWatches({ endpoint }: MemberAccess): Promise<number> 
 }
 
 test('when a watched etcd member and Sentinel die during leader changes, each change is logged once and no gap is reported', async () => {
-  const engine = await connectEngine({ host: null, env: process.env });
+  const engine = await connectPlatform({ host: null, env: process.env });
   onTestFinished(() => engine.close());
   const { access } = await discoverTopology(engine, await engine.list(), { project });
   const etcdMembers = access.filter(({ member }) => member.system === 'etcd');

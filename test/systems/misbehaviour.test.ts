@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, expect, test } from 'vitest';
-import { startCountdown } from '../../source/base/countdown.ts';
 import { StackError } from '../../source/base/errors.ts';
+import { startCountdown } from '../../source/base/wait.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { openEtcdGrpcProbe } from '../../source/systems/etcd/probes/client.ts';
 import type { Probe } from '../../source/systems/kit/connection.ts';

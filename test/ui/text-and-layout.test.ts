@@ -195,6 +195,15 @@ describe('layout', () => {
     }
   });
 
+  test('gives the only system pane the whole width', () => {
+    for (let columns = 76; columns < 250; columns += 1) {
+      const only = ['containers', 'postgres', 'timeline'];
+      const options = { columns, rows: 40, lines: 38, focused: 'postgres', zoomed: false, preferredLines };
+      const { bands } = layOutPanes({ ...options, panes: only });
+      expect(bands.map((band) => band.columns[0]?.width)).toEqual([columns, columns, columns]);
+    }
+  });
+
   test('keeps room for the members and the timeline with hundreds of containers', () => {
     const options = { columns: 120, rows: 40, lines: 38, panes, focused: 'etcd', zoomed: false } as const;
     const { bands } = layOutPanes({ ...options, preferredLines: { ...preferredLines, containers: 301 } });

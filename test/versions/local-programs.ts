@@ -1,7 +1,8 @@
 /** Backup and restore run PostgreSQL's programs in the leader's container. This runs the same command lines on this machine. */
 import { spawn } from 'node:child_process';
 import { Duplex, PassThrough } from 'node:stream';
-import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
+import type { ContainerDetails } from '../../source/platform/container.ts';
+import type { Platform } from '../../source/platform/platform.ts';
 import type { ActionDependencies } from '../../source/systems/kit/types.ts';
 
 /** The details of a container that has no settings. */
@@ -11,6 +12,7 @@ export const emptyContainer = (name: string) =>
     argv: [],
     env: {},
     labels: {},
+    origin: {},
     ports: [],
     networks: [],
   }) as unknown as ContainerDetails;
@@ -22,7 +24,7 @@ export async function withLocalPrograms(dependencies: ActionDependencies, bin: s
     member: { ...each.member, container: each.member.name },
   }));
   const containers = async () => access.map(({ member }) => emptyContainer(member.name));
-  const exec: Engine['exec'] = async (_id, [program = '', ...args], { env, onStderr, onExit } = {}) => {
+  const exec: Platform['exec'] = async (_id, [program = '', ...args], { env, onStderr, onExit } = {}) => {
     // As in a container, the process gets its own process group: the backup script signals that group.
     const child = spawn(program, args, { env: { PATH: `${bin}:/usr/bin:/bin`, ...env }, detached: true });
     const [input, output] = [new PassThrough(), new PassThrough()];

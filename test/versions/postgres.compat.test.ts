@@ -3,13 +3,14 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readPostgresParameter } from '../../source/systems/patroni/actions/parameter.ts';
-import { cleanUpInterruptedRestore, restoreUndoStep } from '../../source/systems/patroni/actions/restore-undo.ts';
-import { postgresClientQueries } from '../../source/systems/patroni/clients.ts';
-import { readPatroniSettings } from '../../source/systems/patroni/inspection/settings.ts';
-import { readPostgresFacts } from '../../source/systems/postgres/doctor-facts.ts';
+import { cleanUpInterruptedRestore, restoreUndoStep } from '../../source/systems/postgres/actions/restore-undo.ts';
+import { postgresClientQueries } from '../../source/systems/postgres/clients/queries.ts';
+import { readPostgresFacts } from '../../source/systems/postgres/doctor/facts.ts';
 import { openMemberPostgresClient, openPostgresLedgerStore } from '../../source/systems/postgres/drills/ledger.ts';
 import { openPostgresHeartbeat, openPostgresWriteTest } from '../../source/systems/postgres/heartbeat.ts';
+import { readPostgresSettings } from '../../source/systems/postgres/inspection/settings.ts';
 import { findSessionBlockers } from '../../source/systems/postgres/probes/blockers.ts';
+import { openServerProbe } from '../../source/systems/postgres/probes/server.ts';
 import { type PostgresStatusRow, postgresStatusQuery } from '../../source/systems/postgres/probes/status-query.ts';
 import { eventually } from '../helpers/stack.ts';
 import { withLocalPrograms } from './local-programs.ts';
@@ -55,6 +56,20 @@ describeRows(
       });
     });
 
+    test('without Patroni, each server reports its place in the cluster', async () => {
+      const { stack, port } = started();
+      const read = async (name: string) =>
+        queryOnce(openServerProbe(await stack.access('patroni', name), requestTimeoutMs, []));
+      const [primary, standby] = [await read('pg1'), await read('pg2')];
+      expect(primary).toMatchObject({ systemId: expect.stringMatching(/^\d+$/), timeline: 1, lsn: expect.any(Number) });
+      expect(standby).toMatchObject({
+        systemId: primary.systemId,
+        timeline: 1,
+        isStreaming: true,
+        upstream: { host: '127.0.0.1', port, applicationName: 'of-pg2' },
+      });
+    });
+
     test('WAL that the standby has received but not replayed counts as replay lag', async () => {
       const { stack, port, standbyPort } = started();
       const [startup] = await runSql(standbyPort, "select pid from pg_stat_activity where backend_type = 'startup'");
@@ -94,7 +109,7 @@ describeRows(
       const source = `connection 'host=/nonexistent' publication orders with (connect = false)`;
       await runSql(port, `create subscription used ${source}; create subscription unused ${source}`);
       await runSql(port, 'alter subscription used enable');
-      const { settings, names } = await readPatroniSettings(access).finally(async () => {
+      const { settings, names } = await readPostgresSettings(access).finally(async () => {
         for (const name of ['used', 'unused']) {
           await runSql(port, `alter subscription ${name} disable; alter subscription ${name} set (slot_name = none)`);
           await runSql(port, `drop subscription ${name}`);
@@ -196,7 +211,7 @@ describeRows(
       }
       const [{ id } = {}] = await runSql(port, 'select system_identifier::text as id from pg_control_system()');
       const context = { engine: options.dependencies.engine, access: await options.dependencies.access() };
-      expect(await cleanUpInterruptedRestore(restoreUndoStep('0123abcd', id), context)).toBeNull();
+      expect(await cleanUpInterruptedRestore(restoreUndoStep('patroni', '0123abcd', id), context)).toBeNull();
       expect(await runSql(port, "select string_agg(datname, ' ' order by datname) as names from pg_database")).toEqual([
         { names: 'postgres shop template0 template1' },
       ]);

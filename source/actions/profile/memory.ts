@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { projectStateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { Report } from '../../model/report.ts';
+import { projectStateDir, writePrivateFile } from '../../platform/state-dir.ts';
 import { numberOrNull, recordOrEmpty } from '../../systems/kit/fields.ts';
 
 /** The last measured memory usage of each service on this machine, in bytes. */

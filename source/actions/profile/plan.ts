@@ -1,9 +1,9 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
-import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
-import { servicesInProfile } from '../../engine/compose/compose-file.ts';
 import type { MemberRowBase } from '../../model/report.ts';
+import { inferActiveProfile } from '../../platform/docker/compose/active-profile.ts';
+import { servicesInProfile } from '../../platform/docker/compose/compose-file.ts';
 import { roleOfComposeService } from '../../systems/find/stack-discovery.ts';
 import type { PlannedSwitchover, ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import { containerRowOfTarget, memberOfTarget } from '../../systems/kit/actions/targets.ts';
@@ -139,7 +139,7 @@ function collectBlockers(
 
 /** Whether all members of a data store are down. Only `up` can then choose a leader by comparing their data. */
 function isDataStoreDown({ systems, project, containers }: ProfilePlanInput): boolean {
-  const roles = new Set(project.file.services.map(roleOfComposeService));
+  const roles = new Set(project.file.services.map((service) => roleOfComposeService(service)));
   return systems.some(({ system, holdsData }) => {
     const members = containers.filter((container) => container.role === system);
     const stopped = members.every(({ state }) => state === 'exited' || state === 'created' || state === 'dead');

@@ -1,7 +1,7 @@
 import { doctorChecks } from '../../doctor/checks.ts';
 import { evaluateChecks } from '../../doctor/doctor.ts';
 import { readDoctorFacts } from '../../doctor/doctor-facts.ts';
-import { connectEngine } from '../../engine/connect.ts';
+import { connectPlatform } from '../../platform/connect.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
 import type { DoctorFacts } from '../../systems/kit/doctor-facts.ts';
 import { resolveComposeProject } from '../action-dependencies.ts';
@@ -23,7 +23,7 @@ export async function runDoctorChecks(options: {
     host,
     env,
     project,
-    connect: () => connectEngine({ host, env }),
+    connect: () => connectPlatform({ host, env }),
     stackState,
     compose: (containers, stack) => resolveComposeProject({ composeFile, env, project: stack ?? 'paws' }, containers),
   });

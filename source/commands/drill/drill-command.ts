@@ -1,13 +1,13 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
+import { setCancellableTimeout, whenAborted } from '../../base/wait.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import type { DrillFileResolver } from '../../drills/drill-file.ts';
-import { setCancellableTimeout } from '../after.ts';
+import { isKubernetesAddress } from '../../platform/address.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { whenAborted } from '../logs/logs-sources.ts';
 import { runUntilAborted } from '../until-aborted.ts';
-import { formatDrillList, runDrills } from './drill.ts';
+import { formatDrillList, listOfferedDrills, runDrills } from './drill.ts';
 import { createTerminalPrompt } from './drill-confirm.ts';
 import { openDrillContext } from './drill-context.ts';
 import { type DrillRunResults, drillExitCodes, printDrillResults } from './drill-results.ts';
@@ -17,7 +17,11 @@ import { printDrillHistory } from './drill-runs-text.ts';
 export async function drillCommand(options: CommandDependencies): Promise<number> {
   const { flags, args, env, program, openDrillMonitor, stdout, createMutationSignal } = options;
   if (flags.list) {
-    await stdout.write(formatDrillList(flags.json));
+    // On Kubernetes, the drills depend on the stack's systems and nodes.
+    const offered = isKubernetesAddress(flags.host)
+      ? await listOfferedDrills(await openDrillMonitor(), options.createInterruptSignal())
+      : undefined;
+    await stdout.write(formatDrillList(flags.json, offered));
     return 0;
   }
   if (flags.from !== undefined)

@@ -1,10 +1,10 @@
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { discoverApps } from '../../drills/app/discover-apps.ts';
 import { createDrillRunner, type DrillRunner } from '../../drills/runner.ts';
-import { connectEngine } from '../../engine/connect.ts';
-import { ensureNettoolsImage } from '../../engine/nettools.ts';
 import type { StackState } from '../../model/view.ts';
 import type { Monitor } from '../../monitor/types.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import { ensureNettoolsImage } from '../../platform/docker/nettools.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
@@ -33,7 +33,7 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
   readonly close: () => void;
 }> {
   const { host, env, project, cluster, stackState, openDrillMonitor, program } = options;
-  const engine = await connectEngine({ host, env });
+  const engine = await connectPlatform({ host, env });
   const configuredApps = async (): Promise<readonly HealthCheckedApp[]> => {
     if (engine.membersFile !== undefined) return engine.membersFile.apps;
     const all = await engine.list();

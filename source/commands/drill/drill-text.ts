@@ -1,5 +1,5 @@
 import * as format from '../../base/format.ts';
-import { formatAppRecovery, formatRemedies, isAppFailing } from '../../drills/app/judge.ts';
+import { formatRemedies, isAppFailing } from '../../drills/app/judge.ts';
 import {
   describeLostWrites,
   formatDrillDuration,
@@ -9,6 +9,16 @@ import {
 } from '../../drills/format-durations.ts';
 import { measuredSystems } from '../../drills/measured-systems.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
+import {
+  appFiguresOf,
+  describeWritable,
+  drillDurationMs,
+  formatFaultOffset,
+  formatUtcTime,
+  type TimeRow,
+  timeRowsOf,
+  verdictLabelOf,
+} from '../../drills/report/result-view.ts';
 import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
 import type { WriteCounts } from '../../systems/kit/drills/ledger-types.ts';
 import type { DrillPlan, DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/types.ts';
@@ -48,7 +58,7 @@ export function formatDrillVerdictLine(
   facts: readonly string[],
   { color, width }: TextOptions,
 ): string {
-  const label = verdict.toUpperCase().replace('-', ' ');
+  const label = verdictLabelOf(verdict);
   return `${colourize(label, colours[verdict], color)}  ${format.clip(facts.join(' · '), width - label.length - 2)}`;
 }
 
@@ -59,9 +69,9 @@ export const formatLabelledLines = (name: string, text: string, { width }: TextO
 const indented = (text: string, { width }: TextOptions): string[] => wrapWithHangingIndent('  ', text, width);
 
 function headLines(report: DrillReport, opts: TextOptions): string[] {
-  const { drill, does, stack, target, fault, injectedAt, startedAt, endedAt, healed, verdict, why } = report;
-  const lasted = formatDrillDuration(Date.parse(endedAt) - Date.parse(startedAt));
-  const when = injectedAt === null ? `not injected` : `injected ${injectedAt.replace('T', ' ').replace('Z', ' UTC')}`;
+  const { drill, does, stack, target, fault, injectedAt, healed, verdict, why } = report;
+  const lasted = formatDrillDuration(drillDurationMs(report));
+  const when = injectedAt === null ? `not injected` : `injected ${formatUtcTime(injectedAt)}`;
   return [
     formatDrillVerdictLine(verdict, [drill, stack, lasted], opts),
     ...indented(why, opts),
@@ -80,31 +90,23 @@ function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): st
   const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'RECOVERED', 'APP DELAY'].map((text) =>
     rightAlignedCell(text),
   );
-  const rows = apps.map((app) => [
-    cell(format.clip(app.app, Math.max(19, opts.width - 61))),
-    rightAlignedCell(format.formatCount(app.requests)),
-    rightAlignedCell(format.formatCount(app.failed)),
-    rightAlignedCell(formatDrillDuration(app.slowestMs)),
-    rightAlignedCell(formatDrillDuration(app.outageMs)),
-    rightAlignedCell(
-      formatAppRecovery(app),
-      isAppFailing(app) ? (app.excused === undefined ? 'red' : 'yellow') : undefined,
-    ),
-    rightAlignedCell(formatDrillDuration(app.ownMs)),
-    cell(''),
-  ]);
+  const rows = apps.map((app) => {
+    const colour = isAppFailing(app) ? (app.excused === undefined ? 'red' : 'yellow') : undefined;
+    const figures = Object.entries(appFiguresOf(app)).map(([name, text]) =>
+      rightAlignedCell(text, name === 'recovered' ? colour : undefined),
+    );
+    return [cell(format.clip(app.app, Math.max(19, opts.width - 61))), ...figures, cell('')];
+  });
   return formatTable(['APPLICATION', ...titles, ''], rows, opts);
 }
 
 function systemLines(result: SystemDrillResult, hasLegend: boolean, opts: TextOptions): string[] {
-  const { system, phases, predicted, writes, leaderBefore, leaderAfter, failures, lane } = result;
+  const { system, predicted, writes, leaderBefore, leaderAfter, failures, lane } = result;
   const leaders =
     leaderBefore === leaderAfter ? `leader ${leaderBefore ?? '?'}` : `${leaderBefore ?? '?'} → ${leaderAfter ?? '?'}`;
-  const writable =
-    phases.writableMs === null ? 'writes did not resume' : `writable after ${formatDrillDuration(phases.writableMs)}`;
   const legend = hasLegend ? [...indented(phaseLegend, opts), ...indented(writeTimelineLegend, opts)] : [];
   return [
-    formatHeading(system, null, [writable, describeLostWrites(writes.lost), leaders], opts),
+    formatHeading(system, null, [describeWritable(result), describeLostWrites(writes.lost), leaders], opts),
     ...failures
       .flatMap((text) => formatLabelledLines('failed', text, opts))
       .map((line) => colourize(line, 'red', opts.color)),
@@ -119,27 +121,16 @@ function systemLines(result: SystemDrillResult, hasLegend: boolean, opts: TextOp
 }
 
 function metricLines(result: SystemDrillResult, opts: TextOptions): string[] {
-  const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures, writes } = result;
-  const isLate = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
-  const time = (ms: number | null, isBad = false) =>
-    rightAlignedCell(formatDrillDuration(ms), isBad ? 'red' : undefined);
-  // The prediction is shown in the "writable" row, or in the "downtime" row if no downtime is predicted.
-  const row = (name: string, measured: ReturnType<typeof time>, isPredicted = false, target = '') => [
+  const { phases, splitBrain } = timeRowsOf(result);
+  const row = ({ name, measured, predicted, target, isBad }: TimeRow) => [
     cell(name),
-    measured,
-    rightAlignedCell(isPredicted ? formatPredictedRange(predicted) : ''),
+    rightAlignedCell(measured, isBad ? 'red' : undefined),
+    rightAlignedCell(predicted),
     rightAlignedCell(target),
-    cell(isPredicted && asPredicted === false ? 'outside the prediction' : '', 'yellow'),
+    cell(predicted !== '' && result.asPredicted === false ? 'outside the prediction' : '', 'yellow'),
   ];
-  const rows = [
-    row('detected', time(phases.detectedMs)),
-    row('elected', time(phases.electedMs)),
-    row('writable', time(phases.writableMs, isLate), predicted.maxMs !== 0, formatTimeLimit(targetMs)),
-    row('redundant', time(phases.redundantMs)),
-    row('downtime (RTO)', time(outageMs), predicted.maxMs === 0),
-    row('data loss (RPO)', rightAlignedCell(formatLostWrites(writes.lost))),
-    ...(twoPrimariesMs > 0 ? [row('split brain', time(twoPrimariesMs, true))] : []),
-  ];
+  const dataLoss = { name: 'data loss (RPO)', measured: formatLostWrites(result.writes.lost) };
+  const rows = [...phases, { ...dataLoss, predicted: '', target: '', isBad: false }, ...splitBrain].map(row);
   const titles = ['MEASURED', 'PREDICTED', 'TARGET'].map((title) => rightAlignedCell(title));
   return formatTable(['METRIC', ...titles, ''], rows, opts);
 }
@@ -168,14 +159,15 @@ function lostLines({ writes, lostWrites }: SystemDrillResult, opts: TextOptions)
   return [
     ...formatLabelledLines('read back', facts.join(' · '), opts),
     ...shown.flatMap(({ id, member, ackedMs }, index) =>
-      formatLabelledLines(index === 0 ? 'lost' : '', `${id}, acked by ${member} at ${formatOffset(ackedMs)} s`, opts),
+      formatLabelledLines(
+        index === 0 ? 'lost' : '',
+        `${id}, acked by ${member} at ${formatFaultOffset(ackedMs)} s`,
+        opts,
+      ),
     ),
     ...(shown.length > 0 && more > 0 ? formatLabelledLines('', `and ${format.formatCount(more)} more`, opts) : []),
   ];
 }
-
-/** Formats the signed offset from fault injection, in seconds. */
-const formatOffset = (ms: number): string => `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(3)}`;
 
 function eventLines({ timeline }: DrillReport, opts: TextOptions): string[] {
   const sourceWidths = timeline.map(({ source }) => format.displayWidth(format.sanitizeLine(source)));
@@ -187,7 +179,7 @@ function eventLines({ timeline }: DrillReport, opts: TextOptions): string[] {
       wrapWords(text, opts.width - left).map((line, index) =>
         index > 0
           ? `${' '.repeat(left)}${line}`
-          : `  ${formatOffset(atMs).padStart(9)}  ${format.pad(source, widest)}  ${line}`,
+          : `  ${formatFaultOffset(atMs).padStart(9)}  ${format.pad(source, widest)}  ${line}`,
       ),
     ),
   ].map((line) => line.trimEnd());

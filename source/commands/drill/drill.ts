@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type HealthCheckedApp, parseApps } from '../../base/app.ts';
 import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
+import { pause } from '../../base/wait.ts';
 import { redactedAppName } from '../../drills/app/app.ts';
 import { drillCatalogue } from '../../drills/catalogue.ts';
 import { applicableDrills, findDrill } from '../../drills/choose.ts';
@@ -37,11 +37,11 @@ export type RunDrillsOptions = {
 const readyTimeoutMs = 15_000;
 const nextDrillTimeoutMs = 120_000;
 
-/** `drill --list`: formats the drill catalogue without querying any stack. */
-export function formatDrillList(json: boolean): string {
-  if (json) return `${JSON.stringify(drillCatalogue, null, 2)}\n`;
-  const width = Math.max(...drillCatalogue.map(({ id }) => id.length));
-  const rows = drillCatalogue.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
+/** `drill --list`: formats drills, by default the catalogue, which needs no stack. */
+export function formatDrillList(json: boolean, drills: readonly Drill[] = drillCatalogue): string {
+  if (json) return `${JSON.stringify(drills, null, 2)}\n`;
+  const width = Math.max(...[...drills, { id: 'random' }].map(({ id }) => id.length));
+  const rows = drills.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
   return `${rows.join('')}${'random'.padEnd(width)}  Runs random drills that the stack can tolerate (see --steps and --seed).\n`;
 }
 
@@ -61,7 +61,7 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
   for (const step of steps) {
     if (signal.aborted) break;
     if (step.kind === 'wait') {
-      if (!flags.dryRun) await sleep(step.ms, undefined, { signal }).catch(() => {});
+      if (!flags.dryRun) await pause(step.ms, signal);
       continue;
     }
     if (step.kind === 'until') {
@@ -152,13 +152,22 @@ async function selectSteps(
   return { name: id, steps: repeat([findDrill(id, state)]), stopOnFailure: false };
 }
 
+/** Returns the drills that the running stack offers. @throws StackError if there is no stack */
+export async function listOfferedDrills(monitor: DrillMonitor, signal: AbortSignal): Promise<readonly Drill[]> {
+  try {
+    return applicableDrills(await waitForFirstState(monitor, signal));
+  } finally {
+    await monitor.stop();
+  }
+}
+
 async function waitForFirstState(monitor: DrillMonitor, signal: AbortSignal): Promise<StackState> {
   const isDecided = ({ snapshot }: StackState) =>
     hasMonitoredTargets(snapshot) || snapshot.engine.problem?.kind === 'usage';
   const state = await monitor.until(isDecided, readyTimeoutMs, signal);
   if (state === null) {
-    const { state: connection, problem } = monitor.latest()?.snapshot.engine ?? {};
-    const why = (connection === 'connected' && problem?.message) || 'no container of a supported system was found';
+    const { problem } = monitor.latest()?.snapshot.engine ?? {};
+    const why = problem?.message || 'no container of a supported system was found';
     throw new StackError('no-engine.no-stack', `cannot run a drill: ${why}`);
   }
   assertValidProjectFiles(state.snapshot);

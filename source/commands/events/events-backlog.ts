@@ -1,10 +1,10 @@
 import type { EventInput } from '../../base/events.ts';
 import { isEntryOnEngine, openJournal } from '../../drills/journal/journal.ts';
 import { readDrillReportsSince } from '../../drills/report/history.ts';
-import { connectEngine } from '../../engine/connect.ts';
-import type { Engine } from '../../engine/types.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { Monitor } from '../../monitor/types.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { reconstructPastEvents } from './events-history.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
@@ -22,7 +22,11 @@ export const defaultLookbackMs = 3_600_000;
  * @throws StackError if the engine does not respond
  */
 export async function loadPastEvents(
-  { engine, env, snapshot }: { readonly engine: Engine; readonly env: NodeJS.ProcessEnv; readonly snapshot: Snapshot },
+  {
+    engine,
+    env,
+    snapshot,
+  }: { readonly engine: Platform; readonly env: NodeJS.ProcessEnv; readonly snapshot: Snapshot },
   range: { readonly since: number; readonly until: number },
 ): Promise<PastEventsAndReports> {
   if (snapshot.stack === '') return { events: [], reports: [] };
@@ -51,7 +55,7 @@ export async function backfillLastHourOfEvents(
   const view = monitor.store.get();
   const first = view?.events[0];
   if (view === null || first === undefined) return;
-  const engine = await connectEngine({ host, env });
+  const engine = await connectPlatform({ host, env });
   try {
     const range = { since: first.at - defaultLookbackMs, until: first.at };
     const { events: pastEvents, reports } = await loadPastEvents({ engine, env, snapshot: view.snapshot }, range);

@@ -1,9 +1,9 @@
 import type { EventInput } from '../../base/events.ts';
 import { createReplicaNamer } from '../../base/replicas.ts';
 import { withoutHostSuffix } from '../../base/topology.ts';
-import { isOneOffContainer } from '../../engine/replicas.ts';
-import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
-import type { Snapshot } from '../../model/snapshot.ts';
+import { containerEventSourceOf, type Snapshot } from '../../model/snapshot.ts';
+import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
+
 import { describeExitCode, engineEventToChangeEvent, exitEventCode } from '../../stack/container-differences.ts';
 import { containerLabelOf } from '../../stack/container-rules.ts';
 import type { EventHistorySources } from './events-history.ts';
@@ -42,28 +42,28 @@ export function pastContainerEvents(
     known,
     label: containerLabelOf(known ?? { ...container, ...replicaOf(container) }),
   }));
-  const lifecycleEvents = labelled.filter(({ event: { action } }) =>
-    /^(create|start|kill|stop|die|destroy)$/.test(action),
+  const lifecycleEvents = labelled.filter(({ event: { type } }) =>
+    ['created', 'started', 'signalled', 'stopped', 'exited', 'removed'].includes(type),
   );
   /** Whether a network event is only a side effect of the container starting or exiting. Such events can arrive late. */
-  const isSideEffect = (event: EngineEvent): boolean => {
+  const isSideEffect = (event: ContainerEvent): boolean => {
     const transitions = lifecycleEvents.filter((other) => other.event.containerId === event.containerId);
-    const last = transitions.findLast((other) => other.event.at <= event.at)?.event.action;
-    return last === 'create' || last === 'die' || transitions.some((other) => isNear(other.event.at, event.at));
+    const last = transitions.findLast((other) => other.event.at <= event.at)?.event.type;
+    return last === 'created' || last === 'exited' || transitions.some((other) => isNear(other.event.at, event.at));
   };
   /** Docker reports a forced network disconnect twice. */
-  const isDuplicate = (event: EngineEvent, index: number): boolean =>
+  const isDuplicate = (event: ContainerEvent, index: number): boolean =>
     labelled.slice(0, index).some(({ event: other }) => {
-      const same = other.action === event.action && other.containerId === event.containerId;
-      return same && other.attributes.name === event.attributes.name && isNear(other.at, event.at);
+      const same = other.type === event.type && other.containerId === event.containerId;
+      return same && other.network === event.network && isNear(other.at, event.at);
     });
   const logged = labelled.flatMap(({ event, label, known }, index) => {
-    const { action, at } = event;
-    if (action.startsWith('network-') && (isSideEffect(event) || isDuplicate(event, index))) return [];
+    const { type, at } = event;
+    if (type.startsWith('network-') && (isSideEffect(event) || isDuplicate(event, index))) return [];
     const description = describeEngineEvent(event, label, known);
     if (description === null) return [];
-    const by = action.startsWith('health_status') ? undefined : initiatorOf(label, at)?.by;
-    const isExit = !/^(start|unpause|health_status: healthy)$/.test(action);
+    const by = type.includes('health') ? undefined : initiatorOf(label, at)?.by;
+    const isExit = !['started', 'resumed', 'healthy', 'notice', 'warning'].includes(type);
     return [{ isExit, event: toEventInput(label, at, description, by) }];
   });
   const unlogged = containers.flatMap(({ container, lastExitAt }) => {
@@ -83,7 +83,8 @@ export function pastContainerEvents(
       ...unlessLogged(startedAt, false, describeStart),
     ];
   });
-  return [...logged.map(({ event }) => event), ...unlogged];
+  const source = containerEventSourceOf(snapshot.engine);
+  return [...logged.map(({ event }) => event), ...unlogged].map((event) => ({ ...event, source }));
 }
 
 const isNear = (a: number, b: number): boolean => Math.abs(a - b) <= sameEventMs;
@@ -95,23 +96,21 @@ function toEventInput(label: string, at: number, description: Description, by: s
 
 type KnownContainer = Snapshot['containers'][number] | undefined;
 
-const findKnownContainer = ({ containerId, name }: EngineEvent, { containers }: Snapshot): KnownContainer =>
+const findKnownContainer = ({ containerId, name }: ContainerEvent, { containers }: Snapshot): KnownContainer =>
   containers.find(({ id }) => id === containerId) ?? containers.find((container) => container.name === name);
 
 /** Identifies a removed container from one of its events. Returns null if it did not belong to this stack. */
 function removedContainer(
-  { containerId, name, project, attributes }: EngineEvent,
+  { containerId, name, project, service, isOneOff }: ContainerEvent,
   stack: Snapshot['stack'],
 ): Parameters<typeof containerLabelOf>[0] | null {
-  if (project === null || project !== stack || isOneOffContainer(attributes)) return null;
-  const stackPrefix = `${attributes['com.docker.stack.namespace']}_`;
-  const swarmService = attributes['com.docker.swarm.service.name']?.replace(stackPrefix, '');
-  return { service: swarmService ?? attributes['com.docker.compose.service'] ?? null, name, id: containerId };
+  if (project === null || project !== stack || isOneOff) return null;
+  return { service: service ?? null, name, id: containerId };
 }
 
-/** Describes an engine event as the live timeline would for a running container, and also handles `destroy`. */
-function describeEngineEvent(event: EngineEvent, label: string, known: KnownContainer): Description | null {
-  if (event.action === 'destroy') return { level: 'info', code: 'container.removed', text: 'removed' };
+/** Describes an engine event as the live timeline would for a running container, and also handles its removal. */
+function describeEngineEvent(event: ContainerEvent, label: string, known: KnownContainer): Description | null {
+  if (event.type === 'removed') return { level: 'info', code: 'container.removed', text: 'removed' };
   const { project = null, network } = known ?? {};
   const name = withoutHostSuffix(event.name);
   const container = { ...runningDefaults, id: event.containerId, name, service: label, project };

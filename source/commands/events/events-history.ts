@@ -2,8 +2,9 @@ import type { EventInput } from '../../base/events.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { describeInitiator } from '../../drills/journal/fault-log.ts';
 import { drillOutcomeEvent, engineReportedFaults } from '../../drills/journal/follow-drills.ts';
-import type { EngineEvent } from '../../engine/types.ts';
+import { isLedgerCleanupEntry } from '../../drills/journal/journal-entry.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import type { ContainerEvent } from '../../platform/container.ts';
 import type { DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
@@ -12,7 +13,7 @@ import { type ContainerStartAndExitTimes, pastContainerEvents, pastTenseOfFault 
 /** The raw sources from which a stack's past events are reconstructed. */
 export type EventHistorySources = {
   readonly snapshot: Snapshot;
-  readonly engineEvents: readonly EngineEvent[];
+  readonly engineEvents: readonly ContainerEvent[];
   /** The stack's existing containers, with their last exit and start times. */
   readonly containers: readonly ContainerStartAndExitTimes[];
   readonly reports: readonly DrillReport[];
@@ -84,7 +85,7 @@ function pastDrillEvents(report: DrillReport, containers: readonly EventInput[])
 }
 
 /** An entry that only cleans up a ledger is not a fault. */
-const isFault = ({ undo }: JournalEntry): boolean => !undo.every(({ op }) => op === 'clean-ledger');
+const isFault = (entry: JournalEntry): boolean => !isLedgerCleanupEntry(entry);
 
 const unhealedFaultEvent = (entry: JournalEntry): EventInput => ({
   at: entry.createdAt,

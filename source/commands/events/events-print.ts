@@ -1,9 +1,9 @@
 import { type StackEvent, sortEventsByTime } from '../../base/events.ts';
+import { whenAborted } from '../../base/wait.ts';
 import type { Incident } from '../../model/incident.ts';
 import { assertValidProjectFiles, type Snapshot } from '../../model/snapshot.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { PipeWriter } from '../logs/logs-output.ts';
-import { whenAborted } from '../logs/logs-sources.ts';
 import type { PastEventsAndReports } from './events-backlog.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 import type { EventFormat } from './events-text.ts';

@@ -1,12 +1,12 @@
 import { toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { connectEngine } from '../../engine/connect.ts';
+import { whenAborted } from '../../base/wait.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import { connectPlatform } from '../../platform/connect.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { parseSince } from '../logs/logs-flags.ts';
 import { openPipeWriter } from '../logs/logs-output.ts';
-import { whenAborted } from '../logs/logs-sources.ts';
 import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { followEvents, printPastEvents } from './events-print.ts';
 import { createTextEventFormat, jsonEventFormat } from './events-text.ts';
@@ -40,7 +40,7 @@ export async function eventsCommand(dependencies: CommandDependencies): Promise<
     if (lines.length === 0) await printEmptyNotice('the recording has no events in the selected time range');
     return await waitForFlush();
   }
-  const engine = await Promise.race([connectEngine({ host: flags.host ?? null, env }), whenAborted(ended)]);
+  const engine = await Promise.race([connectPlatform({ host: flags.host ?? null, env }), whenAborted(ended)]);
   if (engine === undefined) return follow ? 0 : 130;
   const monitor = await dependencies.openMonitor(follow);
   const read = (snapshot: Snapshot, until: number) => loadPastEvents({ engine, env, snapshot }, { since, until });

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
+import { setCancellableTimeout, whenAborted } from '../../base/wait.ts';
 import { withLock } from '../../drills/journal/lock.ts';
 import { type LogArchive, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { openArchiveWriter } from '../../logs/archive/archive-write.ts';
 import { createStackLogFollower } from '../../logs/follow/following.ts';
 import { compareTimestamps } from '../../logs/merge.ts';
 import type { LogLine, LogTimestamp } from '../../logs/types.ts';
-import { setCancellableTimeout } from '../after.ts';
 import { createLogErrorReporter } from './logs-errors.ts';
 import { parseSince } from './logs-flags.ts';
-import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection, whenAborted } from './logs-sources.ts';
+import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection } from './logs-sources.ts';
 
 const flushMs = 1_000;
 /** How much of the archived log is read again on resuming, because stdout and stderr lines can arrive out of order. */

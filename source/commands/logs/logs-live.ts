@@ -1,14 +1,14 @@
-import type { Engine } from '../../engine/types.ts';
+import { setCancellableTimeout } from '../../base/wait.ts';
 import { createStackLogFollower, type HeadlessLogFollower } from '../../logs/follow/following.ts';
 import { isLogSourceSelected, type LogOrigin } from '../../logs/source-names.ts';
 import type { LogTimestamp } from '../../logs/types.ts';
-import { setCancellableTimeout } from '../after.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { createLogErrorReporter, type LogErrorReporter } from './logs-errors.ts';
 import type { LogPrinter } from './logs-printer.ts';
 import { reuseFirstConnection } from './logs-sources.ts';
 
 export type LiveLogOptions = {
-  readonly connect: () => Promise<Engine>;
+  readonly connect: () => Promise<Platform>;
   readonly project: string | null;
   /** null selects all services. */
   readonly services: readonly string[] | null;
@@ -91,7 +91,7 @@ type Pass = LogReadHandle & { readonly reading: HeadlessLogFollower };
 /** Runs one read pass and forwards the states of its sources to the printer. */
 function startPass(
   { project, services, printer, sourceOf, signal }: LiveLogOptions,
-  connect: () => Promise<Engine>,
+  connect: () => Promise<Platform>,
   range: ReadRange,
   errorReporter: LogErrorReporter,
 ): Pass {

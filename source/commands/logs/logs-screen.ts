@@ -1,6 +1,6 @@
+import { setCancellableTimeout } from '../../base/wait.ts';
 import { createLogPipeline } from '../../logs/logs.ts';
 import type { LogPipeline } from '../../logs/types.ts';
-import { setCancellableTimeout } from '../after.ts';
 import type { Flags } from '../flags.ts';
 
 /** Creates the UI's log pipeline, which connects to the engine only when the logs are first viewed. */
@@ -10,7 +10,7 @@ export function createScreenLogPipeline(
   project: () => string | null,
 ): LogPipeline {
   return createLogPipeline({
-    connect: async () => (await import('../../engine/connect.ts')).connectEngine({ host: host ?? null, env }),
+    connect: async () => (await import('../../platform/connect.ts')).connectPlatform({ host: host ?? null, env }),
     project,
     bounds: { lines: logLines, bytes: logBytes },
     now: Date.now,

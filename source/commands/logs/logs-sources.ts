@@ -1,8 +1,8 @@
 import { StackError } from '../../base/errors.ts';
 import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts';
-import type { Engine } from '../../engine/types.ts';
 import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceName } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import type { Flags } from '../flags.ts';
 
@@ -10,7 +10,7 @@ export type LogsCommandOptions = {
   readonly flags: Flags;
   /** The services to read. An empty list selects all services. */
   readonly services: readonly string[];
-  readonly connect: () => Promise<Engine>;
+  readonly connect: () => Promise<Platform>;
   readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly color: boolean;
   readonly print: (line: string) => void;
@@ -42,7 +42,7 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
 }
 
 /** Wraps `connect` so that its first call returns an engine that is already connected. */
-export function reuseFirstConnection(engine: Engine, connect: () => Promise<Engine>): () => Promise<Engine> {
+export function reuseFirstConnection(engine: Platform, connect: () => Promise<Platform>): () => Promise<Platform> {
   const unused = [engine];
   return async () => unused.pop() ?? connect();
 }
@@ -85,11 +85,4 @@ export function createLogSourceRegistry(): LogSourceRegistry {
       return index;
     },
   };
-}
-
-export function whenAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

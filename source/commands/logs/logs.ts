@@ -1,4 +1,5 @@
 import { StackError } from '../../base/errors.ts';
+import { whenAborted } from '../../base/wait.ts';
 import { type LogArchive, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { createMultilineEntryTracker } from '../../logs/entries.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
@@ -13,7 +14,6 @@ import {
   type LogsCommandOptions,
   resolveLogSelection,
   resolveLogServiceNames,
-  whenAborted,
 } from './logs-sources.ts';
 import { createJsonLogFormatter, createTextLogFormatter } from './logs-text.ts';
 

@@ -1,13 +1,15 @@
 /** Manages the `paws-top metrics` process that Prometheus scrapes. It runs on the host, which has the engine socket. */
+
 import { spawn } from 'node:child_process';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
+import { waitUntil } from '../../base/wait.ts';
 import { findLockHolder, tryLock } from '../../drills/journal/lock.ts';
 import { isProcessAlive } from '../../drills/journal/process-identity.ts';
-import { projectStateDir, stackStateDir, writeInStateDir } from '../../engine/state-dir.ts';
 import type { MonitorStore } from '../../monitor/types.ts';
+import { projectStateDir, stackStateDir, writeInStateDir } from '../../platform/state-dir.ts';
 
 /** Must match compose/observe/prometheus.yml. */
 const port = 9465;
@@ -75,7 +77,7 @@ async function stopHolder(lock: string): Promise<void> {
   const holder = await findLockHolder(lock);
   if (holder === null) return;
   process.kill(holder.pid, 'SIGTERM');
-  for (const end = performance.now() + timeoutMs.stop; await isProcessAlive(holder); await sleep(pollIntervalMs)) {
-    if (performance.now() > end) return void process.kill(holder.pid, 'SIGKILL');
-  }
+  const hasExited = async () => !(await isProcessAlive(holder));
+  if (!(await waitUntil(hasExited, { intervalMs: pollIntervalMs, timeoutMs: timeoutMs.stop })))
+    process.kill(holder.pid, 'SIGKILL');
 }

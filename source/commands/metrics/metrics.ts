@@ -1,13 +1,13 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
+import { whenAborted } from '../../base/wait.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { createMetricCounters } from '../../metrics/counters.ts';
 import { buildStackGauges } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
 import { isFirstPollComplete } from '../../monitor/store.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { whenAborted } from '../logs/logs-sources.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { createDrillReportWatcher } from '../recording/recording-drills.ts';
 import { acquireMetricsProcessLock } from './metrics-process.ts';

@@ -3,7 +3,7 @@ import type { AlertOutboxOptions } from '../../alerts/outbox.ts';
 import { type AlertReceiver, loadAlertReceiver } from '../../alerts/receivers.ts';
 import { alertReceiverKinds } from '../../base/alert-receivers.ts';
 import { StackError } from '../../base/errors.ts';
-import type { ProjectFile } from '../../engine/project-file.ts';
+import type { ProjectFile } from '../../config/project-file.ts';
 import type { Monitor, MonitorStore } from '../../monitor/types.ts';
 import type { Flags } from '../flags.ts';
 
@@ -23,12 +23,12 @@ export function loadSelectedAlertReceivers(context: NotifyContext): Promise<read
 }
 
 async function loadProjectFile({ flags, env }: NotifyContext): Promise<ProjectFile | null> {
-  const [{ connectEngine }, { runStackDiscovery }, { loadStackProjectFile }] = await Promise.all([
-    import('../../engine/connect.ts'),
+  const [{ connectPlatform }, { runStackDiscovery }, { loadStackProjectFile }] = await Promise.all([
+    import('../../platform/connect.ts'),
     import('../../systems/find/stack-discovery.ts'),
     import('../../systems/find/project-config.ts'),
   ]);
-  const engine = await connectEngine({ host: flags.host ?? null, env });
+  const engine = await connectPlatform({ host: flags.host ?? null, env });
   try {
     if (engine.membersFile !== undefined) return engine.membersFile;
     const all = await engine.list();

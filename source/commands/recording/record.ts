@@ -1,9 +1,9 @@
 import { StackError } from '../../base/errors.ts';
 import { clip, formatBytes } from '../../base/format.ts';
+import { whenAborted } from '../../base/wait.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { whenAborted } from '../logs/logs-sources.ts';
 import { validateNewRecordingName } from '../recording-path.ts';
 import { formatStepDuration } from '../stack/progress.ts';
 import { createDrillReportWatcher } from './recording-drills.ts';

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../../base/errors.ts';
-import { projectStateDir } from '../../engine/state-dir.ts';
 import type { SessionRecorder } from '../../monitor/recording/recorder.ts';
 import type { MonitorStore, RecordingControls } from '../../monitor/types.ts';
+import { projectStateDir } from '../../platform/state-dir.ts';
 
 export type RecordingControlsOptions = {
   readonly env: NodeJS.ProcessEnv;

@@ -1,6 +1,10 @@
 import { nonCoreContainers, servicesInEveryProfile } from '../../actions/stack-core.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { projectLabelFilter } from '../../platform/docker/cli-queries.ts';
 import {
   type ComposeProject,
   createComposeRunner,
@@ -8,14 +12,14 @@ import {
   loadComposeProject,
   parseComposeProgressLine,
   requireZeroExitCode,
-} from '../../engine/compose/compose.ts';
-import { listComposeProfiles } from '../../engine/compose/compose-file.ts';
-import { ensureSecrets, removeSecrets } from '../../engine/compose/secrets.ts';
-import { connectEngine } from '../../engine/connect.ts';
-import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
-import { createEngineCliRunners } from '../../engine/setup/setup.ts';
-import type { ContainerDetails, Engine } from '../../engine/types.ts';
-import { observabilityProjectLabel, observabilityProjectName } from '../../systems/find/dashboards.ts';
+} from '../../platform/docker/compose/compose.ts';
+import { listComposeProfiles } from '../../platform/docker/compose/compose-file.ts';
+import { ensureSecrets, removeSecrets } from '../../platform/docker/compose/secrets.ts';
+import { observabilityFilter } from '../../platform/docker/compose/shipped.ts';
+import { swarmNodeOf } from '../../platform/docker/docker.ts';
+import { createEngineCliRunners } from '../../platform/docker/setup/setup.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { resolveComposeProject } from '../action-dependencies.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
@@ -38,10 +42,10 @@ export async function down(options: DownOptions): Promise<number> {
   const { env, stderr, signal } = options;
   const progress = createProgressReporter({ output: stderr, env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
-  let engine: Engine | null = null;
+  let engine: Platform | null = null;
   const interruptHint = 'run `paws-top down` again to continue';
   return runStackCommand({ stderr, signal, progress, mover, interruptHint, failureKinds: ['rejected'] }, async () => {
-    engine = await (options.connect ?? connectEngine)(options);
+    engine = await (options.connect ?? connectPlatform)(options);
     return takeDown(options, engine, mover, progress);
   }).finally(() => engine?.close());
 }
@@ -50,7 +54,7 @@ type Teardown = DownOptions & { readonly cli: RunSubprocess; readonly progress: 
 
 async function takeDown(
   options: DownOptions,
-  engine: Engine,
+  engine: Platform,
   mover: LeadershipMover,
   progress: ProgressReporter,
 ): Promise<number> {
@@ -59,7 +63,7 @@ async function takeDown(
   const teardown = { ...options, cli: tools.cli, progress };
   const target = await loadComposeProject(options);
   if (target.isShipped) await removeObservability(teardown, target.name);
-  if (engine.swarm !== undefined) await rejectSwarmStack(tools.cli, target.name, options.volumes);
+  if (swarmNodeOf(engine) !== undefined) await rejectSwarmStack(tools.cli, target.name, options.volumes);
   const remaining = () => listResources(tools.cli, target.name);
   const before = await remaining();
   if (countResources(before, options.volumes) === 0) {
@@ -89,7 +93,7 @@ async function takeDown(
 async function removeObservability(options: Teardown, stack: string): Promise<void> {
   const { cli, progress } = options;
   await stopMetricsProcess(options.env, stack);
-  const found = await listResources(cli, observabilityProjectName(stack), `label=${observabilityProjectLabel}`);
+  const found = await listResources(cli, observabilityProjectName(stack), observabilityFilter);
   if (countResources(found, options.volumes) === 0) return;
   progress.step('observe');
   await removeByLabels(options, found);
@@ -99,7 +103,7 @@ async function removeObservability(options: Teardown, stack: string): Promise<vo
 /** Saves the passwords that the kept volumes need. If another user started the stack, only the containers may have them. */
 async function saveSecrets(
   env: NodeJS.ProcessEnv,
-  engine: Engine,
+  engine: Platform,
   { file, name: project, variables: userVariables }: ComposeProject,
   containers: readonly ContainerDetails[],
   volumes: readonly string[],
@@ -115,7 +119,7 @@ type Resources = Readonly<Record<'containers' | 'networks' | 'volumes', readonly
 const listTimeoutMs = 30_000;
 
 async function listResources(cli: RunSubprocess, project: string, ...extraFilters: string[]): Promise<Resources> {
-  const filter = [`label=com.docker.compose.project=${project}`, ...extraFilters].map((rule) => ['--filter', rule]);
+  const filter = [projectLabelFilter(project), ...extraFilters].map((rule) => ['--filter', rule]);
   const ids = async (argv: readonly string[]) => {
     const result = await cli([...argv, ...filter.flat()], { timeoutMs: listTimeoutMs });
     // Mistaking a failed listing for an empty one would delete the secrets of volumes that still exist.

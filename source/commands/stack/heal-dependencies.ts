@@ -4,29 +4,29 @@ import { sslEnvVariableNames } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { HealOptions } from '../../drills/journal/heal.ts';
 import { createUndoHandler } from '../../drills/journal/undo-dispatcher.ts';
-import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
-import { connectEngine } from '../../engine/connect.ts';
-import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 /** Returns the dependencies for undoing faults. They connect only when used. */
 export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions, 'connect' | 'applyUndo'> {
   return {
-    connect: (host) => connectEngine({ host, env }),
+    connect: (host) => connectPlatform({ host, env }),
     applyUndo: (undo, entry, engine) =>
       createUndoHandler(() => withSslFlags(entry, () => discoverMembers(entry, engine)))(undo, entry, engine),
   };
 }
 
 /** Discovers members with the entry's own project file, because the one in the current directory may be unrelated. */
-async function discoverMembers({ project, folder }: JournalEntry, engine: Engine): Promise<readonly MemberAccess[]> {
+async function discoverMembers({ project, folder }: JournalEntry, engine: Platform): Promise<readonly MemberAccess[]> {
   const all = await engine.list();
   try {
     return (await runStackDiscovery(engine, all, { project, folder: folder ?? null })).access;
   } catch (error) {
     // Ignore an invalid project file only for the included stack. Other stacks may have members that only the file lists.
-    const needsNoFile = all.some((each) => each.container.project === project && isShippedStackContainer(each.labels));
+    const needsNoFile = all.some((each) => each.container.project === project && each.origin.isShipped);
     if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
     const { access } = await runStackDiscovery(engine, all, { project, folder: null });
     warnOnce(`${error.message}; ignoring this file and continuing to heal`);

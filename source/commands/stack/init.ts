@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import type { Topology } from '../../base/topology.ts';
-import { shippedComposeDir } from '../../engine/compose/shipped.ts';
-import { connectEngine } from '../../engine/connect.ts';
-import type { ContainerDetails } from '../../engine/types.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { shippedComposeDir } from '../../platform/docker/compose/shipped.ts';
 import {
   composeFolderOf,
   projectFileIn,
@@ -16,7 +16,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 
 /** `paws-top init`: writes the discovered services to a project file for the user to correct. */
 export async function initCommand({ flags, env, stdout }: CommandDependencies): Promise<number> {
-  const engine = await connectEngine({ host: flags.host ?? null, env });
+  const engine = await connectPlatform({ host: flags.host ?? null, env });
   try {
     const all = await engine.list();
     const project = flags.project ?? null;
@@ -24,7 +24,10 @@ export async function initCommand({ flags, env, stdout }: CommandDependencies): 
     if (topology.containers.length === 0)
       throw new StackError('precondition.no-stack', 'no stack found: start the stack, then run init again');
     const { path, text } = generateProjectFile(topology, all);
-    await writeFile(path, text, { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
+    const selection = { context: engine.machine.name, namespace: project };
+    const platform =
+      engine.orchestrator === undefined ? '' : `\nkubernetes: ${JSON.stringify(selection).replaceAll('$', '$$$$')}\n`;
+    await writeFile(path, text + platform, { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
       if (cause.code === 'EEXIST') throw new StackError('precondition.file-exists', `${path} already exists`);
       throw new StackError('precondition.cannot-write-file', `cannot write ${path}`, { cause });
     });

@@ -21,7 +21,7 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
   const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
   if (confirm === null && !flags.yes)
     throw new StackError('usage.confirmation-required', 'restoring without a terminal requires --yes');
-  const { system, selectSource, check, restore: createAction } = await loadDumpOperations();
+  const { check } = await loadDumpOperations();
   try {
     await runUntilAborted(signal, () => check(file, signal));
   } catch (error) {
@@ -29,8 +29,9 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
     stderr.write('interrupted; nothing was changed\n');
     return 130;
   }
-  const restoreAction = createAction(flags.inPlace);
   return runBackupOrRestore(context, signal, async (dependencies) => {
+    const { system, selectSource, restore } = await loadDumpOperations(dependencies.stackState(), flags.cluster);
+    const restoreAction = restore(flags.inPlace);
     await selectSource(dependencies);
     const stackState = dependencies.stackState();
     if (stackState === null) throw new StackError('precondition.no-stack', `stack "${dependencies.project}" not found`);

@@ -1,10 +1,11 @@
 import { loadSystemOperations, type SystemWithOperations } from '../../actions/operable-systems.ts';
-import { listDeclaredMembers, listProjectVolumes } from '../../actions/profile/declared-members.ts';
+import { listDeclaredMembers } from '../../actions/profile/declared-members.ts';
 import { formatList } from '../../base/format.ts';
-import type { ComposeService } from '../../engine/compose/compose-file.ts';
+import { retryOnce } from '../../base/wait.ts';
+import { listProjectVolumes } from '../../platform/docker/cli-queries.ts';
+import type { ComposeService } from '../../platform/docker/compose/compose-file.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { RequiredMembers } from '../../systems/kit/actions/cold-start.ts';
-import { retryOnce } from '../../systems/kit/poll.ts';
 import type { UpContext } from './up-prepare.ts';
 
 /** How long a newly started member may take to respond. */

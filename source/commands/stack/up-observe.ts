@@ -3,19 +3,20 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
+import { retryOnce } from '../../base/wait.ts';
 import {
   type ComposeProject,
   createComposeRunner,
   loadComposeProject,
   startComposeContainers,
-} from '../../engine/compose/compose.ts';
-import { servicesInAnyProfile } from '../../engine/compose/compose-file.ts';
-import { checkImageFreshness } from '../../engine/compose/images.ts';
-import { findPortConflicts } from '../../engine/compose/preflight.ts';
-import { secretsFilePath } from '../../engine/compose/secrets.ts';
-import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
+} from '../../platform/docker/compose/compose.ts';
+import { servicesInAnyProfile } from '../../platform/docker/compose/compose-file.ts';
+import { checkImageFreshness } from '../../platform/docker/compose/images.ts';
+import { findPortConflicts } from '../../platform/docker/compose/preflight.ts';
+import { secretsFilePath } from '../../platform/docker/compose/secrets.ts';
+import { requireCapability } from '../../platform/platform.ts';
 import { observabilityProjectName } from '../../systems/find/dashboards.ts';
-import { retryOnce } from '../../systems/kit/poll.ts';
 import { startMetricsProcess } from '../metrics/metrics-process.ts';
 import { buildStackImages, type UpContext } from './up-prepare.ts';
 import { waitForHealthyServices } from './up-wait.ts';
@@ -56,7 +57,9 @@ export async function startObservability(context: UpContext): Promise<boolean> {
     return false;
 
   const own = (await retryOnce(engine.list)).filter(({ container }) => container.project === project.name);
-  const usage = await engine.usage().sample(own.map(({ container, pid }) => ({ id: container.id, pid })));
+  const usage = await requireCapability(engine, 'usage')().sample(
+    own.map(({ container, pid }) => ({ id: container.id, pid })),
+  );
   const used = mebibytes([...usage.values()].map((sample) => (sample instanceof Error ? null : sample.memoryBytes)));
   const limit = mebibytes(services.map(({ memoryLimitBytes }) => memoryLimitBytes));
   const urlLines = services.flatMap(({ name, ports }) =>

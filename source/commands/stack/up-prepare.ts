@@ -1,26 +1,26 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listProjectVolumes } from '../../actions/profile/declared-members.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
+import { createSubprocessRunner, type RunSubprocess } from '../../base/run.ts';
+import { retryOnce } from '../../base/wait.ts';
+import { dataFolderQuery, listProjectVolumes } from '../../platform/docker/cli-queries.ts';
 import {
   baseImageCacheKey,
   ensureBaseImage,
   type RootfsBuild,
   rootfsBuildPackages,
   startRootfsBuild,
-} from '../../engine/compose/base-image.ts';
-import type { ComposeProject, RunCompose } from '../../engine/compose/compose.ts';
-import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import { buildImages, type ImageFreshness } from '../../engine/compose/images.ts';
-import { runPreflightChecks } from '../../engine/compose/preflight.ts';
-import { type EngineNetwork, parseEngineNetworks } from '../../engine/compose/preflight-network.ts';
-import { type EnsureSecretsOutcome, ensureSecrets } from '../../engine/compose/secrets.ts';
-import { createSubprocessRunner, type RunSubprocess } from '../../engine/run.ts';
-import type { EngineWithTools } from '../../engine/setup/setup.ts';
-import { appendSystemDirsToPath, readMachineInfo } from '../../engine/setup/setup-machine.ts';
-import { readStaleNatRules, removeStaleNatRules } from '../../engine/stale-nat-rules.ts';
-import { projectStateDir } from '../../engine/state-dir.ts';
-import { retryOnce } from '../../systems/kit/poll.ts';
+} from '../../platform/docker/compose/base-image.ts';
+import type { ComposeProject, RunCompose } from '../../platform/docker/compose/compose.ts';
+import type { ComposeService } from '../../platform/docker/compose/compose-file.ts';
+import { buildImages, type ImageFreshness } from '../../platform/docker/compose/images.ts';
+import { runPreflightChecks } from '../../platform/docker/compose/preflight.ts';
+import { type EngineNetwork, parseEngineNetworks } from '../../platform/docker/compose/preflight-network.ts';
+import { type EnsureSecretsOutcome, ensureSecrets } from '../../platform/docker/compose/secrets.ts';
+import type { EngineWithTools } from '../../platform/docker/setup/setup.ts';
+import { appendSystemDirsToPath, readMachineInfo } from '../../platform/docker/setup/setup-machine.ts';
+import { readStaleNatRules, removeStaleNatRules } from '../../platform/docker/stale-nat-rules.ts';
+import { projectStateDir } from '../../platform/state-dir.ts';
 import type { ProgressOutput, ProgressReporter } from './progress.ts';
 
 /** The context of `up` once the engine is available. */
@@ -45,7 +45,7 @@ export async function runUpPreflight(
 ): Promise<boolean> {
   const { project, progress, setup } = context;
   const containers = await retryOnce(setup.engine.list);
-  if (containers.some(({ container }) => container.project === project.name && setup.engine.swarm?.has(container.id))) {
+  if (containers.some(({ container, origin }) => container.project === project.name && origin.isReplaceable)) {
     throw new StackError('precondition.swarm-stack', `"${project.name}" is a Swarm stack: add --swarm`);
   }
   if (project.isShipped) {
@@ -60,8 +60,7 @@ export async function runUpPreflight(
     });
     if (source !== 'kept') progress.note(secretsNote(source, projectStateDir(context.env, project.name)));
   }
-  const rootDirQuery = ['info', '--format', '{{.DockerRootDir}}'];
-  const [networks, info] = await Promise.all([listNetworks(setup), setup.cli(rootDirQuery)]);
+  const [networks, info] = await Promise.all([listNetworks(setup), setup.cli(dataFolderQuery)]);
   const runChecks = (currentContainers: typeof containers) =>
     runPreflightChecks({
       project,

@@ -1,15 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
 import { compareByName } from '../../base/topology.ts';
-import type { ComposeProject } from '../../engine/compose/compose.ts';
-import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
-import { assignReplicaNames, isOneOffContainer } from '../../engine/replicas.ts';
-import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
-import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import type { Monitor } from '../../monitor/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { ComposeProject } from '../../platform/docker/compose/compose.ts';
+import type { ComposeService } from '../../platform/docker/compose/compose-file.ts';
+import { createLogRedactor } from '../../platform/docker/compose/log-redactor.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { assignReplicaNames } from '../../platform/replicas.ts';
 import { formatStepDuration, type ProgressOutput, type ProgressReporter, type ProgressRow } from './progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */
@@ -29,7 +30,7 @@ export async function checkStackReadiness(monitor: Monitor): ReturnType<Readines
 }
 
 export type HealthWaitOptions = {
-  readonly engine: Pick<Engine, 'list'>;
+  readonly engine: Pick<Platform, 'list'>;
   readonly cli: RunSubprocess;
   readonly project: Pick<ComposeProject, 'name'>;
   readonly services: readonly ComposeService[];
@@ -83,9 +84,7 @@ export const filterProjectContainers = (
   all: readonly ContainerDetails[],
   project: string,
 ): readonly ContainerDetails[] =>
-  assignReplicaNames(
-    all.filter(({ container, labels }) => container.project === project && !isOneOffContainer(labels)),
-  );
+  assignReplicaNames(all.filter(({ container, origin }) => container.project === project && !origin.isOneOff));
 
 /** Returns one row per replica of a scaled service, or one row for any other service. */
 function serviceRowsOf(service: ComposeService, containers: readonly ContainerDetails[]): readonly ProgressRow[] {

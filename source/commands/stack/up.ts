@@ -1,7 +1,10 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
-import { requireProfile } from '../../engine/compose/active-profile.ts';
+import type { RunSubprocess } from '../../base/run.ts';
+import { retryOnce } from '../../base/wait.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import { requireProfile } from '../../platform/docker/compose/active-profile.ts';
 import {
   createComposeRunner,
   findContainersToRecreate,
@@ -9,15 +12,16 @@ import {
   type RunCompose,
   requireZeroExitCode,
   startComposeContainers,
-} from '../../engine/compose/compose.ts';
-import { type ComposeService, listComposeProfiles, servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { checkImageFreshness, pruneReplacedImages } from '../../engine/compose/images.ts';
-import { connectEngine } from '../../engine/connect.ts';
-import { assignReplicaNames } from '../../engine/replicas.ts';
-import type { RunSubprocess } from '../../engine/run.ts';
-import { type EngineWithTools, ensureEngine } from '../../engine/setup/setup.ts';
+} from '../../platform/docker/compose/compose.ts';
+import {
+  type ComposeService,
+  listComposeProfiles,
+  servicesInProfile,
+} from '../../platform/docker/compose/compose-file.ts';
+import { checkImageFreshness, pruneReplacedImages } from '../../platform/docker/compose/images.ts';
+import { type EngineWithTools, ensureEngine } from '../../platform/docker/setup/setup.ts';
+import { assignReplicaNames } from '../../platform/replicas.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
-import { retryOnce } from '../../systems/kit/poll.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import {
@@ -44,7 +48,7 @@ export type StackCommandOptions = {
   /** Opens the dependencies needed to move leadership to the remaining members. */
   readonly openDependencies: ActionDependenciesOpener;
   /** Overrides for tests. */
-  readonly connect?: typeof connectEngine;
+  readonly connect?: typeof connectPlatform;
   readonly run?: RunSubprocess;
 };
 
@@ -98,7 +102,7 @@ async function setUpEngine(
     log: progress.note,
     onDetail: progress.detail,
     early: early ?? undefined,
-    connect: options.connect ?? connectEngine,
+    connect: options.connect ?? connectPlatform,
   });
   progress.done(`${await setup.engine.version()}, Compose ${setup.compose.version}`);
   return setup;

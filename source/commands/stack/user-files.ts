@@ -20,13 +20,13 @@ export async function checkConfigOrLoadDotEnv(
   if (flags.deadMan !== undefined) return;
   if (flags.config !== undefined) {
     if (toleratesInvalidConfig.includes(command) && !flags.wait) return;
-    await (await import('../../engine/members-file-engine.ts')).openMembersFileEngine(resolve(flags.config), env);
+    await (await import('../../platform/static/static.ts')).openMembersFile(resolve(flags.config), env);
     return;
   }
   if (flags.composeFile !== undefined || (command !== 'up' && !existsSync('.env'))) return;
   const [{ readShippedSettings }, { shippedComposeDir }] = await Promise.all([
-    import('../../engine/compose/shipped-settings.ts'),
-    import('../../engine/compose/shipped.ts'),
+    import('../../platform/docker/compose/shipped-settings.ts'),
+    import('../../platform/docker/compose/shipped.ts'),
   ]);
   // The package's own `.env` is read here only to print warnings about it. Compose loads its values by itself.
   if (command === 'up') await readShippedSettings(shippedComposeDir(), env);

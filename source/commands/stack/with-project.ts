@@ -1,7 +1,7 @@
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
-import { loadComposeProject } from '../../engine/compose/compose.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
+import { loadComposeProject } from '../../platform/docker/compose/compose.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { openActionDependencies } from '../action-dependencies.ts';
@@ -23,8 +23,12 @@ export async function runBackupOrRestore(
     close = opened.close;
     const state = opened.dependencies.stackState();
     if (state !== null) assertValidProjectFiles(state.snapshot);
+    const { cluster } = context.flags;
+    const dump = await loadDumpOperations(state, cluster);
     const ambiguity =
-      state === null ? null : ambiguousClusterMessage(state.report, [(await loadDumpOperations()).system]);
+      state &&
+      (ambiguousClusterMessage(state.report, [dump.system]) ??
+        (cluster === undefined ? (dump.describeAmbiguity?.(state) ?? null) : null));
     if (ambiguity !== null) throw new StackError('precondition.ambiguous-cluster', ambiguity);
     return await use(opened.dependencies);
   } catch (error) {

@@ -1,17 +1,17 @@
-import { listProjectVolumes } from '../../actions/profile/declared-members.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural } from '../../base/format.ts';
-import { removeSecrets } from '../../engine/compose/secrets.ts';
-import type { RunSubprocess } from '../../engine/run.ts';
-import { nodeName } from '../../engine/swarm/task.ts';
-import { pollUntil } from '../../systems/kit/poll.ts';
+import type { RunSubprocess } from '../../base/run.ts';
+import { pollUntil } from '../../base/wait.ts';
+import { listProjectVolumes, stackResourceListArgs } from '../../platform/docker/cli-queries.ts';
+import { removeSecrets } from '../../platform/docker/compose/secrets.ts';
+import { swarmNodeOf } from '../../platform/docker/docker.ts';
+import { nodeName } from '../../platform/docker/swarm/task.ts';
 import {
   hasNodeLabel,
   placementLabels,
   runSwarmCommand,
   type SwarmCommandOptions,
   type SwarmContext,
-  stackResourceListArgs,
 } from './nodes.ts';
 
 /** `down --swarm`: removes the stack. A volume can only be removed through the engine of its own node. */
@@ -42,7 +42,7 @@ function requireAllNodes({ nodes, connected }: SwarmContext): void {
   const unconnected = nodes.filter(
     (node) =>
       placementLabels.some((label) => hasNodeLabel(node, label)) &&
-      !connected.some(({ engine }) => engine.node?.id === node.ID),
+      !connected.some(({ engine }) => swarmNodeOf(engine)?.id === node.ID),
   );
   if (unconnected.length === 0) return;
   const message = `cannot remove the volumes on ${formatList(unconnected.map(nodeName))}: pass one --host for each node`;

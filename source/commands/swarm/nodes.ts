@@ -1,10 +1,11 @@
 import { StackError } from '../../base/errors.ts';
-import { type ComposeProject, loadComposeProject, requireZeroExitCode } from '../../engine/compose/compose.ts';
-import { connectEngine } from '../../engine/connect.ts';
-import type { RunSubprocess } from '../../engine/run.ts';
-import { createEngineCliRunners } from '../../engine/setup/setup.ts';
-import type { SwarmNode } from '../../engine/swarm/manager.ts';
-import type { Engine } from '../../engine/types.ts';
+import type { RunSubprocess } from '../../base/run.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import { type ComposeProject, loadComposeProject, requireZeroExitCode } from '../../platform/docker/compose/compose.ts';
+import { swarmNodeOf } from '../../platform/docker/docker.ts';
+import { createEngineCliRunners } from '../../platform/docker/setup/setup.ts';
+import type { SwarmNode } from '../../platform/docker/swarm/manager.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { createProgressReporter, type ProgressReporter } from '../stack/progress.ts';
 import type { UpOptions } from '../stack/up.ts';
@@ -17,7 +18,7 @@ export type SwarmCommandOptions = Pick<
 
 /** A swarm node to whose engine paws-top has a direct connection. */
 export type ConnectedNode = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly cli: RunSubprocess;
   /** Runs a docker command on this node and returns its output lines. @throws StackError `rejected` */
   readonly docker: (...argv: readonly string[]) => Promise<string[]>;
@@ -27,7 +28,7 @@ export type SwarmContext = {
   readonly project: ComposeProject;
   readonly progress: ProgressReporter;
   /** The engine that represents the whole swarm. */
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly manager: ConnectedNode;
   readonly connected: readonly ConnectedNode[];
   readonly nodes: readonly SwarmNode[];
@@ -36,11 +37,6 @@ export type SwarmContext = {
 /** The node labels that swarm.yaml uses to pin the first, second and third member of each system. */
 export const placementLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as const;
 export const hasNodeLabel = ({ Spec }: SwarmNode, label: string): boolean => Spec.Labels?.[label] === 'true';
-
-/** Returns the docker arguments that list a stack's services, containers, volumes or networks. */
-export function stackResourceListArgs(kind: string, stack: string): string[] {
-  return [kind, 'ls', '--quiet', '--filter', `label=com.docker.stack.namespace=${stack}`];
-}
 
 /** Runs a command on the swarm and returns its exit code. Throws the same errors as `up`. */
 export async function runSwarmCommand(
@@ -54,7 +50,7 @@ export async function runSwarmCommand(
     );
   const project = await loadComposeProject(options);
   const progress = createProgressReporter({ output: stderr, env, color });
-  const connect = (engine: Engine): ConnectedNode => {
+  const connect = (engine: Platform): ConnectedNode => {
     const { cli } = createEngineCliRunners(engine, { env });
     const docker = async (...argv: readonly string[]) =>
       requireZeroExitCode(await cli(argv, { signal, timeoutMs: 600_000 }), `docker ${argv.slice(0, 2).join(' ')}`)
@@ -62,12 +58,12 @@ export async function runSwarmCommand(
         .filter(Boolean);
     return { engine, cli, docker };
   };
-  let engine: Engine | undefined;
+  let engine: Platform | undefined;
   const interruptHint = 'run the same command again to continue';
   return runStackCommand({ stderr, signal, progress, interruptHint }, async () => {
-    engine = await connectEngine(options);
+    engine = await connectPlatform(options);
     const connected = ((await engine.hosts?.all()) ?? [engine]).map(connect);
-    const manager = connected.find((node) => node.engine.node?.isManager);
+    const manager = connected.find((node) => swarmNodeOf(node.engine)?.isManager);
     if (manager === undefined) {
       const message = 'this engine is not a swarm manager: run docker swarm init, or select a manager with --host';
       throw new StackError('precondition.no-swarm-manager', message);

@@ -3,20 +3,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural } from '../../base/format.ts';
-import { createComposeRunner, requireZeroExitCode } from '../../engine/compose/compose.ts';
-import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { checkImageFreshness } from '../../engine/compose/images.ts';
-import { ensureSecrets, secretsFilePath } from '../../engine/compose/secrets.ts';
-import { readEnvFile } from '../../engine/env-file.ts';
-import { ensureEngine } from '../../engine/setup/setup.ts';
-import type { SwarmNode } from '../../engine/swarm/manager.ts';
-import { isSwarmTask } from '../../engine/swarm/slots.ts';
-import { nodeName } from '../../engine/swarm/task.ts';
+import { imageIdQuery, stackResourceListArgs } from '../../platform/docker/cli-queries.ts';
+import { createComposeRunner, requireZeroExitCode } from '../../platform/docker/compose/compose.ts';
+import { servicesInProfile } from '../../platform/docker/compose/compose-file.ts';
+import { readEnvFile } from '../../platform/docker/compose/env-file.ts';
+import { checkImageFreshness } from '../../platform/docker/compose/images.ts';
+import { ensureSecrets, secretsFilePath } from '../../platform/docker/compose/secrets.ts';
+import { swarmNodeOf } from '../../platform/docker/docker.ts';
+import { ensureEngine } from '../../platform/docker/setup/setup.ts';
+import type { SwarmNode } from '../../platform/docker/swarm/manager.ts';
+import { isSwarmTask } from '../../platform/docker/swarm/slots.ts';
+import { nodeName } from '../../platform/docker/swarm/task.ts';
 import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { buildStackImages } from '../stack/up-prepare.ts';
 import { waitForHealthyServices } from '../stack/up-wait.ts';
-import { hasNodeLabel, placementLabels, runSwarmCommand, type SwarmContext, stackResourceListArgs } from './nodes.ts';
+import { hasNodeLabel, placementLabels, runSwarmCommand, type SwarmContext } from './nodes.ts';
 
 const profile = 'full';
 
@@ -73,7 +75,7 @@ async function ensureImages(options: UpOptions, { project, progress, manager }: 
     const compose = createComposeRunner(setup.run, { ...setup.compose, project, env, profiles: [profile] });
     await buildStackImages({ ...options, project, profile, progress, setup }, compose, outdated, null);
   }
-  const ids = await manager.docker('image', 'inspect', '--format', '{{.Id}}', ...images.map(({ name }) => name));
+  const ids = await manager.docker(...imageIdQuery, ...images.map(({ name }) => name));
   return images.map(({ name }, index) => ({ name, id: ids[index] ?? name }));
 }
 
@@ -100,7 +102,7 @@ async function assignPlacementLabels(images: Images, context: SwarmContext): Pro
   const { nodes, manager, connected, progress } = context;
   progress.step('nodes');
   const rank = ({ ID }: SwarmNode): number =>
-    connected.findIndex(({ engine }) => engine.node?.id === ID) + 1 || nodes.length + 1;
+    connected.findIndex(({ engine }) => swarmNodeOf(engine)?.id === ID) + 1 || nodes.length + 1;
   const places = placementLabels.map((label) => nodes.find((node) => hasNodeLabel(node, label)));
   const load = (node: SwarmNode): number => places.filter((place) => place === node).length;
   for (const [index, label] of placementLabels.entries()) {

@@ -1,10 +1,11 @@
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import type { Engine } from '../../engine/types.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { StackState } from '../../model/view.ts';
+import { publishedEndpoint } from '../../platform/endpoints.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { publishedEndpoint } from '../../systems/find/endpoints.ts';
 import { checkApp } from './app.ts';
 
 /** Conventional health check paths, with the front page as a fallback. */
@@ -14,7 +15,7 @@ const healthyBodyMarkers = ['ok', 'UP', 'pass', 'healthy'].map((status) => `"sta
 const requestTimeoutMs = 1_000;
 
 /** Finds applications automatically. A container counts if it connects to a member and answers a GET on a published port. */
-export async function discoverApps({ snapshot }: StackState, engine: Engine): Promise<readonly HealthCheckedApp[]> {
+export async function discoverApps({ snapshot }: StackState, engine: Platform): Promise<readonly HealthCheckedApp[]> {
   const clients = new Set(
     snapshot.containers.flatMap(({ id, role }) => (role === null || role === 'backend' ? [id] : [])),
   );
@@ -26,7 +27,7 @@ export async function discoverApps({ snapshot }: StackState, engine: Engine): Pr
     const endpoints = await Promise.all(ports.map(({ port }) => publishedEndpoint(engine, details, port)));
     const published = endpoints.filter((endpoint) => endpoint !== null);
     if (published.length === 0) return [];
-    if (!(await engine.peers({ id: container.id, pid })).some(isMember)) return [];
+    if (!(await requireCapability(engine, 'peers')({ id: container.id, pid })).some(isMember)) return [];
     const found = await Promise.all(
       published.map(({ host, port }) => findHealthUrl(`http://${bracketIpv6(host)}:${port}`)),
     );

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { HealthCheckedApp } from '../../base/app.ts';
+import { pause, waitUntil } from '../../base/wait.ts';
 import type { AppDrillResult, DrillReason } from '../../systems/kit/drills/types.ts';
 import { median } from '../format-durations.ts';
 import { type CheckApp, checkApp, redactedAppName } from './app.ts';
@@ -29,7 +29,7 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp)
     while (!signal.aborted) {
       const pending = checkOnce();
       if (isCommand) await pending;
-      await sleep(probeIntervalMs, undefined, { signal }).catch(() => {});
+      await pause(probeIntervalMs, signal);
     }
   };
   void checkLoop();
@@ -53,10 +53,8 @@ export async function waitForAppRecovery(
   signal: AbortSignal,
   timeoutMs = maxRecoveryMs,
 ): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!signal.aborted && performance.now() < deadline && probes.some((probe) => probe.error() !== null)) {
-    await sleep(probeIntervalMs, undefined, { signal }).catch(() => {});
-  }
+  const haveRecovered = () => probes.every((probe) => probe.error() === null);
+  await waitUntil(haveRecovered, { intervalMs: probeIntervalMs, timeoutMs, signal });
 }
 
 const latest = (samples: readonly AppCheckSample[]) => samples.reduce((a, b) => (b.at >= a.at ? b : a));

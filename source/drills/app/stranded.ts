@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../../base/errors.ts';
-import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { StrandedClient } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import {
@@ -10,6 +10,7 @@ import {
   rapidSamplingPauseMs,
 } from '../../monitor/clients/sightings.ts';
 import { createStrandedClientFinder, type LocatedClients } from '../../monitor/clients/stranded-client-finder.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { describeStrandedClients, strandedClientKey } from '../../stack/stranded.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
@@ -23,7 +24,7 @@ const graceMs = 2_500;
 const reconnectMs = 1_000;
 
 type StrandedClientDependencies = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly survey: () => Promise<readonly MemberAccess[]>;
   /** The member connections from before the fault. */
   readonly connections: readonly MemberAccess[];

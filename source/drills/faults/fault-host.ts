@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { StackError } from '../../base/errors.ts';
-import type { Engine } from '../../engine/types.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
 import {
   clearHostFirewallScript,
   hostPartitionScript,
@@ -10,9 +11,8 @@ import type { DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/type
 import { runSidecarScript } from './fault-network.ts';
 import type { FaultContext, PreparedFault } from './faults.ts';
 
-/** Returns the host that a fault partitions as a whole, or null if the fault targets a member. */
-export const partitionedHostOf = (fault: Fault): string | null =>
-  fault.kind === 'partition' ? (fault.host ?? null) : null;
+/** Returns the host that a fault affects as a whole, or null if the fault targets a member. */
+export const faultedHostOf = (fault: Fault): string | null => ('host' in fault ? (fault.host ?? null) : null);
 
 /** Prepares firewall rules on the host `name` that cut off all its members at once. `target` is one of the members. */
 export async function prepareHostPartition(
@@ -56,8 +56,8 @@ export async function clearHostPartition(
   return /^cleared$/m.test(output) ? `${name}: firewall rules removed` : null;
 }
 
-async function runOnHost({ control }: Engine, name: string, script: string, project: string): Promise<string> {
-  const { exitCode, output } = await runSidecarScript(control, 'host', script, project);
+async function runOnHost(host: Platform, name: string, script: string, project: string): Promise<string> {
+  const { exitCode, output } = await runSidecarScript(requireCapability(host, 'control'), 'host', script, project);
   if (exitCode === 0) return output;
   const detail = output.trim().split('\n').at(-1);
   throw new StackError('rejected.network-fault', `cannot change the firewall of ${name}: ${detail}`);

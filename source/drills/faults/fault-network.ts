@@ -3,11 +3,13 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
-import { nettoolsImage } from '../../engine/nettools.ts';
-import type { ContainerControl, ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { nettoolsImage } from '../../platform/docker/nettools.ts';
+import type { ContainerControl } from '../../platform/platform.ts';
 import {
   clearNetworkRulesScript,
   netemCheckScript,
+  type PeerAddress,
   packetDelayScript,
   packetLossScript,
   parseInjectionTime,
@@ -36,6 +38,16 @@ export function networkFaultScript(
   if (fault.kind === 'delay') return packetDelayScript(fault.ms, fault.jitterMs);
   if (fault.kind === 'loss') return packetLossScript(fault.percent);
   if (fault.kind === 'rate') return rateLimitScript(fault.kbit);
+  return partitionScript(partitionPeersOf(fault, target, all, members));
+}
+
+/** Returns the addresses that a partition blocks. @throws StackError `precondition` if there are none */
+export function partitionPeersOf(
+  fault: Extract<Fault, { kind: 'partition' }>,
+  target: DrillTarget,
+  all: readonly ContainerDetails[],
+  members: readonly Member[],
+): readonly PeerAddress[] {
   const servers = fault.from === 'all' ? storeServersOf(target, members) : [];
   const cutFrom = new Set([...findPeers(fault, target, members), ...servers.map(({ container }) => container)]);
   const others = all.filter(({ container }) => cutFrom.has(container.name) && container.id !== target.containerId);
@@ -48,7 +60,7 @@ export function networkFaultScript(
   const distinct = [...new Map([...peerAddresses, ...outside].map((peer) => [peer.address, peer])).values()];
   if (distinct.length === 0)
     throw new StackError('precondition.no-peers', `${target.name} cannot be partitioned: no peer address was found`);
-  return partitionScript(distinct);
+  return distinct;
 }
 
 /** Lists the servers of the target's DCS that a partition must block. Throws if the address of one is unknown. */

@@ -1,8 +1,12 @@
 import { StackError } from '../../base/errors.ts';
-import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { Orchestrator } from '../../platform/orchestrator.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
+import { clearNetworkRulesScript, partitionScript } from '../../systems/kit/drills/network-rules.ts';
 import type { DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/types.ts';
-import { partitionedHostOf, prepareHostPartition } from './fault-host.ts';
-import { injectNetworkFault, needsNettoolsImage, networkFaultScript } from './fault-network.ts';
+import { faultedHostOf, prepareHostPartition } from './fault-host.ts';
+import { injectNetworkFault, needsNettoolsImage, networkFaultScript, partitionPeersOf } from './fault-network.ts';
 
 type RequestFault = {
   run(target: DrillTarget): Promise<unknown>;
@@ -10,10 +14,14 @@ type RequestFault = {
 };
 
 export type FaultContext = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly project: string;
   /** All members that a partition could separate the target from. */
   readonly access: readonly Pick<MemberAccess, 'member'>[];
+  /** The IDs of all containers that the drill targets. */
+  readonly targetIds?: readonly string[];
+  /** The time after which an orchestrator undoes the fault by itself. */
+  readonly maxMs?: number;
   /** The faults that are injected by sending a request to a system, keyed by fault kind. */
   readonly requests: Readonly<Record<string, RequestFault>>;
 };
@@ -24,26 +32,28 @@ export type PreparedFault = {
   /**
    * Injects the fault. `at` (epoch ms) is when a network fault or crash took effect, by the engine's clock. For other
    * faults it is the time just before the call; the engine's event gives the exact time of a container fault. Throws
-   * StackError, in which case `undo` reverts any partial effect.
+   * StackError, in which case `undo` reverts any partial effect. An orchestrator adds `confirmed`, which rejects unless
+   * the fault is seen to take effect.
    */
-  inject(): Promise<{ readonly at: number }>;
+  inject(): Promise<{ readonly at: number; readonly confirmed?: Promise<void> }>;
 };
 
 /** Prepares a fault and its undo without changing anything. @throws StackError `precondition` if it is impossible now */
 export async function prepareFault(fault: Fault, target: DrillTarget, context: FaultContext): Promise<PreparedFault> {
   const { engine } = context;
-  const { control } = engine;
   const { name, containerId: container } = target;
   const request = context.requests[fault.kind];
   if (request !== undefined) {
     return { undo: (await request.undo?.(target)) ?? [], inject: () => timed(() => request.run(target)) };
   }
+  const control = requireCapability(engine, 'control');
   const state = (await engine.inspect(container))?.container.state ?? 'missing';
   if (state !== 'running')
     throw new StackError('precondition.container-not-running', `${name} is not running (${state})`);
-  const refusal = engine.swarm?.refusal(container, fault.kind);
+  if (engine.orchestrator !== undefined) return prepareThroughOrchestrator(engine.orchestrator, fault, target, context);
+  const refusal = engine.refusal?.(container, fault.kind);
   if (refusal != null) throw new StackError('precondition.swarm-unsupported', refusal);
-  const host = partitionedHostOf(fault);
+  const host = faultedHostOf(fault);
   if (host !== null) return prepareHostPartition(host, target, context);
   if (needsNettoolsImage(fault)) {
     const members = context.access.map(({ member }) => member);
@@ -75,6 +85,33 @@ export async function prepareFault(fault: Fault, target: DrillTarget, context: F
     default:
       throw new StackError('precondition.unknown-fault', `unknown fault "${fault.kind}"`);
   }
+}
+
+const defaultMaxMs = 120_000;
+
+async function prepareThroughOrchestrator(
+  orchestrator: Orchestrator,
+  fault: Fault,
+  target: DrillTarget,
+  { engine, access, maxMs = defaultMaxMs, targetIds = [] }: FaultContext,
+): Promise<PreparedFault> {
+  const members = access.map(({ member }) => member);
+  const partition = fault.kind === 'partition' && {
+    peers: partitionPeersOf(fault, target, await engine.list(), members).map(({ address }) => address),
+    includesApi: fault.from === 'all',
+    installScript: (addresses: readonly string[]) =>
+      partitionScript(addresses.map((address) => ({ address, mac: null }))),
+    removeScript: clearNetworkRulesScript,
+  };
+  const request = {
+    kind: fault.kind,
+    containerId: target.containerId,
+    maxMs,
+    hostTargets: targetIds,
+    ...(partition && { partition }),
+  };
+  const { undo: data, inject } = await orchestrator.prepareFault(request);
+  return { undo: data === null ? [] : [{ op: 'orchestrator', name: target.name, data }], inject };
 }
 
 async function timed(run: () => Promise<unknown>): Promise<{ at: number }> {

@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
-import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { StackState } from '../../model/view.ts';
+import type { ContainerEventType } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { watchdogDelayMs } from '../../systems/kit/drills/durations.ts';
 import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillContext, DrillPlan, DrillTarget, Fault, Ledger } from '../../systems/kit/drills/types.ts';
@@ -10,15 +12,11 @@ import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import type { DrillRecorder } from '../recorder.ts';
 import { canCauseSplitBrain, leaderOf } from '../recovery.ts';
 import { bindRequestFaults, findRequestFault } from '../request-faults.ts';
-import { partitionedHostOf } from './fault-host.ts';
+import { faultedHostOf } from './fault-host.ts';
 import { needsNettoolsImage } from './fault-network.ts';
 import { type PreparedFault, prepareFault } from './faults.ts';
 
-/**
- * Injects all faults of the plan, writing each to the journal first. `hasUndo` is true if there is something to undo.
- * @throws StackError after undoing as much as possible; faults that could not be undone stay in the journal
- */
-export async function injectFaults(options: {
+type InjectionOptions = {
   readonly plan: DrillPlan;
   readonly context: DrillContext;
   readonly access: readonly MemberAccess[];
@@ -27,15 +25,47 @@ export async function injectFaults(options: {
   readonly recorder: DrillRecorder;
   readonly stackState: StackState;
   readonly signal: AbortSignal;
-}): Promise<{ readonly hasUndo: boolean; readonly injectedAt: number }> {
-  const { plan, context, access, ledgers, safety, recorder, stackState, signal } = options;
-  const targetedFaults = plan.breaks.flatMap(({ fault, targets, afterMs = 0 }) =>
-    targets.map((target) => ({ fault, target, afterMs })),
-  );
-  // Partition a host only once, however many of its members are targets.
-  const distinct = [...new Map(targetedFaults.map((item) => [partitionedHostOf(item.fault) ?? item, item])).values()];
+};
+
+const targetedFaultsOf = ({ breaks }: DrillPlan) =>
+  breaks.flatMap(({ fault, targets, afterMs = 0 }) => targets.map((target) => ({ fault, target, afterMs })));
+
+/** Prepares all faults of the plan without changing anything. @throws StackError `precondition` if one is impossible */
+export async function prepareInjections(
+  options: Pick<InjectionOptions, 'plan' | 'context' | 'access' | 'recorder' | 'stackState'>,
+): Promise<readonly PlannedInjection[]> {
+  const { plan, context, access, recorder, stackState } = options;
+  const { engine, project } = context;
+  // A fault on a host is injected only once, however many of its members are targets.
+  const distinct = new Map(targetedFaultsOf(plan).map((item) => [faultedHostOf(item.fault) ?? item, item]));
+  const requests = bindRequestFaults({ engine, access, stackState, note: recorder.note });
+  const targetIds = targetedFaultsOf(plan).map(({ target }) => target.containerId);
+  const faultContext = { engine, project, access, requests, targetIds, maxMs: watchdogDelayMs(plan) };
+  const prepared: PlannedInjection[] = [];
+  for (const { fault, target, afterMs } of distinct.values()) {
+    const ready = await prepareFault(fault, target, faultContext);
+    prepared.push({
+      ...ready,
+      fault,
+      target,
+      afterMs,
+      what: `${formatFault(fault)}: ${faultedHostOf(fault) ?? target.name}`,
+    });
+  }
+  return prepared;
+}
+
+/**
+ * Injects all faults of the plan, writing each to the journal first. `hasUndo` is true if there is something to undo.
+ * @throws StackError after undoing as much as possible; faults that could not be undone stay in the journal
+ */
+export async function injectFaults(
+  options: InjectionOptions,
+): Promise<{ readonly hasUndo: boolean; readonly injectedAt: number }> {
+  const { plan, context, ledgers, safety, recorder, stackState, signal } = options;
+  const targetedFaults = targetedFaultsOf(plan);
   // Each engine timestamps its faults with its own clock.
-  const watches = new Map<Engine, InjectionEventWatch>();
+  const watches = new Map<Platform, InjectionEventWatch>();
   const injectionWatchFor = ({ containerId }: DrillTarget): InjectionEventWatch => {
     const engine = context.engine.hosts?.of(containerId) ?? context.engine;
     const watch = watches.get(engine) ?? watchInjectionEvents(engine);
@@ -46,19 +76,8 @@ export async function injectFaults(options: {
     undo.length === 0 ? null : safety.recordFault(what, undo, watchdogDelayMs(plan));
   let unanswered = false;
   try {
-    await Promise.all(distinct.map(({ target }) => injectionWatchFor(target).ready));
-    const faultContext = {
-      engine: context.engine,
-      project: context.project,
-      access,
-      requests: bindRequestFaults({ engine: context.engine, access, stackState, note: recorder.note }),
-    };
-    const prepared: PlannedInjection[] = [];
-    for (const { fault, target, afterMs } of distinct) {
-      const ready = await prepareFault(fault, target, faultContext);
-      const what = `${formatFault(fault)}: ${partitionedHostOf(fault) ?? target.name}`;
-      prepared.push({ ...ready, fault, target, afterMs, what });
-    }
+    await Promise.all(targetedFaults.map(({ target }) => injectionWatchFor(target).ready));
+    const prepared = await prepareInjections(options);
     // Journal all immediate faults first. A delayed fault is journaled only when it is due, because healing assumes
     // that a fault takes effect shortly after its entry was written.
     for (const planned of prepared) if (planned.afterMs === 0) await journalFault(planned);
@@ -75,7 +94,7 @@ export async function injectFaults(options: {
           await journalFault(planned);
           abortSignal.throwIfAborted();
         }
-        const { at, done } = await inject(planned, injectionWatchFor(planned.target), recorder);
+        const { at, done } = await inject(planned, injectionWatchFor(planned.target), recorder, context.engine);
         times.push(at);
         recorder.injected(Math.min(...times));
         await done;
@@ -113,15 +132,23 @@ async function inject(
   { inject, fault, target, what }: PlannedInjection,
   injections: InjectionEventWatch,
   { note }: DrillRecorder,
+  { orchestrator }: Platform,
 ): Promise<{ readonly at: number; readonly done: Promise<unknown> }> {
   const requestedAt = performance.now();
   const since = Date.now();
   const done = inject();
   done.catch(() => {}); // the caller awaits `done`
   const request = findRequestFault(fault.kind)?.request;
-  if (request !== undefined && request.timestampClock === undefined) {
+  // The clocks of an orchestrator's nodes are unknown, so their timestamps are not used.
+  if (request !== undefined && (request.timestampClock === undefined || orchestrator !== undefined)) {
     note('paws-top', what, requestedAt);
     return { at: requestedAt, done };
+  }
+  if (orchestrator !== undefined) {
+    const { at: epochMs, confirmed = done } = await done;
+    const at = epochToMonotonicMs(epochMs);
+    note('k8s', what, at);
+    return { at, done: confirmed };
   }
   // A graceful stop can take arbitrarily long, but the engine emits an event as soon as it begins.
   const names = eventNames[fault.kind];
@@ -142,11 +169,11 @@ function keepWritingToOldPrimary(ledgers: readonly Ledger[], fault: Fault, targe
 }
 
 /** The engine events emitted for each fault that the engine itself performs. Other faults have no entry. */
-const eventNames: Partial<Record<Fault['kind'], readonly string[]>> = {
-  kill: ['kill', 'die'],
-  stop: ['kill', 'stop', 'die'],
-  restart: ['kill', 'restart', 'die'],
-  pause: ['pause'],
-  isolate: ['network-disconnect'],
+const eventNames: Partial<Record<Fault['kind'], readonly ContainerEventType[]>> = {
+  kill: ['signalled', 'exited'],
+  stop: ['signalled', 'stopped', 'exited'],
+  restart: ['signalled', 'restarted', 'exited'],
+  pause: ['paused'],
+  isolate: ['network-disconnected'],
 };
 const eventWaitMs = 3_000;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { appsSchema } from '../../engine/files/app-schema.ts';
-import { isMapping } from '../../engine/files/document.ts';
-import { unionChosenBy } from '../../engine/files/validate.ts';
+import { appsSchema } from '../../config/files/app-schema.ts';
+import { isMapping } from '../../config/files/document.ts';
+import { unionChosenBy } from '../../config/files/validate.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { Fault, LimitsBySystem, MeasuredSystem } from '../../systems/kit/drills/types.ts';
 import { drillCatalogue } from '../catalogue.ts';
@@ -71,9 +71,12 @@ const expect = z
   .optional()
   .describe('Limits that the step must stay within.');
 
-const plainFaults = ['kill', 'stop', 'pause', 'restart', 'crash', 'isolate'];
+const plainFaults = ['kill', 'stop', 'pause', 'restart', 'crash', 'isolate', 'delete', 'evict'];
 const faultKind = keyword([
-  ...new Set([...plainFaults, 'partition', 'delay', 'loss', 'rate', ...requestFaultNames()] as Fault['kind'][]),
+  ...new Set([...plainFaults, 'partition', 'delay', 'loss', 'rate', ...requestFaultNames()] as Exclude<
+    Fault['kind'],
+    'drain'
+  >[]),
 ]);
 const [everySystem, someSystems] = [keyword(['all']), list(keyword(systemNames))];
 const faultOptions = {

@@ -1,9 +1,11 @@
+import type { ContainerEventType } from '../../platform/container.ts';
 import { describeInitiator, type FaultTracker, type TrackedFault } from './fault-log.ts';
 
 /** The container events caused by a fault, and those caused by undoing one. */
-const faultEvents = new Set(['kill', 'die', 'stop', 'oom', 'pause', 'restart', 'network-disconnect']);
-const undoEvents: ReadonlySet<string> = new Set(['start', 'unpause', 'network-connect']);
-
+const faultEvents: ReadonlySet<ContainerEventType> = new Set([
+  ...(['signalled', 'exited', 'stopped', 'out-of-memory', 'paused', 'restarted', 'network-disconnected'] as const),
+]);
+const undoEvents: ReadonlySet<ContainerEventType> = new Set(['started', 'resumed', 'network-connected']);
 /** Tolerance for an engine clock that is slightly behind ours, in ms. */
 const clockToleranceMs = 250;
 /** The effect of a request to a system may appear up to this long after its journal entry ends, in ms. */
@@ -18,24 +20,24 @@ export function createEventAttributor(log: FaultTracker) {
   /** The containers already restored for each entry. A later start is not attributed to that entry. */
   const restored = new WeakMap<TrackedFault, Set<string>>();
 
-  return (container: { readonly id: string; readonly action: string } | null, at: number): string | null => {
+  return (container: { readonly id: string; readonly type: ContainerEventType } | null, at: number): string | null => {
     const before = log.poll().filter(({ entry }) => entry.createdAt <= at + clockToleranceMs);
     if (container === null) {
       const found = before.findLast(({ endedAt }) => endedAt === null || at <= endedAt + effectDelayMs);
       return found === undefined ? null : describeInitiator(found.entry);
     }
-    const { id, action } = container;
-    if (!faultEvents.has(action) && !undoEvents.has(action)) return null;
+    const { id, type } = container;
+    if (!faultEvents.has(type) && !undoEvents.has(type)) return null;
     const found = before.findLast((fault) => {
       const { undo, drill } = fault.entry;
       // A profile change has no undo steps to match, so it is taken as the cause of every event while it runs.
       if (drill === 'action' && undo.length === 0) return fault.endedAt === null || at <= fault.endedAt;
       if (!undo.some((step) => 'container' in step && step.container === id)) return false;
-      if (faultEvents.has(action)) return fault.endedAt === null || at <= fault.endedAt;
+      if (faultEvents.has(type)) return fault.endedAt === null || at <= fault.endedAt;
       return !restored.get(fault)?.has(id);
     });
     if (found === undefined) return null;
-    if (undoEvents.has(action)) restored.set(found, (restored.get(found) ?? new Set()).add(id));
+    if (undoEvents.has(type)) restored.set(found, (restored.get(found) ?? new Set()).add(id));
     return describeInitiator(found.entry);
   };
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { readTextOrNull } from '../../engine/address.ts';
-import { isProcessRunning } from '../../engine/is-running.ts';
-import { projectStateDir } from '../../engine/state-dir.ts';
+import { isProcessRunning } from '../../base/is-running.ts';
+import { readTextOrNull } from '../../platform/address.ts';
+import { projectStateDir } from '../../platform/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { isEntryOnEngine } from './journal.ts';
 import { parseJournalEntry } from './journal-entry.ts';

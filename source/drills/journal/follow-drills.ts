@@ -5,6 +5,7 @@ import type { DrillReport, JournalEntry } from '../../systems/kit/drills/types.t
 import { describeLostWrites } from '../format-durations.ts';
 import { readDrillReportsSince } from '../report/history.ts';
 import { describeInitiator, type FaultTracker } from './fault-log.ts';
+import { isLedgerCleanupEntry } from './journal-entry.ts';
 
 /** The journal polling interval, in ms. A new drill is reported within this time. */
 const pollIntervalMs = 500;
@@ -78,7 +79,7 @@ function startEvents(entry: JournalEntry, systemOf: (member: string) => SystemNa
   const cause = { ...common, by: describeInitiator(entry), mark: 'cause', level: 'warning' } as const;
   if (entry.drill === 'action')
     return isOwn(entry) ? [] : [{ ...cause, system: null, code: 'action.started', text: what }];
-  if (entry.undo.every(({ op }) => op === 'clean-ledger')) {
+  if (isLedgerCleanupEntry(entry)) {
     const text = `drill ${sanitizeLine(entry.drill)} started`;
     return [{ ...common, by: null, level: 'info', code: 'drill.started', text }];
   }

@@ -1,16 +1,17 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProblemKind, StackError, toProblem } from '../../base/errors.ts';
-import { stackStateDir } from '../../engine/state-dir.ts';
-import type { Engine } from '../../engine/types.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { stackStateDir } from '../../platform/state-dir.ts';
 import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
 import type { JournalEntry, UndoStep } from '../../systems/kit/drills/types.ts';
 import { isEntryOnEngine, type Journal } from './journal.ts';
+import { isLedgerCleanupEntry } from './journal-entry.ts';
 import { withLock } from './lock.ts';
 import { isProcessAlive } from './process-identity.ts';
 
 /** Applies one undo step. Resolves with a description, or null if there was nothing to do. @throws StackError */
-export type ApplyUndo = (undo: UndoStep, entry: JournalEntry, engine: Engine) => Promise<string | null>;
+export type ApplyUndo = (undo: UndoStep, entry: JournalEntry, engine: Platform) => Promise<string | null>;
 
 /**
  * `left-behind` selects the entries whose owner has died, failed to undo them, or missed the deadline. `all` also
@@ -23,7 +24,7 @@ export type HealOptions = {
   readonly journals: readonly Journal[];
   readonly selection: JournalEntrySelection;
   /** Called at most once per host, and only if that host has something to undo. */
-  readonly connect: (host: string | null) => Promise<Engine>;
+  readonly connect: (host: string | null) => Promise<Platform>;
   readonly applyUndo: ApplyUndo;
   /** Epoch ms. */
   readonly now: () => number;
@@ -168,20 +169,17 @@ async function selectEntries(entries: readonly JournalEntry[], { env, selection,
   );
 }
 
-/** True if the entry only cleans up a drill's own ledger writes. */
-export const isLedgerCleanupEntry = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
-
 /** Whether the process that wrote an entry failed to undo it, missed the deadline or has exited; `now` is epoch ms. */
 export async function isAbandonedEntry(entry: JournalEntry, now: number): Promise<boolean> {
   return entry.failure !== undefined || now >= entry.deadlineAt || !(await isProcessAlive(entry.owner));
 }
 
-type EnginePool = { of(entry: JournalEntry): Promise<Engine>; close(): Promise<void> };
+type EnginePool = { of(entry: JournalEntry): Promise<Platform>; close(): Promise<void> };
 
 /** Connects to each engine once. Failures are cached too, to avoid waiting again for an unresponsive engine. */
 function createEnginePool(connect: HealOptions['connect']): EnginePool {
-  const open = new Map<string | null, Promise<Engine>>();
-  const at = (host: string | null): Promise<Engine> => {
+  const open = new Map<string | null, Promise<Platform>>();
+  const at = (host: string | null): Promise<Platform> => {
     const known = open.get(host) ?? connect(host);
     open.set(host, known);
     return known;

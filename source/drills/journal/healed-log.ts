@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { appendFile, mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { projectStateDir } from '../../engine/state-dir.ts';
+import { projectStateDir } from '../../platform/state-dir.ts';
 import { healedLogName } from './leftovers.ts';
 
 /** Records that the watchdog undid a fault, so that paws-top can report it when it next starts. `at` is epoch ms. */

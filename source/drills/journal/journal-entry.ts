@@ -39,6 +39,10 @@ const undos: Readonly<Record<UndoStep['op'], Validator>> = {
   'redis-settle': shape({ name: text, priorities: listOf(shape({ member: text, priority: number })) }),
   'patroni-settle': shape({ name: text, patch: shape({ synchronous_node_count: numberOrNull }) }),
   system: shape({ system: text, action: text, name: text, data: isObject }),
+  orchestrator: shape({
+    name: text,
+    data: (value) => isObject(value) && Object.values(value).every((each) => typeof each === 'string'),
+  }),
   'clean-ledger': shape({ name: text, run: text, system: text, database: textOrMissing }),
 };
 const undo: Validator = (value) => {
@@ -75,3 +79,7 @@ function parse(source: string): unknown {
     return null;
   }
 }
+
+/** True if the entry only cleans up a drill's own ledger writes, and the helper that sent them. */
+export const isLedgerCleanupEntry = ({ undo }: JournalEntry): boolean =>
+  undo.length === 0 || undo.some(({ op }) => op === 'clean-ledger');

@@ -13,7 +13,10 @@ export function journalLedgerCleanup(ledgers: readonly Ledger[], run: string, sa
   const undo = ledgers.map(({ system, database }) => ({
     op: 'clean-ledger' as const,
     name: `${system} test writes`,
-    system: backendSystemOf(system), // the system that stores the writes, not the proxy in front of it
+    system: backendSystemOf(
+      system,
+      Object.groupBy(ledgers, (each) => each.system),
+    ), // the system that stores the writes, not the proxy in front of it
     run: ledgerRunIdOf(system, run),
     ...(database === undefined ? {} : { database }),
   }));

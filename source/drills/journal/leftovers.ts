@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { projectStateDir } from '../../engine/state-dir.ts';
+import { projectStateDir } from '../../platform/state-dir.ts';
 
 /** The file name of the watchdog's undo log, in a project's state directory. */
 export const healedLogName = 'healed.log';

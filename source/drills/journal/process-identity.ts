@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
-import { isProcessRunning } from '../../engine/is-running.ts';
+import { isProcessRunning } from '../../base/is-running.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 /** Identifies a process. The start time distinguishes it from a later process with the same pid. */
@@ -35,7 +35,7 @@ export const isSameProcess = (a: ProcessIdentity, b: ProcessIdentity): boolean =
 /** Returns a process's start time as an opaque string for comparison, or null if it is not running. */
 async function readStartTime(pid: number): Promise<string | null> {
   if (process.platform === 'linux') return readStartTimeFromProc(pid);
-  const { createSubprocessRunner } = await import('../../engine/run.ts');
+  const { createSubprocessRunner } = await import('../../base/run.ts');
   const run = createSubprocessRunner({ ...process.env, LC_ALL: 'C' });
   const listed = await run(['ps', '-o', 'stat=,lstart=', '-p', String(pid)]);
   const [, state = '', started = ''] = /^\s*(\S+)\s+(.*?)\s*$/.exec(listed.stdout) ?? [];

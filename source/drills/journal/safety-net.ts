@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { Engine } from '../../engine/types.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { DrillContext, DrillPlan, JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { DrillRecorder } from '../recorder.ts';
 import { healJournals } from './heal.ts';
@@ -43,7 +43,7 @@ export async function startSafetyNet(options: {
   const faults = new Set<string>();
   let isUnanswered = false;
   // The drill still needs the engine after healing, so `close` is a no-op.
-  const engine: Engine = { ...context.engine, close: () => {} };
+  const engine: Platform = { ...context.engine, close: () => {} };
 
   const nextId = () => `${run}-${++written}`;
   async function write(id: string, what: string, undo: JournalEntry['undo'], timeoutMs: number): Promise<string> {

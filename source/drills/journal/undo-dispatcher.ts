@@ -1,5 +1,6 @@
 import { StackError } from '../../base/errors.ts';
-import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { ApplyUndo } from './heal.ts';
 import { applyUndo } from './undo.ts';
 
@@ -43,7 +44,7 @@ export function createUndoHandler(survey: (project: string) => Promise<readonly 
 const describeSkipped = (name: string): string => `${name}: skipped, because the stack no longer exists`;
 
 /** Whether a project has neither containers nor volumes left. @throws StackError if a host does not respond */
-async function isRemoved(engine: Engine, project: string): Promise<boolean> {
+async function isRemoved(engine: Platform, project: string): Promise<boolean> {
   if (engine.membersFile !== undefined) return false;
   const engines = (await engine.hosts?.all()) ?? [engine];
   if ((await engine.list()).some(({ container }) => container.project === project)) return false;

@@ -1,8 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import type { ContainerState } from '../../base/topology.ts';
-import { isNotFoundError } from '../../engine/request.ts';
-import type { ContainerControl, Engine, NetworkAttachment } from '../../engine/types.ts';
+import { waitUntil } from '../../base/wait.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { isNotFoundError } from '../../platform/docker/request.ts';
+import type { ContainerControl, NetworkAttachment, Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
 import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
 import type { UndoStep } from '../../systems/kit/drills/types.ts';
 import type { ActionUndo } from '../../systems/kit/types.ts';
@@ -13,7 +15,7 @@ type UndoOf<Op extends UndoStep['op']> = Extract<UndoStep, { op: Op }>;
 type ContainerStep = UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>;
 
 export type UndoContext = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly project: string;
   /** These two run the undo steps that the engine cannot. Each returns a description, or null if there was nothing to do. */
   readonly undoSystemStep: (undo: ActionUndo) => Promise<string | null>;
@@ -25,10 +27,15 @@ export async function applyUndo(undo: UndoStep, context: UndoContext): Promise<s
   if (isSystemUndoStep(undo)) return context.undoSystemStep(undo);
   if (undo.op === 'clear-host') return clearHostPartition(undo, context);
   if (undo.op === 'clean-ledger') return context.cleanLedger(undo);
-  const state = await readState(undo, context);
-  if (state === 'missing' || state === 'removing') return null;
-  const done = await undoContainerFault(undo, state, context);
-  await confirmState(undo, context);
+  if (undo.op === 'orchestrator') {
+    if (context.engine.orchestrator !== undefined) return context.engine.orchestrator.undo(undo.data);
+    throw new StackError('precondition.unknown-undo', `${undo.name} is not on ${context.engine.address}`);
+  }
+  const details = await context.engine.inspect(undo.container);
+  if (details === null || details.container.state === 'removing') return null;
+  const done = await undoContainerFault(undo, details, context);
+  // A container that is replaced stays stopped.
+  if (undo.op !== 'start' || !details.origin.isReplaceable) await confirmState(undo, context);
   return done;
 }
 
@@ -48,25 +55,29 @@ const confirmTimeoutMs = 3_000;
 
 async function confirmState(undo: ContainerStep, context: UndoContext): Promise<void> {
   const faulty = faultyStates[undo.op];
-  // Swarm replaces a task with a new container, so the old one stays stopped.
-  if (faulty === undefined || (undo.op === 'start' && context.engine.swarm?.has(undo.container))) return;
-  for (const end = performance.now() + confirmTimeoutMs; ; await sleep(100)) {
-    const state = await readState(undo, context);
-    if (!faulty.has(state)) return;
-    if (performance.now() >= end)
-      throw new StackError('rejected.undo-ineffective', `${undo.name} is still ${state}; check its log`);
-  }
+  if (faulty === undefined) return;
+  let state: ContainerState = 'running';
+  const hasChanged = async (): Promise<boolean> => {
+    state = await readState(undo, context);
+    return !faulty.has(state);
+  };
+  if (!(await waitUntil(hasChanged, { intervalMs: 100, timeoutMs: confirmTimeoutMs })))
+    throw new StackError('rejected.undo-ineffective', `${undo.name} is still ${state}; check its log`);
 }
 
-async function undoContainerFault(undo: ContainerStep, state: ContainerState, context: UndoContext) {
-  const { control } = context.engine;
+async function undoContainerFault(
+  undo: ContainerStep,
+  { container: { state }, origin }: ContainerDetails,
+  context: UndoContext,
+) {
+  const control = requireCapability(context.engine, 'control');
   const { container, name } = undo;
   switch (undo.op) {
     case 'start':
       if (!stoppedStates.has(state)) return null;
       return describeOnSuccess(
         control.start(container),
-        context.engine.swarm?.has(container) ? `${name} will be replaced by Swarm` : `${name} started`,
+        origin.isReplaceable ? `${name} will be replaced by Swarm` : `${name} started`,
       );
     case 'end':
       return describeOnSuccess(control.kill(container), `${name} stopped`);

@@ -1,7 +1,8 @@
 import { toProblem } from '../../base/errors.ts';
 import type { UnhealedFault } from '../../model/snapshot.ts';
-import { isAbandonedEntry, isLedgerCleanupEntry } from './heal.ts';
+import { isAbandonedEntry } from './heal.ts';
 import { isEntryOnEngine, openJournal } from './journal.ts';
+import { isLedgerCleanupEntry } from './journal-entry.ts';
 
 /** Returns a stack's faults and changes that should have been undone by now. Ignores leftover test writes, which are harmless. */
 export async function readUnhealedFaults(

@@ -1,6 +1,6 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { projectStateDir, stackStateDir, writePrivateFile } from '../../engine/state-dir.ts';
+import { projectStateDir, stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
 const maxReportsPerDrill = 200;

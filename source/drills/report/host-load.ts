@@ -1,6 +1,6 @@
 import { cpus, loadavg } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { readTextOrNull } from '../../engine/address.ts';
+import { readTextOrNull } from '../../platform/address.ts';
 import type { HostLoad } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration } from '../format-durations.ts';
 

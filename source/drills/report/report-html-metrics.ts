@@ -1,7 +1,8 @@
 import { formatCount, missingValue } from '../../base/format.ts';
 import type { SystemDrillResult } from '../../systems/kit/drills/types.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../format-durations.ts';
+import { formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
 import { escapeMarkup } from './markup.ts';
+import { type TimeRow, timeRowsOf } from './result-view.ts';
 
 /** Renders a system's measured, predicted and target times, its writes by outcome, and the list of lost writes. */
 export function renderMetricTables(result: SystemDrillResult): string {
@@ -22,20 +23,14 @@ const prediction = ({ predicted }: SystemDrillResult): string =>
   predicted.maxMs === 0 ? predicted.why : `${formatPredictedRange(predicted)}: ${predicted.why}`;
 
 function timesTable(result: SystemDrillResult): string {
-  const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures } = result;
+  const { phases, splitBrain } = timeRowsOf(result);
+  const { asPredicted } = result;
   const badge = asPredicted ? ' <small class="good">✓ inside</small>' : ' <small class="bad">✕ outside</small>';
-  const expectsNoOutage = predicted.maxMs === 0;
-  const late = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
-  const line = (name: string, ms: number | null, expected = '', target = '', rowClass = '') =>
-    `<tr class="${rowClass}"><th scope="row">${name}</th><td class="n">${formatDrillDuration(ms)}</td><td>${expected}</td><td class="n">${target}</td></tr>`;
-  const range = `${escapeMarkup(formatPredictedRange(predicted))}${asPredicted === null ? '' : badge}`;
+  const line = ({ name, measured, predicted, target, isBad }: TimeRow) =>
+    `<tr class="${isBad ? 'odd' : ''}"><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${measured}</td><td>${escapeMarkup(predicted)}${predicted === '' || asPredicted === null ? '' : badge}</td><td class="n">${target}</td></tr>`;
   return `<table class="times"><thead><tr><th></th><th class="n">measured</th><th>predicted</th><th class="n">target</th></tr></thead><tbody>
-${line('Detected', phases.detectedMs)}
-${line('Elected', phases.electedMs)}
-${line('Writable', phases.writableMs, expectsNoOutage ? '' : range, formatTimeLimit(targetMs), late ? 'odd' : '')}
-${line('Redundant', phases.redundantMs)}
-${line('Downtime (RTO)', outageMs, expectsNoOutage ? range : '')}
-${twoPrimariesMs > 0 ? line('Split brain', twoPrimariesMs, '', '', 'odd') : ''}
+${phases.map(line).join('\n')}
+${splitBrain.map(line).join('')}
 </tbody></table>`;
 }
 

@@ -25,7 +25,7 @@ export function renderMetricSpreads(reports: readonly DrillReport[]): string {
         const dots = results.map(drillMetricGetters[metric]).filter((value) => value !== null);
         return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${format(spread.min)}</td><td class="n median">${format(spread.median)}</td><td class="n">${format(spread.max)}</td><td class="strip">${metric === 'lost' ? '' : strip(dots, spread, scaleMaxMs, band)}</td></tr>`;
       });
-      return `<section class="system"><h2>${writeTargetTitleOf(system.system)} <small>${plural(reports.length, 'run')} · predicted ${escapeMarkup(formatPredictedRange(predicted))}</small></h2>
+      return `<section class="system"><h2>${writeTargetTitleOf(system.system, reports[0]?.systems ?? [])} <small>${plural(reports.length, 'run')} · predicted ${escapeMarkup(formatPredictedRange(predicted))}</small></h2>
 <table class="spread"><thead><tr><th></th><th class="n">min</th><th class="n">median</th><th class="n">max</th><th class="strip">each run, from 0 to ${formatDrillDuration(scaleMaxMs)}</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
     })
     .join('\n');

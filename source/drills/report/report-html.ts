@@ -1,6 +1,6 @@
-import { formatCount, plural } from '../../base/format.ts';
+import { plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
-import { formatAppRecovery, formatRemedies } from '../app/judge.ts';
+import { formatRemedies } from '../app/judge.ts';
 import { describeLostWrites, formatDrillDuration } from '../format-durations.ts';
 import { writeTargetTitleOf } from '../measured-systems.ts';
 import { type StepProblem, worstVerdict } from '../repeat.ts';
@@ -10,6 +10,7 @@ import { computeChartScale, renderRecoveryChart } from './report-html-chart.ts';
 import { renderMetricTables } from './report-html-metrics.ts';
 import { renderMetricSpreads, renderRunsTable } from './report-html-runs.ts';
 import { reportStylesheet } from './report-html-style.ts';
+import { appFiguresOf, describeWritable, drillDurationMs, formatFaultOffset, formatUtcTime } from './result-view.ts';
 
 const verdicts: Readonly<Record<DrillVerdict, string>> = {
   passed: '✓ Passed',
@@ -61,12 +62,12 @@ const badge = (verdict: DrillVerdict): string => `<strong class="verdict ${verdi
 const reason = ({ verdict, why }: StepProblem): string => `<p class="why ${verdict}">${escapeMarkup(why)}</p>`;
 
 function renderHeader(report: DrillReport, heading: 'h1' | 'h2', eyebrow = `Drill on ${report.stack}`): string {
-  const { drill, does, target, fault, injectedAt, startedAt, endedAt, healed, verdict } = report;
+  const { drill, does, target, fault, injectedAt, startedAt, healed, verdict } = report;
   const facts: [string, string][] = [
     ['Target', target],
     ['Fault', fault],
     [injectedAt === null ? 'Started' : 'Injected', formatUtcTime(injectedAt ?? startedAt)],
-    ['Duration', formatDrillDuration(Date.parse(endedAt) - Date.parse(startedAt))],
+    ['Duration', formatDrillDuration(drillDurationMs(report))],
     ['Healed', injectedAt === null && healed ? 'nothing to undo' : healed ? 'yes' : 'no'],
   ];
   const notes = overloadNotes(report).map((text) => `<p class="why" role="note">${escapeMarkup(text)}</p>`);
@@ -77,15 +78,11 @@ ${reason(report)}${notes.join('')}
 <dl class="facts">${facts.map(([name, value]) => `<div><dt>${name}</dt><dd>${escapeMarkup(value)}</dd></div>`).join('')}</dl></header>`;
 }
 
-/** Formats an ISO time as `2026-02-11 09:14:05.402 UTC`. */
-const formatUtcTime = (iso: string): string => iso.replace('T', ' ').replace('Z', ' UTC');
-
 function appsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): string {
   if (apps.length === 0) return '';
   const rows = apps.map((result) => {
-    const counts = [result.requests, result.failed].map(formatCount);
-    const metrics = [...counts, ...[result.slowestMs, result.outageMs].map(formatDrillDuration)];
-    return `<tr><th scope="row">${escapeMarkup(result.app)}</th>${[...metrics, formatAppRecovery(result), formatDrillDuration(result.ownMs)].map((text) => `<td class="n">${text}</td>`).join('')}</tr>`;
+    const cells = Object.values(appFiguresOf(result)).map((text) => `<td class="n">${text}</td>`);
+    return `<tr><th scope="row">${escapeMarkup(result.app)}</th>${cells.join('')}</tr>`;
   });
   const titles = ['requests', 'failed', 'slowest', 'downtime (RTO)', 'recovered after', 'delay after database'];
   return `<section class="system"><${heading}>Applications</${heading}><table><thead><tr><th></th>${titles.map((title) => `<th class="n">${title}</th>`).join('')}</tr></thead><tbody>${rows.join('')}</tbody></table></section>`;
@@ -96,11 +93,8 @@ function renderRun(report: DrillReport, heading: 'h2' | 'h3'): string {
   const scale = computeChartScale(systems, healedMs);
   const sections = systems.map((result) => {
     const { writes, failures, system } = result;
-    const { writableMs } = result.phases;
-    const writable =
-      writableMs === null ? 'writes did not resume' : `writable after ${formatDrillDuration(writableMs)}`;
     return `<section class="system">
-<${heading}>${writeTargetTitleOf(system)} <small>${writable} · ${describeLostWrites(writes.lost)}</small></${heading}>
+<${heading}>${writeTargetTitleOf(system, systems)} <small>${describeWritable(result)} · ${describeLostWrites(writes.lost)}</small></${heading}>
 ${failures.length === 0 ? '' : `<ul class="failures">${failures.map((text) => `<li>${escapeMarkup(text)}</li>`).join('')}</ul>`}
 ${renderRecoveryChart(result, scale, healedMs)}
 ${renderMetricTables(result)}
@@ -108,7 +102,7 @@ ${renderMetricTables(result)}
   });
   const events = timeline.map(
     ({ atMs, source, text }) =>
-      `<tr><td class="n">${atMs < 0 ? '−' : '+'}${(Math.abs(atMs) / 1000).toFixed(3)}</td><td class="source">${escapeMarkup(source)}</td><td>${escapeMarkup(text)}</td></tr>`,
+      `<tr><td class="n">${formatFaultOffset(atMs)}</td><td class="source">${escapeMarkup(source)}</td><td>${escapeMarkup(text)}</td></tr>`,
   );
   const eventsSection =
     events.length === 0

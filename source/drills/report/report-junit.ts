@@ -7,6 +7,7 @@ import { notHealedReason } from '../judge.ts';
 import type { StepProblem } from '../repeat.ts';
 import { overloadNotes } from './host-load.ts';
 import { escapeMarkup } from './markup.ts';
+import { drillDurationMs } from './result-view.ts';
 
 type Case = {
   readonly name: string;
@@ -155,8 +156,7 @@ const tally = (cases: readonly Case[]) => ({
   errors: String(cases.filter(({ outcome }) => outcome === 'error').length),
 });
 
-const lengthMs = ({ startedAt, endedAt }: DrillReport): number =>
-  Math.max(0, Date.parse(endedAt) - Date.parse(startedAt));
+const lengthMs = (report: DrillReport): number => Math.max(0, drillDurationMs(report));
 const formatSeconds = (ms: number): string => (ms / 1000).toFixed(3);
 const formatOffset = (ms: number): string => `${ms < 0 ? '-' : '+'}${formatSeconds(Math.abs(ms))} s`;
 

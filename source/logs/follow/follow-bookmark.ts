@@ -10,12 +10,18 @@ export type LogBookmark = {
   readonly newest: LogTimestamp | null;
   /** Call before reading the log again from `since`. */
   rewind(): void;
-  /** Returns whether the line is new, and if so records it as delivered. */
-  take(at: LogTimestamp): boolean;
+  /**
+   * Returns whether the line is new, and if so records it as delivered. Pass the line's `hash` if the last lines of a
+   * stream may have gaps: those lines are then recognised by their hash instead of by their position.
+   */
+  take(at: LogTimestamp, hash?: number): boolean;
 };
 
 /** Reading resumes at least this far back, because stdout and stderr lines can be slightly out of timestamp order. */
 const overlapMs = 1000;
+
+/** How many of the last delivered lines are remembered by hash, at least. */
+const minHashes = 1024;
 
 type Mark = { readonly at: LogTimestamp; count: number };
 
@@ -34,6 +40,9 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
   let total = 0;
   let toSkip = 0;
   let skipUntil: LogTimestamp | null = null;
+  let hashes: number[] = [];
+  /** The hashes of the last lines that remain to be skipped. */
+  let expected: number[] = [];
 
   const mark = (): Mark | null => earlier ?? (tail === Number.POSITIVE_INFINITY ? null : later);
 
@@ -50,16 +59,18 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
     rewind() {
       toSkip = mark()?.count ?? total;
       skipUntil = newest;
+      expected = hashes.slice(Math.max(0, hashes.length - toSkip));
     },
-    take(at) {
+    take(at, hash) {
       if (toSkip > 0) {
         // This line is newer than any delivered, so stop skipping. The engine must have discarded some of the counted lines.
         if (skipUntil !== null && isEarlierTimestamp(skipUntil, at)) toSkip = 0;
-        else {
+        else if (hash === undefined || toSkip > expected.length || remove(expected, hash)) {
           toSkip--;
           return false;
         }
       }
+      if (hash !== undefined && hashes.push(hash) > 2 * minHashes) hashes = hashes.slice(-minHashes);
       if (newest === null || isEarlierTimestamp(newest, at)) {
         newest = at;
         if (later === null || at.ms - later.at.ms >= overlapMs) {
@@ -75,6 +86,12 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
       return true;
     },
   };
+}
+
+function remove(list: number[], value: number): boolean {
+  const index = list.indexOf(value);
+  if (index >= 0) list.splice(index, 1);
+  return index >= 0;
 }
 
 export function isEarlierTimestamp(a: LogTimestamp, b: LogTimestamp): boolean {

@@ -47,7 +47,7 @@ export function createDuplicateLineDetector(): DuplicateLineDetector {
 }
 
 /** Hashes the timestamp and both ends of the text, where sequence numbers usually appear. */
-function hashLine({ ms, ns }: LogTimestamp, text: Uint8Array): number {
+export function hashLine({ ms, ns }: LogTimestamp, text: Uint8Array): number {
   const { length } = text;
   let hash = (Math.imul(ms % 0x7fffffff, 31) + ns) ^ length;
   for (let at = 0; at < length; at++) {

@@ -1,10 +1,11 @@
 import type { Readable } from 'node:stream';
 import { StackError } from '../../base/errors.ts';
-import type { Engine, LogRange, LogStream } from '../../engine/types.ts';
+import type { LogRange, LogStream, Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
 import { createLineAssembler } from '../assemble.ts';
 import type { LogSink, LogTimestamp } from '../types.ts';
 import { createLogBookmark, isEarlierTimestamp } from './follow-bookmark.ts';
-import { createDuplicateLineDetector } from './follow-duplicates.ts';
+import { createDuplicateLineDetector, hashLine } from './follow-duplicates.ts';
 
 /** Returns the timestamp of the multi-line entry that a line belongs to; see entries.ts. */
 export type MultilineEntryTracker = (text: Uint8Array, at: LogTimestamp) => LogTimestamp;
@@ -17,7 +18,7 @@ export type ContainerLogFollower = {
    * Resumes reading until the log ends or, with `follow`, until the container exits. Resolves early if the signal aborts.
    * @throws StackError if the stream cannot be opened or breaks; a partly read line is then read again next time
    */
-  attach(engine: Engine, options: { readonly follow: boolean; readonly signal: AbortSignal }): Promise<void>;
+  attach(engine: Platform, options: { readonly follow: boolean; readonly signal: AbortSignal }): Promise<void>;
   setPaused(on: boolean): void;
   /** The newest timestamp delivered. */
   readonly newest: LogTimestamp | null;
@@ -54,13 +55,13 @@ export function createContainerLogFollower(options: Options): ContainerLogFollow
   }
 
   async function attach(
-    engine: Engine,
+    engine: Platform,
     { follow, signal }: Parameters<ContainerLogFollower['attach']>[1],
   ): Promise<void> {
     if (signal.aborted) return;
     let opened: LogStream;
     try {
-      opened = await engine.logs(id, range(follow), signal);
+      opened = await requireCapability(engine, 'logs')(id, range(follow), signal);
     } catch (error) {
       if (signal.aborted) return;
       throw error;
@@ -85,7 +86,9 @@ export function createContainerLogFollower(options: Options): ContainerLogFollow
         if (sought !== null && !isEarlierTimestamp(sought.at, at) && !sought.text.equals(text)) return;
         sought = null;
         head ??= { at, text: Buffer.from(text) };
-        if (position.take(at)) sink({ source, kind, at, entry: entryOf[kind](text, at), text, cut });
+        // Seen with Podman 4.3: when a container exits, its followed stream may skip lines before it ends.
+        const hash = opened.timestampsEachPart ? hashLine(at, text) : undefined;
+        if (position.take(at, hash)) sink({ source, kind, at, entry: entryOf[kind](text, at), text, cut });
       },
     });
     const { stream } = opened;

@@ -1,4 +1,4 @@
-import type { EngineEvent } from '../../engine/types.ts';
+import type { ContainerEvent } from '../../platform/container.ts';
 import type { LogLine, LogSink, LogTimestamp } from '../types.ts';
 import { isEarlierTimestamp } from './follow-bookmark.ts';
 
@@ -78,10 +78,10 @@ export function toLogTimestamp(epochMs: number): LogTimestamp {
 }
 
 /** Describes an exit, e.g. `killed` or `exited (3)`. `before` holds the container's events and signals since it started. */
-export function describeContainerExit(event: EngineEvent, before: ReadonlySet<string>): string {
+export function describeContainerExit(event: ContainerEvent, before: ReadonlySet<string>): string {
   if (before.has('oom')) return 'killed: out of memory';
   if (before.has('SIGKILL')) return 'killed';
-  return formatExitNote(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the latter
+  return formatExitNote(event.exitCode?.toString());
 }
 
 export function formatExitNote(code: string | number | null | undefined): string {

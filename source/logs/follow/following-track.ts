@@ -1,6 +1,7 @@
 import { toProblem } from '../../base/errors.ts';
-import { isNotFoundError } from '../../engine/request.ts';
-import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
+import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
+import { isNotFoundError } from '../../platform/docker/request.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { LogSink, LogSource, LogSourceState } from '../types.ts';
 import {
   type ContainerLogFollower,
@@ -23,9 +24,9 @@ export type LogSourceReader = {
   /** Updates the state from a container listing, and adds notes for restarts and exits that no event reported. */
   update(details: ContainerDetails): void;
   /** Handles an engine event for this container or its replacement. */
-  handleEvent(event: EngineEvent): void;
+  handleEvent(event: ContainerEvent): void;
   /** Resumes reading until the signal aborts or, without `follow`, until the log ends. Never throws. */
-  pump(engine: Engine, signal: AbortSignal): Promise<void>;
+  pump(engine: Platform, signal: AbortSignal): Promise<void>;
   /** Marks the source as lost because the engine is unreachable. */
   markLost(): void;
   setPaused(on: boolean): void;
@@ -116,10 +117,10 @@ export function createLogSourceReader(
     wake();
   }
 
-  function handleEvent(event: EngineEvent): void {
+  function handleEvent(event: ContainerEvent): void {
     const at = toLogTimestamp(event.at);
-    const { action, containerId } = event;
-    if (action === 'start') {
+    const { type, containerId } = event;
+    if (type === 'started') {
       const isNew = containerId !== id;
       if (isNew && isPumping) freshId = containerId;
       if (isNew) replace(containerId);
@@ -128,13 +129,13 @@ export function createLogSourceReader(
       killEvents.clear();
       running = true;
     } else if (containerId !== id) return;
-    else if (action === 'die') {
+    else if (type === 'exited') {
       notes.addExit(describeContainerExit(event, killEvents), at);
       running = false;
-    } else if (action === 'destroy') running = false;
-    else if (action === 'kill' && /^(9|SIGKILL)$/.test(event.attributes.signal ?? '')) killEvents.add('SIGKILL');
-    else if (action === 'oom') killEvents.add('oom');
-    else if (action === 'pause' || action === 'unpause') notes.add(`${action}d`, at);
+    } else if (type === 'removed') running = false;
+    else if (type === 'signalled' && event.signal === 9) killEvents.add('SIGKILL');
+    else if (type === 'out-of-memory') killEvents.add('oom');
+    else if (type === 'paused' || type === 'resumed') notes.add(type === 'paused' ? type : 'unpaused', at);
     wake();
   }
 
@@ -167,7 +168,7 @@ export function createLogSourceReader(
   }
 
   async function read(
-    engine: Engine,
+    engine: Platform,
     current: ContainerLogFollower,
     live: boolean,
     signal: AbortSignal,
@@ -182,13 +183,13 @@ export function createLogSourceReader(
   }
 
   /** Checks whether the container still runs, after its log has ended without an exit event. */
-  async function refreshRunningState(engine: Engine): Promise<void> {
+  async function refreshRunningState(engine: Platform): Promise<void> {
     const versionAtRequest = version;
     const details = await engine.inspect(id);
     if (version === versionAtRequest) running = details !== null && isRunning(details);
   }
 
-  async function pump(engine: Engine, signal: AbortSignal): Promise<void> {
+  async function pump(engine: Platform, signal: AbortSignal): Promise<void> {
     isPumping = true;
     notes.follow(true);
     let waitMs = minRetryDelayMs;

@@ -1,7 +1,8 @@
 import { toProblem } from '../../base/errors.ts';
 import { stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
-import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
+import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import { createMultilineEntryTracker } from '../entries.ts';
 import { assignLogReplicaNames, isLogSourceSelected, logSourceName } from '../source-names.ts';
@@ -11,7 +12,7 @@ import { createLogSourceReader, type LogSourceReader } from './following-track.t
 
 export type StackLogFollowerOptions = {
   /** Connects to the engine. Called on the first `select`, and again whenever the connection is lost. */
-  readonly connect: () => Promise<Engine>;
+  readonly connect: () => Promise<Platform>;
   /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
   readonly project: () => string | null;
   readonly sink: LogSink;
@@ -55,7 +56,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   const failedInspectIds = new Set<string>();
   const throttle = createReadThrottle();
   const done = Promise.withResolvers<void>();
-  let session: { readonly engine: Engine; readonly signal: AbortSignal } | null = null;
+  let session: { readonly engine: Platform; readonly signal: AbortSignal } | null = null;
   let hasStarted = false;
   let chosen: readonly string[] | null = null;
   /** The sources by index. A source gets a replica name when its service is scaled up, and keeps it. */
@@ -132,7 +133,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
 
   async function run(): Promise<void> {
     for (let failures = 0; !stopping.signal.aborted; failures++) {
-      let engine: Engine | null = null;
+      let engine: Platform | null = null;
       try {
         engine = await connect();
         await serve(engine, () => {
@@ -151,7 +152,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   }
 
   /** Runs until the event stream ends. Containers are listed after the stream is open, so that no change is missed. */
-  async function serve(engine: Engine, onConnected: () => void): Promise<void> {
+  async function serve(engine: Platform, onConnected: () => void): Promise<void> {
     const ended = new AbortController();
     const signal = AbortSignal.any([stopping.signal, ended.signal]);
     const opened = Promise.withResolvers<void>();
@@ -187,20 +188,20 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   }
 
   /** Handles an engine event. A start may introduce a new container, and a rename may give one a different name. */
-  async function handleEvent(engine: Engine, event: EngineEvent): Promise<void> {
-    const { action, containerId } = event;
-    const mayAddSource = action === 'create' || action === 'rename' || action === 'start';
-    if (mayAddSource && (action !== 'start' || !known.has(containerId))) await inspect(engine, containerId);
+  async function handleEvent(engine: Platform, event: ContainerEvent): Promise<void> {
+    const { type, containerId } = event;
+    const mayAddSource = type === 'created' || type === 'renamed' || type === 'started';
+    if (mayAddSource && (type !== 'started' || !known.has(containerId))) await inspect(engine, containerId);
     const details = known.get(containerId);
     if (details === undefined) return;
-    if (action === 'destroy') known.delete(containerId);
+    if (type === 'removed') known.delete(containerId);
     const reader = findReader(stripComposeTempPrefix(details.container.name), containerId);
     if (reader === undefined && mayAddSource) syncSources(new Set());
-    else if (reader !== undefined && (action === 'start' || reader.id === containerId)) reader.handleEvent(event);
+    else if (reader !== undefined && (type === 'started' || reader.id === containerId)) reader.handleEvent(event);
   }
 
   /** Refreshes a container's details. A failed inspect call is retried on the next heartbeat. */
-  async function inspect(engine: Engine, id: string): Promise<void> {
+  async function inspect(engine: Platform, id: string): Promise<void> {
     failedInspectIds.delete(id);
     try {
       const details = await engine.inspect(id);
@@ -211,7 +212,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     }
   }
 
-  async function heartbeat(engine: Engine, signal: AbortSignal): Promise<void> {
+  async function heartbeat(engine: Platform, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await sleep(heartbeatMs);
       if (signal.aborted) return;

@@ -2,8 +2,9 @@ import { networkInterfaces } from 'node:os';
 import { formatList } from '../../base/format.ts';
 import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
 import { displayName } from '../../base/replicas.ts';
-import { assignReplicaNames } from '../../engine/replicas.ts';
-import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { Session } from '../../systems/kit/sessions.ts';
 import type { ProgramSocket } from './programs.ts';
 

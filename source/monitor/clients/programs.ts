@@ -1,8 +1,8 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { sanitizeLine } from '../../base/format.ts';
-import { readTextOrNull } from '../../engine/address.ts';
-import { parseTcpConnections, readTcpSocketTables, type TcpConnectionEnd } from '../../engine/processes.ts';
+import { readTextOrNull } from '../../platform/address.ts';
+import { parseTcpConnections, readTcpSocketTables, type TcpConnectionEnd } from '../../platform/processes.ts';
 
 /** A process on this machine. `name` is like `node (pid 812)`; `startedS` is its start time in seconds after boot. */
 export type LocalProgram = { readonly name: string; readonly startedS: number };

@@ -2,8 +2,11 @@ import { uptime } from 'node:os';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { SystemName as Name } from '../../base/topology.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { Snapshot, StrandedClient } from '../../model/snapshot.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { accessForPeer, containerNamesByAddress, ownAddresses, programNamesBySession } from './names.ts';
@@ -13,7 +16,7 @@ import { createLocalProgramFinder } from './programs.ts';
 export type LeaderChange = Readonly<{ system: Name; from: string; to: string; connections: readonly MemberAccess[] }>;
 
 export type ClientLookupContext = {
-  readonly engine: Pick<Engine, 'peers' | 'logs'>;
+  readonly engine: Pick<Platform, 'peers' | 'logs'>;
   readonly snapshot: Snapshot;
   readonly details: readonly ContainerDetails[];
   readonly access: readonly MemberAccess[];
@@ -45,7 +48,7 @@ export function createStrandedClientFinder() {
     const inContainers = await Promise.all(
       clientContainers.map(async (container) => ({
         client: container.client,
-        peers: await engine.peers(container).catch(fallbackOnStackError([])),
+        peers: await requireCapability(engine, 'peers')(container).catch(fallbackOnStackError([])),
       })),
     );
     const local = Map.groupBy(await programs(isRelevantPeer), ({ program }) => program.name);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { emptyReading, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
 import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
 import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/connection.ts';

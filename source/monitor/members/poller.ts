@@ -1,8 +1,8 @@
 import { type Problem, toProblem } from '../../base/errors.ts';
 import type { LastProbeResult } from '../../base/reading.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
-import type { MemberAccess } from '../../engine/types.ts';
-import type { EngineConnectionStatus } from '../../model/snapshot.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import { type EngineConnectionStatus, platformTitleOf } from '../../model/snapshot.ts';
 import type { Probe } from '../../systems/kit/connection.ts';
 
 /** Polls one member, and remembers its last successful response and its last failure. */
@@ -17,6 +17,10 @@ export type Poller<T> = {
 };
 
 const emptyHistory = { value: null, at: null, tookMs: null, problem: null };
+
+const tunnelDownCode = 'unreachable.tunnel-down';
+/** A tunnel that has just come back is slow, as after a restart of the API server. This many timeouts are put down to it. */
+const maxExcusedTimeouts = 3;
 
 /**
  * @param open opens the probe on first use, and again after it has failed to open
@@ -33,6 +37,7 @@ export function createPoller<T>(
   let probe: Probe<T> | null = null;
   let pendingPoll: Promise<void> | null = null;
   let closed = false;
+  let excusedTimeouts = 0;
 
   async function runProbe(): Promise<void> {
     const started = now();
@@ -42,7 +47,9 @@ export function createPoller<T>(
       const value = await probe.query();
       history = { value, at: now(), tookMs: now() - started, problem: null };
     } catch (error) {
-      history = { ...history, problem: tunnelProblem() ?? toProblem(error, now() - started) };
+      const problem = tunnelProblem() ?? toProblem(error, now() - started);
+      const mayBeTunnel = problem.kind === 'timeout' && history.problem?.code === tunnelDownCode;
+      if (!mayBeTunnel || excusedTimeouts++ >= maxExcusedTimeouts) history = { ...history, problem };
     }
   }
 
@@ -50,7 +57,7 @@ export function createPoller<T>(
     get history() {
       // Store the problem: the tunnel may recover before the next poll, and its failure is not the member's fault.
       const problem = tunnelProblem();
-      if (problem !== null) history = { ...history, problem };
+      if (problem !== null) [history, excusedTimeouts] = [{ ...history, problem }, 0];
       return history;
     },
     get pendingPoll() {
@@ -85,8 +92,11 @@ export const createTunnelProblemCheck =
   ({ endpoint, member }) => {
     if (!isTunnel(endpoint?.via)) return null;
     const { view, containers } = getState();
-    const host = view?.hosts?.find(({ name }) => name === containers.get(member.container)?.host);
-    if (view?.state === 'connected' && host?.problem == null) return null;
-    const message = `${host === undefined ? 'its container engine' : `host ${host.name}`} did not answer`;
-    return { kind: 'unreachable', code: 'unreachable.tunnel-down', message, cause: null, tookMs: null };
+    const name = containers.get(member.container)?.host ?? '';
+    const host = view?.hosts?.find((each) => each.name === name);
+    const isNodeLost = view?.orchestrator?.unreachableHosts.includes(name) === true;
+    if (view?.state === 'connected' && host?.problem == null && !isNodeLost) return null;
+    const platform = view?.orchestrator === undefined ? 'its container engine' : platformTitleOf(view);
+    const message = `${isNodeLost ? `node ${name}` : host === undefined ? platform : `host ${name}`} did not answer`;
+    return { kind: 'unreachable', code: tunnelDownCode, message, cause: null, tookMs: null };
   };

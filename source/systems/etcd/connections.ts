@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import {
   buildConnectionString,
   type ConnectionStringsBuilder,

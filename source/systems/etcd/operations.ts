@@ -1,5 +1,6 @@
 import { formatList } from '../../base/format.ts';
-import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import { buildCommandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
 import { redundancyWarnings, type ScaleDownRules } from '../kit/actions/scale-down.ts';

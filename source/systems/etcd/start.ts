@@ -1,10 +1,10 @@
 import { hostOfAddress, isLoopback, resolveAdvertisedHost } from '../../base/members.ts';
-import type { ListedMember } from '../../engine/project-file.ts';
+import type { ListedMember } from '../../config/project-file.ts';
 import type { FindCluster } from '../find/discovery-types.ts';
+import { openEtcdGateway } from '../kit/etcd-api/gateway.ts';
 import { toSocketError } from '../kit/failures.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import { firstAnswer } from '../kit/first-answer.ts';
-import { openEtcdGateway } from './probes/gateway.ts';
 
 const timeoutMs = 1_000;
 

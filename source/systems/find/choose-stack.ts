@@ -1,6 +1,6 @@
 import type { ContainerRole } from '../../base/topology.ts';
-import { isOneOffContainer } from '../../engine/replicas.ts';
-import type { ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { systems } from '../systems.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
 export type ContainerGroup = {
@@ -13,17 +13,27 @@ const shippedProject = 'paws';
 
 /** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */
 export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
-  const groups = groupsOf(all.filter(({ labels }) => !isOneOffContainer(labels)));
+  const groups = groupsOf(all.filter(({ origin }) => !origin.isOneOff));
   if (project !== null) return groups.find(({ name }) => name === project) ?? { name: project, containers: [] };
   const rank = (group: ContainerGroup) => (group.name === shippedProject ? 0 : 1);
   const [best] = groups
     .filter((group) => memberCount(group) > 0)
-    .sort((a, b) => memberCount(b) - memberCount(a) || rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+    .sort(
+      (a, b) =>
+        relatedCount(b) - relatedCount(a) ||
+        memberCount(b) - memberCount(a) ||
+        rank(a) - rank(b) ||
+        (a.name < b.name ? -1 : 1),
+    );
   return best ?? { name: '', containers: [] };
 }
 
 const memberCount = ({ containers }: ContainerGroup): number =>
   containers.filter(({ role }) => role !== null && role !== 'backend').length;
+
+/** Almost every project has a plain database, so that only breaks a tie. */
+const relatedCount = ({ containers }: ContainerGroup): number =>
+  containers.filter(({ role }) => role !== null && role !== 'backend' && !systems[role].mayBeUnrelated).length;
 
 function groupsOf(all: readonly ContainerDetails[]): ContainerGroup[] {
   const known = all.map((details) => ({ details, role: recogniseContainerRole(details) }));

@@ -1,8 +1,10 @@
 import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
-import { readProcessEnvironment } from '../../engine/processes.ts';
-import type { ClientCertificate, ContainerDetails, Engine } from '../../engine/types.ts';
+import type { ClientCertificate } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
+import { readProcessEnvironment } from '../../platform/processes.ts';
 import { extractCommands, withoutScriptExtension } from './command.ts';
 import type { CertificateFiles, DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
@@ -35,7 +37,7 @@ const configs = new Map<DiscoveryRules, Configs>();
 
 /** Reads a member's configuration, cached per container start. Rejects if the engine does not respond. */
 export function readMemberConfig(
-  engine: Engine,
+  engine: Platform,
   details: ContainerDetails,
   discovery: DiscoveryRules,
 ): Promise<MemberConfig> {
@@ -45,7 +47,7 @@ export function readMemberConfig(
 }
 
 /** Drops the cached configuration of containers that no longer exist. */
-export function pruneConfigCache(engine: Engine, details: readonly ContainerDetails[]): void {
+export function pruneConfigCache(engine: Platform, details: readonly ContainerDetails[]): void {
   for (const { keepOnly } of configs.values()) keepOnly(engine, details);
 }
 
@@ -54,11 +56,11 @@ export function configWithoutFiles(details: LaunchDetails, discovery: DiscoveryR
   return { args: argsOf(discovery, details), env: details.env, file: null };
 }
 
-async function load(engine: Engine, details: ContainerDetails, discovery: DiscoveryRules): Promise<MemberConfig> {
+async function load(engine: Platform, details: ContainerDetails, discovery: DiscoveryRules): Promise<MemberConfig> {
   const launchText = JSON.stringify([details.argv, details.env, details.processes]);
   // A file on tmpfs, such as one generated at startup, can only be read from inside the container.
   const read: ReadContainerFile = async (path) =>
-    (await engine.readFile(details.container.id, path).catch(nullIfRejected)) ??
+    (await requireCapability(engine, 'readFile')(details.container.id, path).catch(nullIfRejected)) ??
     (details.pid !== null && (launchText.includes(path) || launchText.includes(`"${posix.dirname(path)}"`))
       ? runInside(engine, details.container.id, ['cat', path]).catch(nullIfRejected)
       : null);
@@ -73,12 +75,15 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
     : await readProcessEnv(engine, details, discovery).catch(nullIfRejected);
   const config = env === null ? configured : await configFrom({ ...details.env, ...env }, details, discovery, read);
   const { container, pid, ports } = details;
-  const isShipped = isShippedStackContainer(details.labels);
+  const isShipped = details.origin.isShipped;
   // Listing ports can require an exec in the container. Skip it if the included stack publishes the default port.
   const isShippedDefaultPort = isShipped && ports.some(({ port, hostPort }) => port === discovery.port && hostPort);
   const needsPortLookup = pid !== null && !isShippedDefaultPort && discovery.listenConfig(config)?.port === null;
   const listening = needsPortLookup
-    ? { listening: (await engine.listeningPorts({ id: container.id, pid }).catch(nullIfRejected)) ?? [] }
+    ? {
+        listening:
+          (await requireCapability(engine, 'listeningPorts')({ id: container.id, pid }).catch(nullIfRejected)) ?? [],
+      }
     : {};
   const { own = null, postgres = null } = discovery.certificates?.(config) ?? {};
   const certificates = {
@@ -123,21 +128,22 @@ async function configFrom(
 }
 
 /** Whether we can skip reading the process's environment, to which an entrypoint may have added variables. */
-const canSkipProcessEnv = (config: MemberConfig, { argv, labels, pid }: ContainerDetails, discovery: DiscoveryRules) =>
+const canSkipProcessEnv = (config: MemberConfig, { argv, origin, pid }: ContainerDetails, discovery: DiscoveryRules) =>
   discovery.readsEnvironment !== true ||
   pid === null ||
-  isShippedStackContainer(labels) ||
+  origin.isShipped ||
   discovery.matchesCommand(withoutScriptExtension(extractCommands(argv, config.env)[0] ?? emptyCommand)) ||
   (discovery.listenConfig(config)?.port !== null && discovery.postgres?.(config).credentials.password !== null);
 const emptyCommand = { program: '', path: '', args: [] };
 
 async function readProcessEnv(
-  engine: Engine,
+  engine: Platform,
   { container, pid, processes }: ContainerDetails,
   discovery: DiscoveryRules,
 ): Promise<Readonly<Record<string, string>> | null> {
-  const own = (processes ?? (await engine.processes({ id: container.id, pid }))).find(({ argv }) =>
-    extractCommands(argv, {}).some((command) => discovery.matchesCommand(withoutScriptExtension(command))),
+  const own = (processes ?? (await requireCapability(engine, 'processes')({ id: container.id, pid }))).find(
+    ({ argv }) =>
+      extractCommands(argv, {}).some((command) => discovery.matchesCommand(withoutScriptExtension(command))),
   );
   return own === undefined ? null : readProcessEnvironment(engine, container.id, own);
 }
@@ -159,8 +165,8 @@ async function expandSecretFile(arg: string, read: ReadContainerFile): Promise<s
   return whole === undefined || text === null ? arg : arg.replace(whole, () => text.trimEnd());
 }
 
-async function runInside({ control }: Engine, id: string, argv: readonly string[]): Promise<string | null> {
-  const { exitCode, output } = await control.command(id, argv, { user: '0' });
+async function runInside(engine: Platform, id: string, argv: readonly string[]): Promise<string | null> {
+  const { exitCode, output } = await requireCapability(engine, 'control').command(id, argv, { user: '0' });
   return exitCode === 0 ? output : null;
 }
 
@@ -183,7 +189,7 @@ export async function readFirstExisting(paths: readonly string[], read: ReadCont
 }
 
 export const parseYamlConfig = async (text: string | null): Promise<MemberConfig['file']> =>
-  text === null ? null : (await import('../../engine/yaml.ts')).parseYamlMapping(text);
+  text === null ? null : (await import('../../config/yaml.ts')).parseYamlMapping(text);
 
 /** Returns the string at a key path in a tree; null if there is none. Numbers and booleans are converted to strings. */
 export const stringAtPath = (tree: MemberConfig['file'], ...path: readonly string[]): string | null =>

@@ -1,12 +1,10 @@
 import type { DashboardServer } from '../../base/topology.ts';
-import type { ContainerDetails, Engine } from '../../engine/types.ts';
-import { publishedEndpoint } from './endpoints.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { publishedEndpoint } from '../../platform/endpoints.ts';
+import type { Platform } from '../../platform/platform.ts';
 
 /** The name of the Compose project that `up --observe` starts next to a stack. */
 export const observabilityProjectName = (stack: string): string => `${stack}-observe`;
-/** The label that compose/observe.yaml sets. It tells that project apart from an unrelated one with the same name. */
-export const observabilityProjectLabel = 'paws-top.observe';
-
 const graphServices = [
   ['grafana', 3000],
   ['prometheus', 9090],
@@ -14,7 +12,7 @@ const graphServices = [
 
 /** Finds the local port at which a browser can open the stack's graphs (Grafana, else Prometheus), if any. */
 export async function findDashboardServer(
-  engine: Engine,
+  engine: Platform,
   all: readonly ContainerDetails[],
   stack: string,
 ): Promise<{ readonly graphs?: DashboardServer }> {
@@ -25,7 +23,7 @@ export async function findDashboardServer(
     const details = running.find(({ container }) => container.service === by);
     const graphEndpoint = details && (await publishedEndpoint(engine, details, port));
     if (graphEndpoint?.via === 'ssh')
-      (await import('../../engine/listeners/private-listener.ts')).allowBrowserConnections(graphEndpoint.port);
+      (await import('../../platform/listeners/private-listener.ts')).allowBrowserConnections(graphEndpoint.port);
     if (graphEndpoint) return { graphs: { by, port: graphEndpoint.port } };
   }
   return {};

@@ -1,7 +1,8 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { ConfiguredConnectionSettings, ListedMember, ProjectFile } from '../../engine/project-file.ts';
-import type { StartAddress } from '../../engine/start-address.ts';
-import type { ContainerDetails, Credentials, MemberAccess } from '../../engine/types.ts';
+import type { ConfiguredConnectionSettings, ListedMember, ProjectFile } from '../../config/project-file.ts';
+import type { StartAddress } from '../../config/start-address.ts';
+import type { Credentials, MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import type { ProgramCommand } from './command.ts';
 import type { MemberConfig, ReadContainerFile } from './config.ts';
 
@@ -31,8 +32,15 @@ export type DiscoveryRules = {
     config: MemberConfig,
     read: ReadContainerFile,
   ): Promise<Readonly<Partial<Record<'own' | 'postgres', ServerTlsFiles | null>>>>;
+  /** The protocol of the member's own port, if a platform can use the knowledge. */
+  readonly protocol?: 'http';
   /** The member's own port speaks the PostgreSQL protocol, in which TLS is negotiated. */
   readonly speaksPostgres?: true;
+  /**
+   * The member is a PostgreSQL server, so its own port is also `MemberAccess.postgres`. Other systems run such a server
+   * too, so a container belongs to this system only if it belongs to no other.
+   */
+  readonly isPostgresServer?: true;
   /** Returns the port and credentials for querying the member; null if it has no monitoring endpoint. */
   listenConfig(config: MemberConfig): ListenConfig | null;
   /** Whether the member gives full access without authentication; omitted if unknown. */
@@ -47,8 +55,8 @@ export type DiscoveryRules = {
   readonly start?: { readonly schemes: readonly string[]; load(): Promise<FindCluster> };
 };
 
-/** @throws StackError if no server answers */
-export type FindCluster = (search: ClusterSearch) => Promise<ListedCluster>;
+/** Returns null if the server belongs to another system with the same scheme. @throws StackError if no server answers */
+export type FindCluster = (search: ClusterSearch) => Promise<ListedCluster | null>;
 export type ListedCluster = Pick<ProjectFile, 'systems'> & { readonly name: string };
 export type ClusterSearch = {
   readonly address: StartAddress;
@@ -96,7 +104,7 @@ export type InheritedCredentials = {
 };
 
 /** Evidence that is used when the program does not identify the system. `imageKeywords` are the parts of the image name. */
-export type DiscoveryClues = Pick<ContainerDetails, 'argv' | 'env' | 'ports'> & {
+export type DiscoveryClues = Pick<ContainerDetails, 'argv' | 'env' | 'ports' | 'mounts'> & {
   readonly imageKeywords: readonly string[];
 };
 
@@ -119,4 +127,10 @@ export const noCredentials: Credentials = { username: null, password: null };
 export const credentialsFromSettings = ({ user, password }: ConfiguredConnectionSettings): Credentials => ({
   username: user ?? null,
   password: password ?? null,
+});
+
+/** Completes the access to a member that is a PostgreSQL server itself. */
+export const withOwnPostgres = (access: MemberAccess, database = 'postgres'): MemberAccess => ({
+  ...access,
+  postgres: { endpoint: access.endpoint, credentials: access.credentials, database },
 });

@@ -10,9 +10,10 @@ import {
   type SystemName,
   serviceWithHostSuffix,
 } from '../../base/topology.ts';
-import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
-import type { ConfiguredConnectionSettings, ProjectFile, SslSettings } from '../../engine/project-file.ts';
-import type { ContainerDetails, DiscoveredStack, Engine, MemberAccess, TlsSetting } from '../../engine/types.ts';
+import type { ConfiguredConnectionSettings, ProjectFile, SslSettings } from '../../config/project-file.ts';
+import type { DiscoveredStack, MemberAccess, TlsSetting } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import {
@@ -24,8 +25,7 @@ import {
 } from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose-stack.ts';
 import { configWithoutFiles, type MemberConfig, pruneConfigCache, readMemberConfig } from './config.ts';
-import { type ListenConfig, noCredentials } from './discovery-types.ts';
-import { resolveContainerEndpoint } from './endpoints.ts';
+import { type ListenConfig, noCredentials, withOwnPostgres } from './discovery-types.ts';
 import { inheritCredentials } from './inherit-credentials.ts';
 import { resolveMemberTlsPolicies } from './member-policies.ts';
 import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './project-config.ts';
@@ -49,7 +49,7 @@ type Options = {
 
 /** Builds the topology and each member's connection details from the engine's containers. Repeated calls are cheap. */
 export async function discoverTopology(
-  engine: Engine,
+  engine: Platform,
   details: readonly ContainerDetails[],
   { project, expectedServices = null, projectFile = null }: Options,
 ): Promise<DiscoveredStack> {
@@ -123,7 +123,7 @@ const bySystemAndName = (a: Member, b: Member) =>
 
 /** Builds a member's connection details. Null if it has no monitoring endpoint, like a proxy without a stats page. */
 async function resolveAccess(
-  engine: Engine,
+  engine: Platform,
   { details, shared }: NetworkedContainer,
   member: {
     readonly system: SystemName;
@@ -161,24 +161,32 @@ async function resolveAccess(
   const access: MemberAccess = {
     member: { name, system, container: details.container.name, aliases },
     endpoint:
-      port === undefined ? null : withSslPolicy(await resolveContainerEndpoint(engine, details, port), policies.own),
+      port === undefined
+        ? null
+        : withSslPolicy(await engine.endpoint(details, port, isSecured ? undefined : discovery.protocol), policies.own),
     credentials: listenConfig?.credentials ?? noCredentials,
     postgres:
       postgres === undefined
         ? null
         : {
-            endpoint: withSslPolicy(await resolveContainerEndpoint(engine, details, postgres.port), policies.postgres),
+            endpoint: withSslPolicy(await engine.endpoint(details, postgres.port), policies.postgres),
             credentials: postgres.credentials,
             database: postgres.database,
             ...(config.certificates?.postgres === undefined ? {} : { certificate: config.certificates.postgres }),
           },
     // The project file may enable TLS without naming a certificate.
     tls: isSecured && (config.certificates?.own ?? true),
+    ...(details.origin.manager !== undefined && { manager: details.origin.manager }),
     ...(listenConfig?.path === undefined ? {} : { path: listenConfig.path }),
     ...(listenConfig?.configured === undefined ? {} : { configured: listenConfig.configured }),
   };
   const place = { port: listenConfig?.port ?? null, shared, cluster: discovery.cluster?.(config) };
-  return { access, place, isUnreadRemote: config === fallback && !local && !isShippedStackContainer(details.labels) };
+  const completed = discovery.isPostgresServer ? withOwnPostgres(access, settings?.database) : access;
+  return {
+    access: completed,
+    place,
+    isUnreadRemote: config === fallback && !local && !details.origin.isShipped,
+  };
 }
 
 /** While Compose or Swarm replaces a container, the old and the new one briefly coexist. Keeps only the newer one. */
@@ -187,9 +195,9 @@ function withoutReplaced({ name, containers }: ContainerGroup): ContainerGroup {
   const startTimeOf = (entry: ContainerGroup['containers'][number]) => entry.details.container.startedAt ?? 0;
   for (const entry of containers) {
     const { id, name: own } = entry.details.container;
-    const baseName = entry.details.labels['com.docker.swarm.task.name'] === undefined ? id : own;
+    const baseName = entry.details.origin.isReplaceable ? own : id;
     const service = serviceWithHostSuffix(entry.details.container);
-    const number = entry.details.labels['com.docker.compose.container-number'];
+    const number = entry.details.origin.replicaNumber;
     const place = service === null || number === undefined ? baseName : `${service} ${number}`;
     const other = places.get(place);
     if (other === undefined || startTimeOf(entry) > startTimeOf(other)) places.set(place, entry);
@@ -243,7 +251,10 @@ export function resolveListenConfig(system: Name, config: MemberConfig, shared =
   const found = { ...configured, tls: configured.tls && (config.certificates?.own ?? true) };
   const { listening = [] } = config;
   if (found.port !== null || shared || listening.includes(port)) return { ...found, port: found.port ?? port };
-  const taken = [postgres?.(config).port, ...Object.values<System>(systems).map(({ discovery }) => discovery.port)];
+  const taken = [
+    postgres?.(config).port,
+    ...Object.values<System>(systems).flatMap(({ discovery }) => (discovery.isPostgresServer ? [] : discovery.port)),
+  ];
   const [only = port, ...more] = listening.filter((candidate) => !taken.includes(candidate));
   return { ...found, port: more.length === 0 ? only : port };
 }

@@ -1,15 +1,18 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { readMemberConfig } from './config.ts';
+import { withOwnPostgres } from './discovery-types.ts';
 
 type DiscoveredMember = { readonly details: ContainerDetails; readonly access: MemberAccess };
 
 /** Fills in missing passwords from other members' configuration; a Redis replica, for example, knows its master's. */
 export async function inheritCredentials(
-  engine: Engine,
+  engine: Platform,
   found: readonly DiscoveredMember[],
 ): Promise<readonly MemberAccess[]> {
   const entries = await Promise.all(
@@ -18,6 +21,7 @@ export async function inheritCredentials(
       // A member whose configuration cannot be read right now contributes no credentials.
       const config = await readMemberConfig(engine, details, discovery).catch(fallbackOnStackError(null));
       return {
+        details,
         access,
         peerCredentials: config === null ? [] : (discovery.peerCredentials?.(config) ?? []),
         cluster: config === null ? null : (discovery.cluster?.(config).name ?? null),
@@ -25,9 +29,10 @@ export async function inheritCredentials(
     }),
   );
   const inheritable = entries.flatMap((entry) => entry.peerCredentials);
-  return entries.map(({ access, cluster }) => {
+  return entries.map(({ details, access, cluster }) => {
     const { member, credentials, postgres } = access;
     const peers = entries.filter((entry) => entry.access.member.system === member.system);
+    if (systems[member.system].discovery.isPostgresServer) return withPrimaryLogin({ details, access }, peers);
     const peerMembers = peers.map((peer) => peer.access.member);
     const isMember = (address: string) => findMemberByAddress(peerMembers, address) === member;
     const own = inheritable.find(({ system, addresses }) => system === member.system && addresses.some(isMember));
@@ -45,4 +50,32 @@ export async function inheritCredentials(
         : {}),
     };
   });
+}
+
+/** A standby has its primary's roles. Its primary is the server that its command or environment names, or the only one with a password. */
+function withPrimaryLogin({ details, access }: DiscoveredMember, peers: readonly DiscoveredMember[]): MemberAccess {
+  const { username, password } = access.credentials;
+  if (password !== null) {
+    // A Bitnami standby may repeat the password of its primary's user without the user's name.
+    const host = details.env.POSTGRESQL_MASTER_HOST?.toLowerCase() ?? '';
+    const login = peers.find((peer) => peer.access.member.aliases.includes(host))?.access.credentials;
+    if (username !== null || login?.password !== password) return access;
+    return withOwnPostgres({ ...access, credentials: login }, access.postgres?.database);
+  }
+  const words = new Set(
+    [...details.argv, ...Object.values(details.env)]
+      .join(' ')
+      .toLowerCase()
+      .split(/[^\w.-]+/),
+  );
+  const sources = peers
+    .map((peer) => peer.access)
+    .filter(
+      ({ credentials }) =>
+        credentials.password !== null && [null, credentials.username ?? 'postgres'].includes(username),
+    );
+  const named = sources.filter(({ member }) => member.aliases.some((alias) => words.has(alias)));
+  const [primary, other] = named.length > 0 ? named : sources;
+  if (primary === undefined || other !== undefined) return access;
+  return withOwnPostgres({ ...access, credentials: primary.credentials }, access.postgres?.database);
 }

@@ -7,13 +7,14 @@ import type {
   ListedMember,
   ProjectFile,
   SslSettings,
-} from '../../engine/project-file.ts';
-import type { DiscoveredStack, Endpoint, MemberAccess } from '../../engine/types.ts';
+} from '../../config/project-file.ts';
+import type { DiscoveredStack, MemberAccess } from '../../model/access.ts';
+import type { Endpoint } from '../../platform/platform.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { disambiguateAliases } from './aliases.ts';
-import { credentialsFromSettings } from './discovery-types.ts';
+import { credentialsFromSettings, withOwnPostgres } from './discovery-types.ts';
 import { resolveMemberTlsPolicies } from './member-policies.ts';
 import { joinHostPort } from './ports.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
@@ -70,7 +71,10 @@ export async function accessOfListedMember(
   defaults?: SslSettings,
 ): Promise<{ readonly access: MemberAccess; readonly host: string; readonly port: number }> {
   const { discovery }: System = systems[system];
-  const settings = configured.postgres === undefined ? shared : { ...shared, postgres: configured.postgres };
+  const own = discovery.isPostgresServer
+    ? configured.postgres
+    : configured.postgres && { postgres: configured.postgres };
+  const settings = { ...shared, ...own };
   const postgresHost = configured.postgres?.host ?? host;
   const port = configured.port ?? settings.port ?? discovery.port;
   const endpoint: Endpoint = { via: 'address', host, port };
@@ -99,5 +103,5 @@ export async function accessOfListedMember(
           },
     tls: usesTls(policies.own, hasTls),
   };
-  return { access, host, port };
+  return { access: discovery.isPostgresServer ? withOwnPostgres(access, settings.database) : access, host, port };
 }

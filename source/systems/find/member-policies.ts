@@ -1,6 +1,6 @@
 import { requiresTls } from '../../base/ssl-modes.ts';
-import type { ConfiguredConnectionSettings, SslSettings } from '../../engine/project-file.ts';
-import type { SslPolicy } from '../../engine/types.ts';
+import type { ConfiguredConnectionSettings, SslSettings } from '../../config/project-file.ts';
+import type { SslPolicy } from '../../platform/platform.ts';
 import type { DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
 import { resolveSslPolicy } from './ssl-policy.ts';

@@ -2,28 +2,27 @@ import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { sanitizeLine } from '../../base/format.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
-import { type Member, systemLabel } from '../../base/topology.ts';
+import type { Member } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { projectFileNames, startupEnvVarNames } from '../../engine/address.ts';
-import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
-import type { ConfiguredConnectionSettings, ConfiguredService, ProjectFile } from '../../engine/project-file.ts';
-import type { ContainerDetails, Credentials, DiscoveredStack } from '../../engine/types.ts';
+import type { ConfiguredConnectionSettings, ConfiguredService, ProjectFile } from '../../config/project-file.ts';
+import { projectFileNames, startupEnvVarNames } from '../../config/startup.ts';
+import type { Credentials, DiscoveredStack } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
 export const [projectFileName] = projectFileNames;
-const folderLabel = 'com.docker.compose.project.working_dir';
 
-/** Returns the directory of a project's compose file from the Compose label; null if no container has the label. */
+/** Returns the directory of a project's compose file; null if no container records it. */
 export const composeFolderOf = (containers: readonly ContainerDetails[]): string | null =>
-  containers.find(({ labels }) => labels[folderLabel] !== undefined)?.labels[folderLabel] ?? null;
+  containers.find(({ origin }) => origin.folder !== undefined)?.origin.folder ?? null;
 
 /** Returns the path of the project file in a directory; null if there is none. */
 export const projectFileIn = (folder: string): string | null =>
   projectFileNames.map((name) => join(folder, name)).find(existsSync) ?? null;
 
 /** Whether the project file is read from the current directory, as for the included stack and non-Compose containers. */
-export const usesProjectFileInCwd = ({ labels }: ContainerDetails): boolean =>
-  isShippedStackContainer(labels) || labels[folderLabel] === undefined;
+export const usesProjectFileInCwd = ({ origin }: ContainerDetails): boolean =>
+  origin.isShipped === true || origin.folder === undefined;
 
 /**
  * Loads the project file for the stack with these containers. It is read on every discovery, so changes apply at once.
@@ -40,8 +39,8 @@ export async function loadStackProjectFile(
   const paths = hostsFile === undefined ? projectFilesOf(containers, all, folder) : [hostsFile];
   if (paths.length === 0) return null;
   const [{ readText }, { mergeProjectFiles, parseProjectFile }] = await Promise.all([
-    import('../../engine/text-file.ts'),
-    import('../../engine/project-file.ts'),
+    import('../../config/text-file.ts'),
+    import('../../config/project-file.ts'),
   ]);
   const files = await Promise.all(paths.map(async (path) => parseProjectFile(await readText(path), path, process.env)));
   const file = files.reduce(mergeProjectFiles);
@@ -54,12 +53,12 @@ function projectFilesOf(
   all: readonly ContainerDetails[],
   currentFolder: string | null,
 ): readonly string[] {
-  const folders = new Set(containers.flatMap(({ labels }) => labels[folderLabel] ?? []));
+  const folders = new Set(containers.flatMap(({ origin }) => origin.folder ?? []));
   const adjacent = [...folders].flatMap((folder) => projectFileIn(folder) ?? []).slice(0, 1);
   const current = containers.length === 0 || currentFolder === null ? null : projectFileIn(currentFolder);
   if (current === null || adjacent.some((path) => realpathSync(path) === realpathSync(current))) return adjacent;
   // The passwords, members and applications of one stack must not be used for another.
-  const owner = all.find((details) => details.labels[folderLabel] === dirname(current) && isMember(details));
+  const owner = all.find((details) => details.origin.folder === dirname(current) && isMember(details));
   if (owner === undefined && containers.some(usesProjectFileInCwd)) return [...adjacent, current];
   const reason =
     owner === undefined
@@ -76,9 +75,9 @@ export function serviceConfigOf(
   { path, services, isInCurrentFolder }: ProjectFile,
   details: ContainerDetails,
 ): ConfiguredService | undefined {
-  const { container, labels } = details;
+  const { container, origin } = details;
   const applies =
-    labels[folderLabel] === dirname(path) ||
+    origin.folder === dirname(path) ||
     path === process.env[startupEnvVarNames.hostsFile] ||
     (usesProjectFileInCwd(details) && isInCurrentFolder);
   return applies ? (services[container.service ?? ''] ?? services[container.name]) : undefined;
@@ -107,7 +106,7 @@ export const labelConfiguredMembers = (
     const system = serviceConfigOf(configured, details)?.system ?? null;
     // A label would hide other systems that run in an already recognised container.
     if (system === null || system === recogniseContainerRole(details)) return details;
-    return { ...details, labels: { ...details.labels, [systemLabel]: system } };
+    return { ...details, origin: { ...details.origin, system } };
   });
 
 export async function discoverListedStack(file: ProjectFile): Promise<DiscoveredStack> {

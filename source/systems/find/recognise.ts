@@ -1,44 +1,64 @@
-import { type ContainerRole, type SystemName as Name, systemLabel } from '../../base/topology.ts';
-import type { ContainerDetails, ContainerProcess } from '../../engine/types.ts';
+import type { ContainerRole, SystemName as Name } from '../../base/topology.ts';
+import type { ContainerDetails, ContainerProcess } from '../../platform/container.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { extractCommands, type ProgramCommand, withoutScriptExtension } from './command.ts';
-import type { DiscoveryRules } from './discovery-types.ts';
+import type { DiscoveryClues, DiscoveryRules } from './discovery-types.ts';
 import { isRecentlyStarted } from './start-cache.ts';
 
 /** A container, or a Compose service that has no container yet. */
-type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> & {
+type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'origin' | 'ports' | 'mounts'> & {
   readonly container: Pick<ContainerDetails['container'], 'image'> &
     Partial<Pick<ContainerDetails['container'], 'project' | 'startedAt'>>;
   readonly processes?: readonly ContainerProcess[];
 };
 
 /** Identifies a container's system by its program, image, environment or ports, never by its name. Null if none. */
-export function recogniseContainerRole(details: Recognisable): ContainerRole {
+export const recogniseContainerRole = (details: Recognisable): ContainerRole =>
+  recogniseOtherSystem(details) ?? (details.origin.system === undefined ? recognisePostgresServer(details) : null);
+
+function recognisePostgresServer(details: Recognisable): Name | null {
+  const { argv, env, container, processes = [] } = details;
+  const commands = extractCommands(argv, env).map(withoutScriptExtension);
+  const clues = { ...details, imageKeywords: keywordsOf(container.image, container.project) };
+  const isRecognised = (rules: DiscoveryRules): boolean =>
+    [...commands, ...processCommands(processes)].some((command) => matchesProgram(rules, command)) ||
+    (!commands.some(isNonMember) &&
+      !runsOtherProgram(details) &&
+      !isHelperImage(rules, clues) &&
+      rules.matchesClues?.(clues) === true);
+  return (
+    systemNames.find((name) => systems[name].discovery.isPostgresServer && isRecognised(systems[name].discovery)) ??
+    null
+  );
+}
+
+/** Matches `redis-exporter`, but not `test-redis`. */
+const isHelperImage = ({ imageKeywords: own }: DiscoveryRules, { imageKeywords }: DiscoveryClues): boolean =>
+  imageKeywords
+    .slice(imageKeywords.findLastIndex((keyword) => own.includes(keyword)) + 1)
+    .some((keyword) => helperKeywords.has(keyword));
+
+function recogniseOtherSystem(details: Recognisable): ContainerRole {
   const definite = conclusiveContainerRole(details);
   if (definite !== undefined) return definite;
   const imageKeywords = keywordsOf(details.container.image, details.container.project);
   const clues = { argv: details.argv, env: details.env, ports: details.ports, imageKeywords };
-  // Matches `redis-exporter`, but not `test-redis`.
-  const isHelperImage = ({ imageKeywords: own }: DiscoveryRules) =>
-    imageKeywords
-      .slice(imageKeywords.findLastIndex((keyword) => own.includes(keyword)) + 1)
-      .some((keyword) => helperKeywords.has(keyword));
-  const byClues = findLastSystem((rules) => !isHelperImage(rules) && rules.matchesClues?.(clues) === true);
+  const byClues = findLastSystem((rules) => !isHelperImage(rules, clues) && rules.matchesClues?.(clues) === true);
   // Ignore the image and ports once the container is known to run something else.
   if (byClues !== undefined || runsOtherProgram(details)) return byClues ?? null;
   return (
-    findLastSystem((rules) => !isHelperImage(rules) && hasKeyword(rules, imageKeywords)) ??
-    findLastSystem((rules) => !isHelperImage(rules) && hasPorts(rules, details.ports)) ??
+    findLastSystem((rules) => !isHelperImage(rules, clues) && hasKeyword(rules, imageKeywords)) ??
+    findLastSystem((rules) => !isHelperImage(rules, clues) && hasPorts(rules, details.ports)) ??
     null
   );
 }
 
 /** Returns the role if the container's label, command or processes identify it for certain; otherwise undefined. */
 export function conclusiveContainerRole(details: Recognisable): ContainerRole | undefined {
-  const { argv, env, labels, processes = [] } = details;
-  const label = labels[systemLabel];
+  const { argv, env, origin, processes = [] } = details;
+  const label = origin.system;
   if (label !== undefined) return isRole(label) ? label : null;
   const commands = extractCommands(argv, env).map(withoutScriptExtension);
   const started = commands.map(systemOfCommand).find((name) => name !== undefined);
@@ -55,15 +75,15 @@ const systemsRunBy = (commands: readonly ProgramCommand[]): readonly Name[] =>
 
 /** Lists the other systems in the same container, such as a Sentinel next to Redis or an etcd next to Patroni. */
 export function colocatedSystems(details: Recognisable, main: ContainerRole): readonly Name[] {
-  const { argv, env, labels, processes = [] } = details;
-  if (main === null || main === 'backend' || labels[systemLabel] !== undefined) return [];
+  const { argv, env, origin, processes = [] } = details;
+  if (main === null || main === 'backend' || origin.system !== undefined) return [];
   const commands = [...extractCommands(argv, env), ...processCommands(processes)];
   return [...new Set(systemsRunBy(commands))].filter((name) => name !== main);
 }
 
 /** Picks the main system of a container: a database rather than its proxy, Patroni rather than its etcd. */
 function mainOf(found: readonly Name[]): Name | undefined {
-  const isProxy = (name: Name) => (systems[name] as System).writes?.backend !== undefined;
+  const isProxy = (name: Name) => (systems[name] as System).writes?.backends !== undefined;
   const own = found.filter((name) => !isProxy(name));
   const dependent = own.find((name) => (systems[name] as System).dependsOn?.some((below) => own.includes(below)));
   return dependent ?? own[0] ?? found[0];
@@ -78,7 +98,7 @@ const isRole = (label: string): label is NonNullable<ContainerRole> =>
 
 /** Returns the last system that matches. A later system can also match an earlier one, as `redis-sentinel` does Redis. */
 const findLastSystem = (matches: (rules: DiscoveryRules) => boolean): Name | undefined =>
-  systemNames.findLast((name) => matches((systems[name] as System).discovery));
+  systemNames.findLast((name) => !systems[name].discovery.isPostgresServer && matches(systems[name].discovery));
 
 const hasKeyword = ({ imageKeywords }: DiscoveryRules, among: readonly string[]): boolean =>
   imageKeywords.some((keyword) => among.includes(keyword));
@@ -89,12 +109,13 @@ const hasPorts = ({ ports = [] }: DiscoveryRules, exposed: ContainerDetails['por
 const bitnamiName = ({ path }: ProgramCommand): string | undefined =>
   /\/bitnami\/scripts\/([^/]+)\/run\.sh$/.exec(path)?.[1];
 
-function systemOfCommand(command: ProgramCommand): Name | undefined {
+function matchesProgram(rules: DiscoveryRules, command: ProgramCommand): boolean {
   const script = bitnamiName(command);
-  return findLastSystem((rules) =>
-    script === undefined ? rules.matchesCommand(command) : hasKeyword(rules, keywordsOf(script)),
-  );
+  return script === undefined ? rules.matchesCommand(command) : hasKeyword(rules, keywordsOf(script));
 }
+
+const systemOfCommand = (command: ProgramCommand): Name | undefined =>
+  findLastSystem((rules) => matchesProgram(rules, command));
 
 /** Whether the command is known to run something other than a member. */
 const isNonMember = (command: ProgramCommand): boolean =>

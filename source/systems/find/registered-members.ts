@@ -1,12 +1,12 @@
 import { findMemberByAddress } from '../../base/members.ts';
-import { systemLabel } from '../../base/topology.ts';
-import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { conclusiveContainerRole } from './recognise.ts';
 
-type MemberRegistration = Pick<ContainerDetails, 'env' | 'labels'> & { readonly container: string };
+type MemberRegistration = Pick<ContainerDetails, 'env'> & { readonly container: string; readonly system: string };
 
 /** Registered members by name. Entries are never removed, since etcd may be unreachable or expire a dead member's key. */
 const registrations = new Map<string, MemberRegistration>();
@@ -28,20 +28,19 @@ export async function identifyRegisteredContainers(
   }));
   const lists = systemNames.map(async (system) => {
     const members = (await (systems[system] as System).discovery.members?.(access)) ?? [];
-    return members.map((member) => ({ ...member, labels: { [systemLabel]: system } }));
+    return members.map((member) => ({ ...member, system }));
   });
-  for (const { name, address, env, labels } of (await Promise.all(lists)).flat()) {
+  for (const { name, address, env, system } of (await Promise.all(lists)).flat()) {
     const details = findMemberByAddress(candidates, address)?.details;
-    if (details !== undefined)
-      registrations.set(`${labels[systemLabel]} ${name}`, { container: details.container.id, env, labels });
+    if (details !== undefined) registrations.set(`${system} ${name}`, { container: details.container.id, env, system });
   }
   const registrationById = new Map([...registrations.values()].map((entry) => [entry.container, entry]));
   if (!unidentified.some(({ container }) => registrationById.has(container.id))) return null;
   return all.map((details) => {
     const registration = registrationById.get(details.container.id);
     if (registration === undefined || !unidentified.includes(details)) return details;
-    const { env, labels } = registration;
-    return { ...details, env: { ...env, ...details.env }, labels: { ...details.labels, ...labels } };
+    const { env, system } = registration;
+    return { ...details, env: { ...env, ...details.env }, origin: { ...details.origin, system } };
   });
 }
 

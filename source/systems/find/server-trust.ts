@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { verifiesCertificate } from '../../base/ssl-modes.ts';
 import { isTunnel } from '../../base/topology.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { MemberConfig, ReadContainerFile } from './config.ts';
 import type { DiscoveryRules, ServerTlsFiles } from './discovery-types.ts';
 import { parseCertificates } from './ssl-policy.ts';

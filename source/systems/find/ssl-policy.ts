@@ -10,8 +10,9 @@ import {
   sslEnvVariableNames,
   verifiesCertificate,
 } from '../../base/ssl-modes.ts';
-import type { SslSettings } from '../../engine/project-file.ts';
-import type { Endpoint, MemberAccess, SslPolicy } from '../../engine/types.ts';
+import type { SslSettings } from '../../config/project-file.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { Endpoint, SslPolicy } from '../../platform/platform.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -76,7 +77,7 @@ const settingsFrom = (mode: string | undefined, rootCert: string | undefined, na
 /** Reads a CA file as PEM text. The value `system` is returned unchanged. @throws StackError `usage` */
 async function readRootCert(path: string): Promise<string> {
   if (path === 'system') return path;
-  const text = await (await import('../../engine/text-file.ts')).readText(path).catch((error: unknown) => {
+  const text = await (await import('../../config/text-file.ts')).readText(path).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
     throw new StackError('usage.unreadable-ca-file', `sslrootcert: ${error.message}`, { cause: error.cause });
   });

@@ -1,16 +1,22 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
-import { type ContainerRole, systemLabel } from '../../base/topology.ts';
-import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
+import type { ContainerRole } from '../../base/topology.ts';
+import type { ProjectFile } from '../../config/project-file.ts';
+import type { DiscoveredStack } from '../../model/access.ts';
+import type { ContainerDetails, ContainerProcess } from '../../platform/container.ts';
+import { inferActiveProfile } from '../../platform/docker/compose/active-profile.ts';
 import {
   type ComposeFile,
   type ComposeService,
+  declaredSystemOf,
   parseComposeFile,
   usesAdvancedComposeSyntax,
-} from '../../engine/compose/compose-file.ts';
-import { type ComposeFilePaths, composeFilesFromLabels, readComposeFiles } from '../../engine/compose/compose-files.ts';
-import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
-import type { ProjectFile } from '../../engine/project-file.ts';
-import type { ContainerDetails, ContainerProcess, DiscoveredStack, Engine } from '../../engine/types.ts';
+} from '../../platform/docker/compose/compose-file.ts';
+import {
+  type ComposeFilePaths,
+  composeFilesOf,
+  readComposeFiles,
+} from '../../platform/docker/compose/compose-files.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { chooseStack } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { discoverTopology, type ExpectedServices } from './discovery.ts';
@@ -35,7 +41,7 @@ type StackDiscoveryOptions = {
 
 /** Runs discovery, taking the expected services from the containers' compose files if those are readable. */
 export async function runStackDiscovery(
-  engine: Engine,
+  engine: Platform,
   listed: readonly ContainerDetails[],
   { project: wanted, skipSlowCompose = false, folder }: StackDiscoveryOptions,
 ): Promise<DiscoveredStack> {
@@ -71,7 +77,7 @@ export async function runStackDiscovery(
     : mayStillStartMembers(own)
       ? processRecheckIntervalMs
       : null;
-  const shipped = own.some(({ labels }) => isShippedStackContainer(labels));
+  const shipped = own.some(({ origin }) => origin.isShipped);
   const all = projectFile === null ? found : await addListedMembers(found, projectFile);
   const dashboard = shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {};
   return {
@@ -98,13 +104,9 @@ function expectedServicesFrom(
 ): ExpectedServices {
   const existing = containers.flatMap(({ container }) => container.service ?? []);
   const { profile, expected } = inferActiveProfile(file, existing, active);
-  const labelsOf = ({ name, labels }: ComposeService) => {
-    const system = projectFile?.services[name]?.system;
-    return system == null ? labels : { ...labels, [systemLabel]: system };
-  };
   const roles = expected.map((service) => ({
     service: service.name,
-    role: roleOfComposeService({ ...service, labels: labelsOf(service) }),
+    role: roleOfComposeService(service, projectFile?.services[service.name]?.system),
   }));
   return { profile, expected: roles };
 }
@@ -115,10 +117,10 @@ const composeLoads = new Map<string, Promise<ComposeLoad>>();
 
 /** Reads the compose files once per config hash, because later edits do not affect the containers that already exist. */
 async function loadComposeFor(containers: readonly ContainerDetails[]): Promise<ComposeLoad | null> {
-  const fromCompose = containers.find(({ labels }) => composeFilesFromLabels(labels) !== null);
-  const files = fromCompose && composeFilesFromLabels(fromCompose.labels);
+  const fromCompose = containers.find((details) => composeFilesOf(details) !== null);
+  const files = fromCompose && composeFilesOf(fromCompose);
   if (!files) return null;
-  const hashes = containers.map(({ labels }) => labels['com.docker.compose.config-hash']);
+  const hashes = containers.map(({ origin }) => origin.revision);
   const key = JSON.stringify([files, ...new Set(hashes.toSorted())]);
   const reading = composeLoads.get(key) ?? loadCompose(files, fromCompose.container.project);
   composeLoads.set(key, reading);
@@ -135,7 +137,7 @@ async function loadCompose(files: ComposeFilePaths, project: string | null): Pro
       const file = parseComposeFile(text, { ...defaults, ...process.env }, more);
       return file === null ? unreadable : { known: { file, active }, parsed: Promise.resolve({ file, active }) };
     }
-    const parsed = import('../../engine/compose/compose.ts')
+    const parsed = import('../../platform/docker/compose/compose.ts')
       .then(({ loadComposeProject }) => loadComposeProject({ project, composeFile: files, env: process.env }))
       .then(({ file }) => ({ file, active }), fallbackOnStackError(null));
     const reading: ComposeLoad = { parsed };
@@ -149,8 +151,10 @@ async function loadCompose(files: ComposeFilePaths, project: string | null): Pro
   }
 }
 
-export function roleOfComposeService({ name, image, argv, environment, labels, ports }: ComposeService): ContainerRole {
-  return recogniseContainerRole({ argv, env: environment, labels, ports, container: { image: image ?? name } });
+export function roleOfComposeService(service: ComposeService, configured?: string | null): ContainerRole {
+  const { name, image, argv, environment: env, ports } = service;
+  const origin = { system: configured ?? declaredSystemOf(service) };
+  return recogniseContainerRole({ argv, env, origin, ports, container: { image: image ?? name } });
 }
 
 /** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
@@ -158,7 +162,8 @@ const lateStartWindowMs = 120_000;
 export const processRecheckIntervalMs = 10_000;
 
 const processCache = cachePerContainerStart<readonly ContainerProcess[], []>(
-  async (engine, { container: { id, startedAt }, pid }) => (startedAt === null ? [] : engine.processes({ id, pid })),
+  async (engine, { container: { id, startedAt }, pid }) =>
+    startedAt === null ? [] : ((await engine.processes?.({ id, pid })) ?? []),
   { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckIntervalMs - 1_000 },
 );
 
@@ -167,7 +172,7 @@ const processCache = cachePerContainerStart<readonly ContainerProcess[], []>(
  * skipped, because the engine runs `ps` for each container. A stopped container keeps its last process list.
  */
 export function attachProcessLists(
-  engine: Engine,
+  engine: Platform,
   all: readonly ContainerDetails[],
   monitoredProject: string | null,
 ): Promise<readonly ContainerDetails[]> {

@@ -1,9 +1,9 @@
 import { lookup } from 'node:dns/promises';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { ConfiguredSystem, ListedMember } from '../../engine/project-file.ts';
-import type { StartAddress } from '../../engine/start-address.ts';
-import type { DiscoveredStack } from '../../engine/types.ts';
+import type { ConfiguredSystem, ListedMember } from '../../config/project-file.ts';
+import type { StartAddress } from '../../config/start-address.ts';
+import type { DiscoveredStack } from '../../model/access.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import type { ClusterSearch, ListedCluster } from './discovery-types.ts';
@@ -42,15 +42,24 @@ export async function discoverFromAddress(address: StartAddress, project: string
 }
 
 async function findCluster(address: StartAddress, known: ListedCluster | null): Promise<ListedCluster> {
-  const starts = Object.values<System>(systems).flatMap(({ discovery }) => discovery.start ?? []);
-  const start = starts.find(({ schemes }) => schemes.includes(address.scheme));
-  if (start === undefined) throw new StackError('usage.invalid-address', `unsupported scheme ${address.scheme}://`);
+  const starts = Object.entries<System>(systems).flatMap(
+    ([
+      name,
+      {
+        discovery: { start },
+      },
+    ]) => (start?.schemes.includes(address.scheme) && (known === null || name in known.systems) ? [start] : []),
+  );
   const search: ClusterSearch = {
     ...{ address, known, env: process.env },
     accessOf: async (system, member, settings) => (await accessOfListedMember(system, member, settings)).access,
     findOther: (other) => findCluster(other, null),
   };
-  return (await start.load())(search);
+  for (const start of starts) {
+    const found = await (await start.load())(search);
+    if (found !== null) return found;
+  }
+  throw new StackError('usage.invalid-address', `unsupported scheme ${address.scheme}://`);
 }
 
 /** Adds the new members. A known name gets its new address; a known server under another name is not added again. */

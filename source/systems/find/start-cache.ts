@@ -1,5 +1,6 @@
 import { StackError } from '../../base/errors.ts';
-import type { ContainerDetails, Engine } from '../../engine/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 
 type StartCacheEntry<T> = { readonly startedAt: number | null; readonly readAt: number; readonly value: Promise<T> };
 
@@ -12,12 +13,12 @@ export const isRecentlyStarted = ({ startedAt }: Pick<ContainerDetails['containe
 
 /** Caches a value until its container restarts. Soon after a start it is reloaded; a failed reload keeps the old value. */
 export function cachePerContainerStart<T, More extends readonly unknown[]>(
-  load: (engine: Engine, details: ContainerDetails, ...more: More) => Promise<T>,
+  load: (engine: Platform, details: ContainerDetails, ...more: More) => Promise<T>,
   waits = { settledAfterMs, rereadAfterMs: 2_000 },
 ) {
-  const all = new WeakMap<Engine, Map<string, StartCacheEntry<T>>>();
+  const all = new WeakMap<Platform, Map<string, StartCacheEntry<T>>>();
   return {
-    read(engine: Engine, details: ContainerDetails, ...more: More): Promise<T> {
+    read(engine: Platform, details: ContainerDetails, ...more: More): Promise<T> {
       const known = all.get(engine) ?? new Map<string, StartCacheEntry<T>>();
       all.set(engine, known);
       const { id, startedAt } = details.container;
@@ -39,7 +40,7 @@ export function cachePerContainerStart<T, More extends readonly unknown[]>(
       known.set(id, { startedAt, readAt: now, value });
       return value;
     },
-    keepOnly(engine: Engine, details: readonly ContainerDetails[]): void {
+    keepOnly(engine: Platform, details: readonly ContainerDetails[]): void {
       const ids = new Set(details.map(({ container }) => container.id));
       const known = all.get(engine);
       for (const id of known?.keys() ?? []) if (!ids.has(id)) known?.delete(id);

@@ -1,6 +1,6 @@
 import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
 import { type Member, type StoreServer, withoutHostSuffix } from '../../base/topology.ts';
-import type { ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import type { DiscoveryRules } from './discovery-types.ts';

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import { undoIfStillRunning } from '../kit/actions/rollback.ts';
 import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
 import type { SystemUndo } from '../kit/types.ts';

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { type ReadContainerFile, readFirstExisting } from '../find/config.ts';
 import type { ServerTlsFiles } from '../find/discovery-types.ts';
+import type { ProxyRoute } from '../kit/connection-strings.ts';
 import { maxTimeToMarkUpMs, roleSelectedByHealthCheck } from './health-checks.ts';
 import { type HaproxyListener, listenersLeadingTo } from './listeners.ts';
 import {
@@ -29,16 +30,11 @@ export type StatsListenConfig = {
   readonly password: string | null;
 };
 
-/** Which servers pass a backend's health check: the primary (`writes`) or replicas (`reads`); null if both or unknown. */
-export type BackendRole = 'writes' | 'reads' | null;
+export type BackendRole = ProxyRoute['role'];
 
-export type BackendConfiguration = {
-  readonly role: BackendRole;
-  readonly servers: Readonly<Record<string, string>>;
+export type BackendConfiguration = ProxyRoute & {
   /** Maximum time until a server that passes its checks gets traffic. */
   readonly markUpMs: number;
-  /** The port that clients connect to. */
-  readonly port: number | null;
   /** A plain connection to the port may be refused by design, so it says nothing about clients. */
   readonly isRestricted?: true;
   /** The servers that the configuration itself puts into maintenance. */

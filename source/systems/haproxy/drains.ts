@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { stackStateDir, writePrivateFile } from '../../engine/state-dir.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import { stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
 import { systemErrorCodeOf } from '../kit/failures.ts';
 import { adminStateOf, type HaproxyServer, type HaproxyStatus, isAdminStateHidden } from './parse-stats.ts';
 

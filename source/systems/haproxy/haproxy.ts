@@ -3,6 +3,7 @@ import { formatList, sanitizeLine } from '../../base/format.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import { postgresSystemNames } from '../postgres/index.ts';
 import type { System } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { haproxyPane } from './pane.ts';
@@ -63,7 +64,7 @@ declare module '../../base/system-types.ts' {
 export const haproxy: System<Haproxy> = {
   title: 'HAProxy',
   discovery: haproxyDiscovery,
-  dependsOn: ['patroni', 'redis'],
+  dependsOn: [...postgresSystemNames, 'redis'],
   assess: assessHaproxy,
   changes: haproxyChanges,
   metrics: haproxyMetrics,
@@ -71,7 +72,7 @@ export const haproxy: System<Haproxy> = {
   status: async () => (await import('./status.ts')).haproxyStatusTable,
   probes: { haproxy: async () => (await import('./stats-page.ts')).openHaproxyProbe },
   writes: {
-    backend: 'patroni',
+    backends: postgresSystemNames,
     connections: async (proxies, direct) =>
       (await import('./write-connections.ts')).connectionsThroughHaproxy(proxies, direct),
     predict: predictHaproxyDowntime,

@@ -1,5 +1,4 @@
 import { plural } from '../../base/format.ts';
-import { resolveContainerEndpoint } from '../find/endpoints.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
 import type { ExaminedMember } from '../kit/connection.ts';
 import {
@@ -11,17 +10,12 @@ import {
   type SystemInspection,
 } from '../kit/inspection.ts';
 import { clientPortOf, leadsTo, type MemberPort } from '../kit/listening.ts';
-import { knownPostgresErrors, probeAsClient } from '../postgres/inspection/client-probe.ts';
-import {
-  applicationLoginsTo,
-  distinctLogins,
-  formatLogin,
-  type Login,
-  maxLogins,
-  postgresPortsOf,
-} from '../postgres/inspection/logins.ts';
+import { type Login, loadPostgresClientProbe, loadPostgresLogins } from '../postgres/index.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
 import { activeServersOf, type HaproxyBackend, type HaproxyStatus } from './parse-stats.ts';
+
+const { knownPostgresErrors, probeAsClient } = await loadPostgresClientProbe();
+const { applicationLoginsTo, distinctLogins, formatLogin, maxLogins, postgresPortsOf } = await loadPostgresLogins();
 
 export const haproxyInspection: SystemInspection = {
   async inspect(context) {
@@ -79,7 +73,7 @@ function entryPointsOf(proxy: ExaminedMember, route: HaproxyBackend, context: In
   const skip = (why: string): EntryPoint[] => [{ ...entry, probe: async () => notProbed(why) }];
   if (port === null || details === null) return skip('its port is unknown');
   if (config?.isRestricted) return skip('it needs TLS, the PROXY protocol or a particular client address');
-  const resolveEndpoint = () => resolveContainerEndpoint(engine, details, port);
+  const resolveEndpoint = () => engine.endpoint(details, port);
   const databases = serversBehind(route, postgresPortsOf(context));
   const postgres = databases[0]?.access.postgres;
   if (postgres != null) {
@@ -111,7 +105,7 @@ function entryPointsOf(proxy: ExaminedMember, route: HaproxyBackend, context: In
       ...entry,
       login: formatLogin(login),
       purpose: purposeOf(login),
-      backend: 'patroni',
+      backend: servers[0]?.member.system,
       probe: () => probe(login),
     }));
   }
@@ -119,11 +113,10 @@ function entryPointsOf(proxy: ExaminedMember, route: HaproxyBackend, context: In
     .filter(({ member }) => member.system === 'redis')
     .map((member) => clientPortOf(member, context.containers, 6_379));
   const redis = serversBehind(route, redisPorts)[0]?.access;
-  if (redis === undefined || redis.tls) return skip('paws-top cannot tell how to log in to its servers');
-  const probe = async () => {
-    const { probeRedisAsClient } = await import('../redis/inspection/client-probe.ts');
-    return probeRedisAsClient({ ...redis, member: access.member, endpoint: await resolveEndpoint() }, purpose);
-  };
+  const probeRedis = context.inspections.get('redis')?.probeAsClient;
+  if (redis === undefined || redis.tls || probeRedis === undefined)
+    return skip('paws-top cannot tell how to log in to its servers');
+  const probe = async () => probeRedis({ ...redis, member: access.member, endpoint: await resolveEndpoint() }, purpose);
   return [{ ...entry, login: redis.credentials.username, backend: 'redis', probe }];
 }
 

@@ -6,6 +6,7 @@ import { createReason, memberProblemReasons } from '../../model/member-reasons.t
 import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
 import type { MemberRowBase, Reason } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import { postgresPrimariesIn, postgresServersIn } from '../postgres/index.ts';
 import type { DependencyAssessments } from '../system.ts';
 import type { BackendRole } from './configuration.ts';
 import {
@@ -156,16 +157,16 @@ type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 
 function backendDatabasesOf(
   { servers }: HaproxyBackend,
-  { patroni, redis }: Snapshot,
+  snapshot: Snapshot,
   assessments: DependencyAssessments,
 ): BackendDatabases {
-  const databases: readonly (readonly Addressed[])[] = [patroni ?? [], redis ?? []];
+  const databases: readonly (readonly Addressed[])[] = [postgresServersIn(snapshot), snapshot.redis ?? []];
   const memberOf = ({ address, name }: HaproxyServer) =>
     databases.flatMap(
       (members) => findMemberByAddress(members, address) ?? findMemberByAddress(members, name) ?? [],
     )[0];
   const leaders = [
-    ...[assessments.patroni?.report, ...(assessments.patroni?.others ?? [])].map((report) => report?.leader),
+    ...postgresPrimariesIn(assessments),
     ...[assessments.redis?.report, ...(assessments.redis?.others ?? [])].map((report) => report?.master),
   ];
   return {

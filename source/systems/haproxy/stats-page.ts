@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeConnection } from '../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../kit/failures.ts';
 import { basicAuthorization, openMemberHttpClient } from '../kit/http.ts';

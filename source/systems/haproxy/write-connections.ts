@@ -1,5 +1,4 @@
-import type { MemberAccess } from '../../engine/types.ts';
-import { resolveContainerEndpoint } from '../find/endpoints.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
 import type { RunningMember } from '../kit/connection.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
@@ -21,7 +20,7 @@ export async function connectionsThroughHaproxy(
         Object.entries(servers).some(([name, address]) => names.has(name) || names.has(address.replace(/:\d+$/, ''))),
     );
     if (route?.port == null || postgres === null) return [];
-    const endpoint = withProxySslPolicy(await resolveContainerEndpoint(engine, details, route.port), access, direct);
+    const endpoint = withProxySslPolicy(await engine.endpoint(details, route.port), access, direct);
     return [{ ...access, postgres: { ...postgres, endpoint } }];
   });
   return (await Promise.all(connections)).flat();

@@ -1,7 +1,9 @@
 import { compareByName, isTunnel, type SystemName, withoutHostSuffix } from '../../base/topology.ts';
-import { assignReplicaNames } from '../../engine/replicas.ts';
-import type { ContainerDetails, Credentials, Endpoint, MemberAccess } from '../../engine/types.ts';
+import type { Credentials, MemberAccess } from '../../model/access.ts';
 import type { Report } from '../../model/report.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Endpoint } from '../../platform/platform.ts';
+import { assignReplicaNames } from '../../platform/replicas.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import type { ClientName, ConnectionString } from './console-types.ts';
 
@@ -20,6 +22,16 @@ export type ConnectionStringsBuilder = (
   readonly local: readonly ConnectionString[];
   /** For containers on the stack's network, using service names. */
   readonly inNetwork: readonly ConnectionString[];
+};
+
+/** A proxy's route to some servers, as in its `MemberAccess.configured`. */
+export type ProxyRoute = {
+  /** Which servers pass its health check: the primary (`writes`) or replicas (`reads`); null if both or unknown. */
+  readonly role: 'writes' | 'reads' | null;
+  /** The servers' addresses, by their names in the proxy. */
+  readonly servers: Readonly<Record<string, string>>;
+  /** The port that clients connect to. */
+  readonly port: number | null;
 };
 
 export type MemberAddress = { readonly name: string; readonly host: string; readonly port: number };
@@ -63,7 +75,7 @@ export const toStringLiteral = (text: string): string => JSON.stringify(text);
 export function containerPortOf(route: Endpoint | null, { ports }: ContainerDetails, defaultPort: number): number {
   const endpoint = route?.remote ?? route;
   if (endpoint === null || endpoint.via === 'exec') return defaultPort;
-  if (endpoint.via === 'address') return endpoint.port;
+  if (endpoint.via === 'address' || endpoint.via === 'port-forward') return endpoint.containerPort ?? endpoint.port;
   return ports.find((binding) => binding.hostPort === endpoint.port)?.port ?? defaultPort;
 }
 
@@ -103,9 +115,10 @@ export const networkAddressesOf = (
   });
 
 /** Returns the service name, or the container name if the service is scaled, since its name resolves to any replica. */
-function hostInside({ container, labels }: ContainerDetails, { containers }: ConnectionStringInput): string {
+function hostInside({ container, origin }: ContainerDetails, { containers }: ConnectionStringInput): string {
+  if (origin.dnsName !== undefined) return origin.dnsName;
   const isScaled =
-    labels['com.docker.compose.container-number'] !== undefined &&
+    origin.replicaNumber !== undefined &&
     assignReplicaNames(containers).some(
       (other) => other.container.id === container.id && other.container.replica !== undefined,
     );

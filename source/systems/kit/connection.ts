@@ -1,5 +1,7 @@
 import { StackError } from '../../base/errors.ts';
-import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Endpoint, Platform } from '../../platform/platform.ts';
 import { explainAssumedTlsFailure, noEndpointError, toSocketError } from './failures.ts';
 import { withMemberTimeout } from './timeout.ts';
 
@@ -75,7 +77,7 @@ export type Probe<T> = { query(): Promise<T>; close(): void };
 export type OpenProbe<Result> = (access: MemberAccess, timeoutMs: number) => Probe<Result>;
 
 /** A running member, with the engine and connection needed for further queries such as the doctor's. */
-export type RunningMember = Readonly<{ engine: Engine; access: MemberAccess; details: ContainerDetails }>;
+export type RunningMember = Readonly<{ engine: Platform; access: MemberAccess; details: ContainerDetails }>;
 
 /** `details` is null for a member that is known by its address only. */
 export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details: ContainerDetails | null };

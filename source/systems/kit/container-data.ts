@@ -1,4 +1,4 @@
-import type { ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 
 type Mount = NonNullable<ContainerDetails['mounts']>[number];
 

@@ -1,11 +1,11 @@
 import type { SslMode } from '../../base/ssl-modes.ts';
 import type { TypesBySystem } from '../../base/system-types.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { ComposeFile } from '../../engine/compose/compose-file.ts';
-import type { EngineNetwork } from '../../engine/compose/preflight-network.ts';
-import type { ContainerDetails } from '../../engine/types.ts';
 import type { Report } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { ComposeFile } from '../../platform/docker/compose/compose-file.ts';
+import type { EngineNetwork } from '../../platform/docker/compose/preflight-network.ts';
 
 /** The input of all doctor checks. Facts that could not be read are null or empty, and are listed in `readFailures`. */
 export type DoctorFacts = {
@@ -25,6 +25,8 @@ export type DoctorFacts = {
   readonly lastLogLines: Readonly<Record<string, readonly string[] | null>>;
   /** Connections that do not verify the server; absent if the members are unknown. */
   readonly unverified?: readonly UnverifiedConnection[];
+  /** An orchestrator runs the containers, so the checks of a container engine do not apply. */
+  readonly isOrchestrated?: true;
   readonly readFailures: readonly string[];
 } & MemberFactsBySystem;
 

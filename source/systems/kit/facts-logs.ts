@@ -1,8 +1,10 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
-import { readFramedOutput } from '../../engine/demux.ts';
-import type { ContainerDetails, Engine, LogRange } from '../../engine/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { readFramedOutput } from '../../platform/demux.ts';
+import { createLogRedactor } from '../../platform/docker/compose/log-redactor.ts';
+import type { LogRange, Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
 import type { DoctorFacts } from './doctor-facts.ts';
 import type { ReadFailureCollector } from './read-failures.ts';
 import type { MemberLogSource } from './sessions.ts';
@@ -33,7 +35,7 @@ const hasDied = ({ state, exitCode }: Pick<ContainerDetails['container'], 'state
 
 /** Reads the last log lines of containers that crashed or are in a crash loop, with their secrets redacted. */
 export async function readCrashedContainerLogs(
-  engine: Engine,
+  engine: Platform,
   details: readonly ContainerDetails[],
   now: number,
   readFailures: ReadFailureCollector,
@@ -43,7 +45,7 @@ export async function readCrashedContainerLogs(
 }
 
 export async function readLogTails(
-  engine: Engine,
+  engine: Platform,
   containers: readonly ContainerDetails[],
   readFailures: ReadFailureCollector,
 ): Promise<DoctorFacts['lastLogLines']> {
@@ -61,13 +63,13 @@ export async function readLogText(
   range: LogRange,
   maxBytes = defaultMaxBytes,
 ): Promise<string> {
-  const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(logTimeoutMs));
+  const { stream, framed } = await requireCapability(engine, 'logs')(id, range, AbortSignal.timeout(logTimeoutMs));
   return (framed ? readFramedOutput(stream, maxBytes) : textOf(stream, maxBytes)).catch((cause: unknown) => {
     throw new StackError('closed', 'the log stream ended unexpectedly', { cause });
   });
 }
 
-async function readTail(engine: Engine, details: ContainerDetails): Promise<readonly string[]> {
+async function readTail(engine: Platform, details: ContainerDetails): Promise<readonly string[]> {
   const text = await readLogText({ engine, id: details.container.id }, { tail: tailLineCount });
   const redact = createLogRedactor(details.env);
   return text

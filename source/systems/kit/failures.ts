@@ -41,7 +41,7 @@ export function createProbeError(code: ErrorCode, subject: string, cause?: unkno
 }
 
 export const noEndpointError = (subject: string): StackError =>
-  createProbeError('unreachable.no-endpoint', subject, undefined, 'it has no published port or IP address');
+  createProbeError('unreachable.no-endpoint', subject, undefined, 'it has no published port, address or tunnel');
 
 export const missingPasswordError = (subject: string, cause?: unknown): StackError =>
   new StackError('unauthorized.no-password', `${subject} ${passwordNotFoundText}`, { cause });

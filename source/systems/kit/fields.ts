@@ -28,3 +28,9 @@ export function timeOrNull(value: unknown): number | null {
   const at = typeof value === 'string' ? Date.parse(value) : Number.NaN;
   return Number.isNaN(at) ? null : at;
 }
+
+/** Removes the properties that are null or undefined. */
+export const definedIn = <T extends object>(values: T) =>
+  Object.fromEntries(Object.entries(values).filter(([, value]) => value != null)) as {
+    readonly [Key in keyof T]?: NonNullable<T[Key]>;
+  };

@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { WriteOutcome } from './drills/ledger-store.ts';
 
 /** `before` is the value that the write replaced, or null if none. `forbidden`: the user lacks write permission. */

@@ -1,6 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
-import type { Endpoint, TlsSetting } from '../../engine/types.ts';
+import type { TlsSetting } from '../../model/access.ts';
+import type { Endpoint } from '../../platform/platform.ts';
 import { createProbeError, errorMessageOf, toTlsVerificationError } from './failures.ts';
 import { memberTlsOptions } from './tls.ts';
 
@@ -107,6 +108,7 @@ async function readJson(incoming: IncomingMessage, subject: string): Promise<Htt
 
 function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextResponse> {
   const status = incoming.statusCode ?? 0;
+  const endsOnlyByClosing = (incoming.headers['content-length'] ?? incoming.headers['transfer-encoding']) === undefined;
   return new Promise((resolve, reject) => {
     let text = '';
     incoming.setEncoding('utf8');
@@ -114,14 +116,25 @@ function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextR
       text += chunk;
       if (text.length > maxBytes)
         incoming.destroy(createProbeError('garbage.too-large', subject, undefined, 'more than 1 MiB'));
+      // Patroni sends no length, and containerd passes the end of a forwarded connection on a second late.
+      else if (endsOnlyByClosing && isWholeJson(text)) finish();
     });
     incoming.on('error', reject);
-    incoming.on('end', () => {
+    incoming.on('end', finish);
+    function finish(): void {
       if (status === 401) reject(createProbeError('unauthorized', subject, undefined, 'HTTP 401'));
       else if (status === 403) reject(forbiddenError(subject, text));
       else resolve({ status, text });
-    });
+    }
   });
+}
+
+function isWholeJson(text: string): boolean {
+  try {
+    return /[}\]]$/.test(text) && JSON.parse(text) !== null;
+  } catch {
+    return false;
+  }
 }
 
 /** Hints for the two causes of HTTP 403 in Patroni. Neither is a wrong password (patroni/api.py, check_access). */

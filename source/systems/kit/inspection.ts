@@ -1,11 +1,13 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { DeclaredLogin } from '../../engine/project-file.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
+import type { DeclaredLogin } from '../../config/project-file.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { ReportsBySystem } from '../../model/by-system.ts';
 import type { EntryPointRow, LimitRow } from '../../model/evidence.ts';
 import type { ReasonCode } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { ExaminedMember } from './connection.ts';
 import type { ReadFailureCollector } from './read-failures.ts';
 
@@ -13,13 +15,15 @@ import type { ReadFailureCollector } from './read-failures.ts';
 export type SystemInspection = {
   inspect?(context: InspectionContext): Promise<SystemFindings>;
   /** Returns the directory in the container whose disk must not fill up; null if it is unknown. */
-  dataDirectory?(engine: Engine, details: ContainerDetails): Promise<string | null>;
+  dataDirectory?(engine: Platform, details: ContainerDetails): Promise<string | null>;
   /** Returns what a leader holds that a failover could lose; null if that is not known right now. Pure. */
   inventory?(snapshot: Snapshot, leader: string): Inventory | null;
   /** @throws StackError */
   readSettings?(leader: MemberAccess, snapshot: Snapshot): Promise<LeaderSettings>;
   /** Returns the steps that should end by themselves, by the code of the reason that is shown meanwhile. Pure. */
   steps?(snapshot: Snapshot): Partial<Record<ReasonCode, TransitionalStep>>;
+  /** Connects to a member, or to a proxy in front of it, as a client would. @throws StackError */
+  probeAsClient?(access: MemberAccess, purpose: EntryPoint['purpose']): Promise<ProbeOutcome>;
   /** Adds a cause and a fix to an error. The first match wins, and an error without a match counts all the same. */
   readonly knownErrors?: readonly KnownError[];
   readonly log: LogRules;
@@ -27,7 +31,7 @@ export type SystemInspection = {
 
 /** The state has the results of polling only, without earlier evidence. */
 export type InspectionContext = StackState & {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly access: readonly MemberAccess[];
   /** The stack's containers, including those of its applications. */
   readonly containers: readonly ContainerDetails[];
@@ -36,6 +40,8 @@ export type InspectionContext = StackState & {
   /** The system's members that responded to the last poll, even if with an error. */
   readonly members: readonly ExaminedMember[];
   readonly clustersOf: <Name extends SystemName>(system: Name) => readonly ReportsBySystem[Name][];
+  /** The inspections of the stack's systems. */
+  readonly inspections: ReadonlyMap<SystemName, SystemInspection>;
   /** Whether polling has already found a problem with a member, so that probing it would only add to its log. */
   readonly hasKnownProblem: (system: SystemName, member: string) => boolean;
   /** Whether to look for failover obstacles. It is false for a while after none was found. */
@@ -51,7 +57,7 @@ export type SystemFindings = {
 
 export type EntryPoint = Pick<EntryPointRow, 'member' | 'name' | 'login' | 'purpose'> & {
   /** For a proxy: the system behind it. */
-  readonly backend?: SystemName;
+  readonly backend?: SystemName | undefined;
   /** Connects as a client would. @throws StackError with the error that a client would get */
   probe(): Promise<ProbeOutcome>;
 };

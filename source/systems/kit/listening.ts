@@ -1,5 +1,6 @@
 import { findMemberByAddress } from '../../base/members.ts';
-import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import { containerPortOf } from './connection-strings.ts';
 
 /** A member and one of its ports, as seen from inside the stack's network. */

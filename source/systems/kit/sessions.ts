@@ -1,6 +1,7 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { Snapshot, StrandedClient } from '../../model/snapshot.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { OpenProbe } from './connection.ts';
 
 export type Session = {
@@ -55,7 +56,7 @@ export type ClientRuntime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
 export type RuntimeSpecificRemedy = ClientRemedy & { readonly runtimes?: readonly ClientRuntime[] };
 
 /** Access to a member's log. `id` is the id of its container. */
-export type MemberLogSource = { readonly engine: Pick<Engine, 'logs'>; readonly id: string };
+export type MemberLogSource = { readonly engine: Pick<Platform, 'logs'>; readonly id: string };
 
 /** Queries about a system's clients. Unsupported ones are omitted. All of them can throw StackError. */
 export type ClientQueries = {

@@ -1,6 +1,6 @@
-import { startCountdown } from '../../base/countdown.ts';
 import { StackError } from '../../base/errors.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
+import { startCountdown } from '../../base/wait.ts';
 
 /**
  * Waits for `work`. Rejects with a `timeout` error after `timeoutMs` (longer on an overloaded machine), or a `closed` error

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import tls, { type ConnectionOptions, type PeerCertificate, type SecureContext } from 'node:tls';
-import type { ClientCertificate, Endpoint, SslPolicy, TlsSetting } from '../../engine/types.ts';
+import type { ClientCertificate, TlsSetting } from '../../model/access.ts';
+import type { Endpoint, SslPolicy } from '../../platform/platform.ts';
 
 /**
  * Options for every TLS connection to a member. Node aborts a handshake that fails verification before it sends any

@@ -1,8 +1,10 @@
+import type { RunSubprocess } from '../../base/run.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { ComposeProject, RunCompose } from '../../engine/compose/compose.ts';
-import type { RunSubprocess } from '../../engine/run.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { StackState } from '../../model/view.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { ComposeProject, RunCompose } from '../../platform/docker/compose/compose.ts';
+import type { Platform, UserCapability } from '../../platform/platform.ts';
 
 /** The target of an action: a container, a member and its container, a cluster (no container), or the whole stack. */
 export type ActionTarget = {
@@ -85,6 +87,8 @@ export type Action = {
   /** Whether the action accepts several selected targets at once. */
   readonly acceptsMultiple: boolean;
   readonly prompt: ActionPrompt | null;
+  /** The action is not offered on a platform without this capability. */
+  readonly needs?: UserCapability;
   /** For a profile action, the services of the profile. */
   readonly services?: readonly string[];
   /** Returns why the action is unavailable, or null if it is available. Must be cheap and pure. */
@@ -112,7 +116,7 @@ export type ContainerUndo = { readonly op: 'start' | 'end'; readonly container: 
 
 /** The services that actions use to read and change the stack. Connections are opened on first use. */
 export type ActionDependencies = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   readonly env: NodeJS.ProcessEnv;
   /** Name of the selected Compose project or stack. */
   readonly project: string;

@@ -1,9 +1,8 @@
-import type { ChangeEvent, EventInput, Fact } from '../../base/events.ts';
+import type { ChangeEvent, EventInput } from '../../base/events.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
-import { maxOrNull } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
-import type { FactInterpretation } from '../system.ts';
+import { eventFactFields, pairRowsByName } from '../kit/changes.ts';
+import { primaryChanges, streamingChanges } from '../postgres/index.ts';
 import { isSyncRole } from './rows.ts';
 import type { PatroniHistoryEntry, PatroniReport } from './types.ts';
 
@@ -17,26 +16,10 @@ export const maintenanceModeEvent = (isOn: boolean) =>
 
 /** Lists the changes between two reports: leader, writability, sync standbys, maintenance mode and streaming. */
 export function patroniChanges(old: PatroniReport, now: PatroniReport): ChangeEvent[] {
-  const changes: ChangeEvent[] = [];
+  const changes = primaryChanges('patroni', old, now);
   const add = (code: `patroni.${string}`, level: ChangeEvent['level'], text: string, more: Partial<ChangeEvent>) =>
     changes.push({ source: 'patroni', subject: null, level, code, text, ...more });
-  const { leader, writable } = now;
-  if (old.leader !== leader && leader === null)
-    add('patroni.leader-lost', 'bad', 'no leader', eventFactFields('patroni.leader', null));
-  else if (old.leader !== leader) {
-    // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
-    const oldTimeline = old.timeline ?? maxOrNull(old.members.map((row) => row.timeline));
-    const timeline = now.timeline === null ? [] : [{ topic: 'patroni.timeline', value: `${now.timeline}` }];
-    const text = `${leader} became leader · timeline ${formatTransition(oldTimeline, now.timeline)}`;
-    const facts = eventFactFields('patroni.leader', leader, ...timeline);
-    add('patroni.leader-changed', 'info', text, { subject: leader, ...facts });
-  }
-  if (writable !== null && writable !== old.writable) {
-    const writes = eventFactFields('patroni.writable', writable ? 'yes' : 'no');
-    if (writable)
-      add('patroni.writable', 'good', `${leader ?? 'the primary'} is writable`, { subject: leader, ...writes });
-    else add('patroni.not-writable', 'bad', 'not writable', writes);
-  }
+  const { leader } = now;
   const syncOf = (report: PatroniReport) => report.members.filter((row) => isSyncRole(row.role)).map((row) => row.name);
   const [oldSync, newSync] = [formatList(syncOf(old)), formatList(syncOf(now))];
   if (oldSync !== newSync && leader !== null) {
@@ -47,20 +30,12 @@ export function patroniChanges(old: PatroniReport, now: PatroniReport): ChangeEv
   if (old.paused !== now.paused)
     changes.push({ source: 'patroni', subject: null, ...maintenanceModeEvent(now.paused) });
   for (const { was, is } of pairRowsByName(old.members, now.members)) {
-    const { name: subject, state } = is;
-    if (state === 'streaming' && was.state !== state)
-      add('patroni.streaming', 'good', `${subject} is streaming`, { subject });
-    if (was.state === 'streaming' && was.state !== state && is.reading === 'ok' && subject !== leader)
-      add('patroni.not-streaming', 'warning', `${subject} is not streaming (${state ?? 'unknown'})`, { subject });
+    const { name: subject } = is;
+    changes.push(...streamingChanges('patroni', was, is, leader));
     if (is.pendingRestart && !was.pendingRestart)
       add('patroni.restart-pending', 'info', `${subject} requires a restart`, { subject });
   }
   return changes;
-}
-
-export function interpretPatroniFact({ topic, value }: Fact): FactInterpretation {
-  if (topic === 'patroni.writable') return { acceptsWrites: value === 'yes' };
-  return { elected: topic === 'patroni.leader' && value !== null };
 }
 
 /** The uninformative reason that Patroni records for nearly every timeline change. */

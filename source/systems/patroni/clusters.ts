@@ -1,11 +1,14 @@
 import type { Snapshot } from '../../model/snapshot.ts';
-import { splitEtcdClusters } from '../etcd/clusters.ts';
 import { type Cluster, dropOtherClustersHeartbeat } from '../kit/clusters.ts';
 
 type PatroniSnapshotRow = NonNullable<Snapshot['patroni']>[number];
 
 /** Groups members into clusters by reported or configured scope and Citus group. The first cluster gets those with no scope. */
-export function splitPatroniClusters(snapshot: Snapshot): readonly Cluster[] {
+export function splitPatroniClusters(
+  snapshot: Snapshot,
+  clustersOf: (system: 'etcd') => readonly Cluster[],
+): readonly Cluster[] {
+  const stores = clustersOf('etcd');
   const nodes = snapshot.patroni ?? [];
   const clusterOf = ({ cluster, reading }: PatroniSnapshotRow): string | null => {
     const scope = reading.value?.scope;
@@ -16,17 +19,20 @@ export function splitPatroniClusters(snapshot: Snapshot): readonly Cluster[] {
   const unknown = groups.get(null) ?? [];
   groups.delete(null);
   const sorted = [...groups].toSorted(([a], [b]) => ((a ?? '') < (b ?? '') ? -1 : 1));
-  if (sorted.length < 2) return [{ name: sorted[0]?.[0] ?? '', snapshot: keepOwnEtcdCluster(snapshot, nodes) }];
+  if (sorted.length < 2) return [{ name: sorted[0]?.[0] ?? '', snapshot: keepOwnEtcdCluster(snapshot, nodes, stores) }];
   return sorted.map(([name, members], index) => {
     const patroni = index === 0 ? nodes.filter((node) => members.includes(node) || unknown.includes(node)) : members;
     const own = { ...snapshot, patroni, ...dropOtherClustersHeartbeat(snapshot, 'patroni', patroni) };
-    return { name: name ?? '', snapshot: keepOwnEtcdCluster(own, patroni) };
+    return { name: name ?? '', snapshot: keepOwnEtcdCluster(own, patroni, stores) };
   });
 }
 
 /** If there are several etcd clusters, keeps only the one named in Patroni's configuration. */
-function keepOwnEtcdCluster(snapshot: Snapshot, members: readonly PatroniSnapshotRow[]): Snapshot {
-  const stores = splitEtcdClusters(snapshot);
+function keepOwnEtcdCluster(
+  snapshot: Snapshot,
+  members: readonly PatroniSnapshotRow[],
+  stores: readonly Cluster[],
+): Snapshot {
   if (stores.length < 2) return snapshot;
   const named = members.flatMap(({ keptBy = [] }) => keptBy);
   const store = stores.find(({ snapshot: { etcd } }) => etcd?.some(({ name }) => named.includes(name))) ?? stores[0];

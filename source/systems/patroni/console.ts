@@ -1,8 +1,10 @@
 import { posix } from 'node:path';
-import type { ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import { extractCommands } from '../find/command.ts';
 import { buildCommandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
-import { libpqEnv } from '../postgres/console.ts';
+import { loadPostgresConsole } from '../postgres/index.ts';
+
+const { libpqEnv } = await loadPostgresConsole();
 
 /** Runs `patronictl list`, then opens a shell with the environment that patronictl and psql need. */
 export const patronictlConsole: SystemConsole = {

@@ -27,6 +27,7 @@ export const patroniDiscovery: DiscoveryRules = {
     return { name, ...(store && { store }) };
   },
   port: 8008,
+  protocol: 'http',
   start: {
     schemes: ['http', 'https', 'postgres', 'postgresql', 'file'],
     async load() {

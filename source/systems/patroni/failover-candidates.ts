@@ -1,7 +1,7 @@
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import type { Reason } from '../../model/report.ts';
-import { parseSyncStandbyNames } from '../postgres/sync-standby-names.ts';
+import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { isCutOffFromDcs, type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
 import type { PatroniReport, PatroniRow } from './types.ts';

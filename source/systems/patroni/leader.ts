@@ -8,8 +8,8 @@ import {
   type MemberWithAvailability,
 } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { parseSyncStandbyNames } from '../postgres/sync-standby-names.ts';
-import type { PostgresProbeResult } from '../postgres/types.ts';
+import type { PostgresProbeResult } from '../postgres/index.ts';
+import { parseSyncStandbyNames } from '../postgres/index.ts';
 import type { PatroniClusterView, PatroniProbeResult } from './types.ts';
 
 type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];
@@ -131,7 +131,7 @@ export type Writability = {
   /** The leader of a standby cluster is not meant to accept writes. */
   readonly isStandby?: true;
   /** Absent if there is nothing to report, or another rule reports it. */
-  readonly problem?: PatroniMemberProblem & { readonly level: 'down' | 'degraded' };
+  readonly problem?: PatroniMemberProblem & { readonly level: 'down' | 'degraded' | 'unknown' };
 };
 
 /** A verdict reason about one member. `text` is worded to follow the member's name. */
@@ -171,9 +171,16 @@ export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNo
   if (presence === 'refusing')
     return unwritable({ code: 'patroni.postgres-refused', text: `${prefix} refuses connections` });
   if (presence === 'pending' || presence === 'late') return { value: null };
-  const cause = leader.postgres.problem?.message ?? 'no answer';
-  return uncertain({ code: 'patroni.postgres-unavailable', text: `${prefix} cannot be queried: ${cause}` });
+  return { value: null, problem: unavailablePostgresProblem(leader, prefix) };
 }
+
+/** A server that paws-top has no route to was never asked, so it may well be healthy. */
+export const unavailablePostgresProblem = ({ postgres: { problem } }: PatroniNode, subject: string) =>
+  ({
+    code: 'patroni.postgres-unavailable',
+    level: problem?.code === 'unreachable.no-endpoint' ? 'unknown' : 'degraded',
+    text: `${subject} cannot be queried: ${sanitizeLine(problem?.message ?? 'no answer')}`,
+  }) as const;
 
 /**
  * A commit waits for as many sync standbys as the live `synchronous_standby_names` requires, unless

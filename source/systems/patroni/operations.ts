@@ -1,28 +1,35 @@
 import { formatDuration } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
-import { psqlConsole } from '../postgres/console.ts';
-import { backupAction, selectLeaderAsDumpSource } from './actions/backup.ts';
+import { loadPostgresOperations } from '../postgres/index.ts';
 import { editPatroniSettingAction } from './actions/edit-setting.ts';
-import { endPostgresSessionAction } from './actions/end-session.ts';
 import { maintenanceModeActions } from './actions/maintenance-mode.ts';
 import { reinitialiseReplicaAction } from './actions/reinitialise.ts';
 import { patroniRestartActions } from './actions/restart.ts';
-import { createRestoreAction, restoreAction, scanRestorableDump } from './actions/restore.ts';
 import { patroniSwitchoverAction } from './actions/switchover-action.ts';
-import { postgresConnectionStrings } from './connections.ts';
 import { patronictlConsole } from './console.ts';
 import { patroniRestartRequirements } from './dcs/etcd/stored-state.ts';
 import { describeReplicaImpact, isReplicationRestored, patroniLeadership } from './leadership.ts';
 import { effectivePatroniSettings } from './probes/settings.ts';
 import { patroniScaleDown } from './scale-down.ts';
 
+const { createPostgresOperations } = await loadPostgresOperations();
+const postgres = createPostgresOperations(
+  { name: 'patroni', title: 'Patroni', leaderRole: 'leader' },
+  isReplicationRestored,
+);
+
 const formatLeaseTtl = (state: Parameters<typeof effectivePatroniSettings>[0]): string =>
   formatDuration(effectivePatroniSettings(state).ttlMs);
 
 export const patroniOperations: SystemOperations = {
   actions: {
-    above: [...patroniRestartActions, endPostgresSessionAction, reinitialiseReplicaAction, patroniSwitchoverAction],
-    below: [editPatroniSettingAction, ...maintenanceModeActions, backupAction, restoreAction],
+    above: [...patroniRestartActions, postgres.endSession, reinitialiseReplicaAction, patroniSwitchoverAction],
+    below: [
+      editPatroniSettingAction,
+      ...maintenanceModeActions,
+      postgres.backup,
+      postgres.operations.dump.restore(false),
+    ],
   },
   describeImpact: describeReplicaImpact,
   describeOutage: (remaining, { isTemporary }) =>
@@ -39,9 +46,6 @@ export const patroniOperations: SystemOperations = {
   leadership: patroniLeadership,
   scaleDown: patroniScaleDown,
   coldStartRequirements: patroniRestartRequirements,
-  isStable: isReplicationRestored,
-  dump: { selectSource: selectLeaderAsDumpSource, check: scanRestorableDump, restore: createRestoreAction },
-  console: psqlConsole,
+  ...postgres.operations,
   clusterConsole: patronictlConsole,
-  connections: postgresConnectionStrings,
 };

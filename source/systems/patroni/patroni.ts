@@ -1,3 +1,4 @@
+import { requireCapability } from '../../platform/platform.ts';
 import {
   currentValueOf,
   type HasNumericField,
@@ -9,9 +10,16 @@ import {
   rowMetric,
 } from '../kit/metrics.ts';
 import type { PatroniConfigUndo } from '../kit/types.ts';
-import type { PostgresProbeResult } from '../postgres/types.ts';
+import type { PostgresProbeResult } from '../postgres/index.ts';
+import {
+  interpretPrimaryFact,
+  loadPostgresCrash,
+  loadPostgresProbe,
+  postgresUndoSteps,
+  postgresWriteSupport,
+} from '../postgres/index.ts';
 import type { System } from '../system.ts';
-import { interpretPatroniFact, patroniChanges, patroniPastEvents } from './changes.ts';
+import { patroniChanges, patroniPastEvents } from './changes.ts';
 import { splitPatroniClusters } from './clusters.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniFacts } from './doctor/examine.ts';
@@ -65,7 +73,7 @@ export const patroni: System<Patroni> = {
   canLose: ({ canLose }) => canLose,
   leader: ({ leader }) => leader,
   changes: patroniChanges,
-  interpretFact: interpretPatroniFact,
+  interpretFact: interpretPrimaryFact,
   pastEvents: patroniPastEvents,
   status: async () => (await import('./status.ts')).patroniStatusTable,
   metrics: patroniMetrics,
@@ -73,9 +81,9 @@ export const patroni: System<Patroni> = {
   peerReports: patroniPeerReports,
   probes: {
     patroni: async () => (await import('./probes/probe.ts')).openPatroniProbe,
-    postgres: async () => (await import('../postgres/probes/probe.ts')).openPostgresProbe,
+    postgres: async () => (await loadPostgresProbe()).openPostgresProbe,
   },
-  clients: async () => (await import('./clients.ts')).postgresClientQueries,
+  clients: async () => (await import('./clients.ts')).patroniClientQueries,
   hasLeaderChanged: (snapshot) => (snapshot.patroni ?? []).some(({ reading }) => (reading.value?.timeline ?? 1) > 1),
   subscribe: async (emit, onWatchEnded) =>
     (await import('./dcs/etcd/maintain-key-watches.ts')).maintainPatroniKeyWatches(emit, onWatchEnded),
@@ -83,15 +91,7 @@ export const patroni: System<Patroni> = {
     (await import('./dcs/watch-failover.ts')).watchFailover(connections, emit),
   // Each member caches the etcd keys, so its reports can lag (patroni/dcs/etcd3.py, KVCache).
   reportingDelay: { ms: 2_000 },
-  writes: {
-    role: 'writable primary',
-    writerName: 'Patroni and PostgreSQL',
-    ledger: async () => (await import('../postgres/drills/ledger.ts')).openPostgresLedgerStore,
-    targetMs: 60_000,
-    loss: 'none',
-    heartbeat: async () => (await import('../postgres/heartbeat.ts')).openPostgresHeartbeat,
-    testWrite: async () => (await import('../postgres/heartbeat.ts')).openPostgresWriteTest,
-  },
+  writes: { ...postgresWriteSupport('patroni'), writerName: 'Patroni and PostgreSQL' },
   operations: async () => (await import('./operations.ts')).patroniOperations,
   inspection: async () => (await import('./inspection/inspection.ts')).patroniInspection,
   doctor: async () => (await import('./doctor/examine.ts')).patroniDoctor,
@@ -101,7 +101,7 @@ export const patroni: System<Patroni> = {
       timestampClock: 'engine',
       undo: async ({ containerId, name }) => [{ op: 'start', container: containerId, name }], // the container may exit with Postgres
       run: async (target, { engine }) => ({
-        at: await (await import('../postgres/drills/crash.ts')).crashPostgres(engine.control, target),
+        at: await (await loadPostgresCrash()).crashPostgres(requireCapability(engine, 'control'), target),
       }),
     },
     'patroni-switchover': {
@@ -122,6 +122,6 @@ export const patroni: System<Patroni> = {
   },
   cleanUp: async (undo: PatroniConfigUndo, connections) =>
     (await import('./actions/sync.ts')).undoPatroniConfigChange(undo, connections),
-  undo: { restore: async () => (await import('./actions/restore-undo.ts')).cleanUpInterruptedRestore },
+  undo: postgresUndoSteps,
   drills: async () => (await import('./drills/drills.ts')).patroniDrills,
 };

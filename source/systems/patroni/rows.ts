@@ -1,8 +1,10 @@
 import { readingAgeMs } from '../../base/reading.ts';
 import { commonRowFields, isKnownDown, rowErrorFields } from '../../model/presence.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 import { isOlderVersion } from '../kit/version.ts';
-import { findPatroniNode, type PatroniClusterRow, type PatroniNode } from './leader.ts';
-import type { PatroniReport, PatroniRow } from './types.ts';
+import { findPostgresClientProblems } from '../postgres/index.ts';
+import { findPatroniNode, type PatroniClusterRow, type PatroniMemberProblem, type PatroniNode } from './leader.ts';
+import type { PatroniReport, PatroniRow, PatroniSettings } from './types.ts';
 
 /** Builds a member's report row from its own status, the cluster view and the leader's status. */
 export function buildPatroniRow(
@@ -110,3 +112,18 @@ const streamOf = <Stream extends { readonly name: string; readonly address: stri
   node: PatroniNode,
   streams: readonly Stream[],
 ): Stream | undefined => streams.find(({ name, address }) => findPatroniNode([node], name, address) === node);
+
+export function clientProblemsOf(
+  { database: { status } }: PatroniNode,
+  settings: PatroniSettings | null,
+  { clients }: Snapshot,
+): readonly PatroniMemberProblem[] {
+  if (status === null) return [];
+  const problems = findPostgresClientProblems(
+    status,
+    settings?.slots ?? [],
+    clients,
+    'patronictl edit-config --pg max_connections=…',
+  );
+  return problems.map((problem) => ({ ...problem, code: `patroni.${problem.code}` }));
+}

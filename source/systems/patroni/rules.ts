@@ -11,7 +11,6 @@ import {
 import { isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Reason } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { findPostgresClientProblems } from './client-problems.ts';
 import { assessDcs, type DcsAssessment } from './dcs/assess.ts';
 import {
   failoverLagReasons,
@@ -28,9 +27,10 @@ import {
   patroniNodesOf,
   reportsPrimary,
   responsiveNodesOf,
+  unavailablePostgresProblem,
   type Writability,
 } from './leader.ts';
-import { buildPatroniRow, isStreamDropped, isStreaming, sendLagOf } from './rows.ts';
+import { buildPatroniRow, clientProblemsOf, isStreamDropped, isStreaming, sendLagOf } from './rows.ts';
 import { missingSyncStandbyReasons, syncModeOf } from './sync-mode.ts';
 import type { PatroniReport, PatroniRow } from './types.ts';
 
@@ -114,15 +114,16 @@ export function assessPatroni(
     }),
     ...nodes.flatMap((node, index) => {
       const problem = findReplicaProblem(node, members[index], leader, report.timeline);
-      return problem === null ? [] : problemReason(node.name, members[index]?.role ?? null, 'degraded', problem);
+      const role = members[index]?.role ?? null;
+      return problem === null ? [] : problemReason(node.name, role, problem.level ?? 'degraded', problem);
     }),
     ...promotionReasons(nodes, members, leader, dcsLost),
     ...(isLeaderUp && syncMode === 'off' ? failoverLagReasons(nodes, members, leader, maximumLagBytes) : []),
-    ...nodes.flatMap(({ name, database: { status } }, index) => {
-      const problems =
-        status === null ? [] : findPostgresClientProblems(status, settings?.slots ?? [], snapshot.clients);
-      return problems.map((problem) => problemReason(name, members[index]?.role ?? null, 'degraded', problem));
-    }),
+    ...nodes.flatMap((node, index) =>
+      clientProblemsOf(node, settings, snapshot).map((problem) =>
+        problemReason(node.name, members[index]?.role ?? null, 'degraded', problem),
+      ),
+    ),
   ];
   return { report: { ...report, verdict: worstLevelOf(reasons) }, reasons };
 }
@@ -265,7 +266,7 @@ function findReplicaProblem(
   row: PatroniRow | undefined,
   leader: PatroniNode | null,
   timeline: number | null,
-): PatroniMemberProblem | null {
+): (PatroniMemberProblem & { readonly level?: Level }) | null {
   const status = node.presence === 'current' ? node.status : null;
   if (status === null || row === undefined || node === leader) return null;
   // Without a leader there is no source to stream from, and that is already reported.
@@ -292,7 +293,5 @@ function findReplicaProblem(
     return { code: 'patroni.replica-lagging', text: `has a replay lag of ${formatBytes(row.lagBytes)}` };
   if (node.database.presence === 'refusing')
     return { code: 'patroni.postgres-refused', text: 'answers, but its Postgres refuses connections' };
-  if (node.database.presence !== 'silent') return null;
-  const cause = sanitizeLine(node.postgres.problem?.message ?? 'no answer');
-  return { code: 'patroni.postgres-unavailable', text: `answers, but its Postgres cannot be queried: ${cause}` };
+  return node.database.presence === 'silent' ? unavailablePostgresProblem(node, 'answers, but its Postgres') : null;
 }

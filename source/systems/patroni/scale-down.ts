@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { compareByName } from '../../base/topology.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import {
   type PlannedSwitchover,
   type PreparedSwitchover,

@@ -1,6 +1,6 @@
 import { createReason } from '../../model/member-reasons.ts';
 import type { Reason } from '../../model/report.ts';
-import { parseSyncStandbyNames } from '../postgres/sync-standby-names.ts';
+import { parseSyncStandbyNames } from '../postgres/index.ts';
 import type { PatroniClusterRow, PatroniNode } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
 import type { PatroniProbeResult, PatroniReport, PatroniRow } from './types.ts';

@@ -1,8 +1,10 @@
 import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
 import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import type { ClientQueries, Session } from '../kit/sessions.ts';
-import { classifyPostgresError, openPostgresClient } from '../postgres/client.ts';
+import { loadPostgresClient } from '../postgres/index.ts';
 import { adminConsoleDatabase } from './parse-status.ts';
+
+const { classifyPostgresError, openPostgresClient } = await loadPostgresClient();
 
 export const pgbouncerClientQueries: ClientQueries = {
   sessions({ member, endpoint, credentials }, timeoutMs) {

@@ -1,11 +1,14 @@
 import { StackError } from '../../base/errors.ts';
-import type { Endpoint, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { Endpoint } from '../../platform/platform.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeConnection } from '../kit/connection.ts';
 import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
-import { classifyPostgresError, openPostgresClient } from '../postgres/client.ts';
+import { loadPostgresClient } from '../postgres/index.ts';
 import { adminConsoleDatabase, type PgbouncerStatus, parsePgbouncerStatus } from './parse-status.ts';
+
+const { classifyPostgresError, openPostgresClient } = await loadPostgresClient();
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */
 export type AdminConsole = ProbeConnection & {

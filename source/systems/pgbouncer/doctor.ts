@@ -1,6 +1,7 @@
 import { formatDuration, plural } from '../../base/format.ts';
 import type { DoctorCheck } from '../kit/check.ts';
 import { inspectionCheck, probeResultsOf } from '../kit/facts-state.ts';
+import { postgresServersIn } from '../postgres/index.ts';
 import type { SystemDoctor } from '../system.ts';
 
 const docs = 'https://www.pgbouncer.org/config.html';
@@ -20,8 +21,8 @@ const checks: readonly DoctorCheck[] = [
     fix: 'Lower default_pool_size or set max_db_connections, or raise max_connections.',
     source: `${docs}#default_pool_size`,
     find(facts) {
-      const members = facts.stackState?.report.patroni?.members ?? [];
-      const [maxConnections] = members.flatMap(({ postgres }) => postgres.maxConnections ?? []);
+      const servers = facts.stackState === null ? [] : postgresServersIn(facts.stackState.snapshot);
+      const [maxConnections] = servers.flatMap(({ reading }) => reading.value?.maxConnections ?? []);
       if (maxConnections === undefined) return [];
       return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, status: { databases, pools } }) => {
         const sizeOf = (database: string) => databases.find(({ name }) => name === database)?.poolSize ?? 0;
@@ -41,7 +42,8 @@ const checks: readonly DoctorCheck[] = [
     fix: 'Set server_connect_timeout = 3 and server_login_retry = 1 in pgbouncer.ini, then run RELOAD.',
     source: `${docs}#server_connect_timeout; tested with PgBouncer 1.24 in front of HAProxy 3.0`,
     find(facts) {
-      if (!facts.stackState?.snapshot.patroni?.length) return [];
+      const { patroni, postgres } = facts.stackState?.report ?? {};
+      if (patroni == null && !postgres?.hasAutomaticFailover) return [];
       return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, status: { reconnect } }) => {
         if (reconnect === undefined) return [];
         // A value of 0 disables the timeout (src/janitor.c, pool_server_maint).

@@ -10,19 +10,14 @@ import {
   type SystemInspection,
 } from '../kit/inspection.ts';
 import { clientPortOf } from '../kit/listening.ts';
-import { knownPostgresErrors, probeAsClient } from '../postgres/inspection/client-probe.ts';
-import {
-  applicationLoginsTo,
-  distinctLogins,
-  formatLogin,
-  type Login,
-  maxLogins,
-  postgresPortsOf,
-} from '../postgres/inspection/logins.ts';
+import { type Login, loadPostgresClientProbe, loadPostgresLogins, postgresSystemNames } from '../postgres/index.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { findPlaintextLogins } from './logins.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
+
+const { knownPostgresErrors, probeAsClient } = await loadPostgresClientProbe();
+const { applicationLoginsTo, distinctLogins, formatLogin, maxLogins, postgresPortsOf } = await loadPostgresLogins();
 
 const raiseClientLimit =
   'Find the clients that stay connected (SHOW CLIENTS), or raise max_client_conn and run RELOAD.';
@@ -108,7 +103,10 @@ async function entryPointsOf(
   ).slice(0, maxLogins);
   const entryPoint = (database: string, login: Login | null, probe: EntryPoint['probe']): EntryPoint => ({
     ...{ member, name: `database ${database}`, login: login && formatLogin(login) },
-    ...{ purpose: login?.wants ?? 'writes', backend: 'patroni' },
+    ...{
+      purpose: login?.wants ?? 'writes',
+      backend: postgresSystemNames.find((name) => context.snapshot[name]?.length),
+    },
     probe,
   });
   const isSessionPoolFull = ({ role, database }: Login): boolean =>

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Credentials } from '../../engine/types.ts';
+import type { Credentials } from '../../model/access.ts';
 import type { MemberConfig } from '../find/config.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import { undoIfStillRunning } from '../kit/actions/rollback.ts';
 import type { SystemUndo } from '../kit/types.ts';
 import { readPgbouncerStatus, withAdminConsole } from './console.ts';

@@ -1,6 +1,7 @@
 import type { ChangeEvent } from '../../base/events.ts';
 import { createChangeEvent, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import { postgresSystemNames } from '../postgres/index.ts';
 import type { System } from '../system.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { pgbouncerPane } from './pane.ts';
@@ -35,7 +36,7 @@ declare module '../../base/system-types.ts' {
 export const pgbouncer: System<Pgbouncer> = {
   title: 'PgBouncer',
   discovery: pgbouncerDiscovery,
-  dependsOn: ['patroni'],
+  dependsOn: postgresSystemNames,
   assess: assessPgbouncer,
   changes: pgbouncerChanges,
   metrics: pgbouncerMetrics,
@@ -44,7 +45,7 @@ export const pgbouncer: System<Pgbouncer> = {
   probes: { pgbouncer: async () => (await import('./console.ts')).openPgbouncerProbe },
   clients: async () => (await import('./clients.ts')).pgbouncerClientQueries,
   writes: {
-    backend: 'patroni',
+    backends: postgresSystemNames,
     connections: async (proxies, direct) =>
       (await import('./pooled-routes.ts')).connectionsThroughPgbouncer(proxies, direct),
     predict: predictPgbouncerDowntime,

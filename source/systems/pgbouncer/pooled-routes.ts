@@ -1,16 +1,18 @@
 import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { Credentials, MemberAccess } from '../../engine/types.ts';
+import type { Credentials, MemberAccess } from '../../model/access.ts';
 import { readMemberConfig } from '../find/config.ts';
 import type { RunningMember } from '../kit/connection.ts';
 import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
-import { classifyPostgresError, openPostgresClient } from '../postgres/client.ts';
+import { loadPostgresClient } from '../postgres/index.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { readPgbouncerStatus } from './console.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { findPlaintextLogins } from './logins.ts';
 import { adminConsoleDatabase } from './parse-status.ts';
+
+const { classifyPostgresError, openPostgresClient } = await loadPostgresClient();
 
 type Postgres = NonNullable<MemberAccess['postgres']>;
 

@@ -1,5 +1,4 @@
 import { findMemberByAddress } from '../../base/members.ts';
-import { predictHaproxyDowntime } from '../haproxy/predict.ts';
 import {
   formatSecondsRange,
   type PredictionInput,
@@ -7,6 +6,7 @@ import {
   sumPredictionSteps,
 } from '../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction } from '../kit/drills/types.ts';
+import { postgresServersIn } from '../postgres/index.ts';
 import type { ReconnectSettings } from './parse-status.ts';
 
 /** PgBouncer's defaults (pgbouncer.org/config.html). */
@@ -18,12 +18,12 @@ const defaults: ReconnectSettings = { connectTimeoutMs: 15_000, loginRetryMs: 15
  */
 export function predictPgbouncerDowntime(input: PredictionInput, direct: DowntimePrediction): DowntimePrediction {
   if (direct.maxMs === 0) return direct;
-  const { pgbouncer, patroni } = input.stackState.snapshot;
-  const statuses = (pgbouncer ?? []).flatMap(({ reading }) => reading.value ?? []);
+  const { snapshot } = input.stackState;
+  const statuses = (snapshot.pgbouncer ?? []).flatMap(({ reading }) => reading.value ?? []);
   const hosts = statuses.flatMap(({ databases }) => databases.map(({ host }) => host));
   const bypassesHaproxy =
-    hosts.length > 0 && hosts.every((host) => host === null || findMemberByAddress(patroni ?? [], host));
-  const upstream = bypassesHaproxy ? direct : predictHaproxyDowntime(input, direct);
+    hosts.length > 0 && hosts.every((host) => host === null || findMemberByAddress(postgresServersIn(snapshot), host));
+  const upstream = bypassesHaproxy ? direct : input.throughProxy('haproxy', direct);
   const settings = statuses.length === 0 ? [defaults] : statuses.map(({ reconnect }) => reconnect ?? defaults);
   const hangMs = Math.max(...settings.map(({ connectTimeoutMs }) => connectTimeoutMs));
   const retryMs = Math.max(...settings.map(({ loginRetryMs }) => loginRetryMs));

@@ -6,6 +6,7 @@ import { createReason, memberProblemReasons } from '../../model/member-reasons.t
 import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
 import type { MemberRowBase, Reason } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import { postgresPrimariesIn, postgresServersIn } from '../postgres/index.ts';
 import type { DependencyAssessments } from '../system.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 
@@ -35,11 +36,10 @@ export function assessPgbouncer(
 ): { readonly report: PgbouncerReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.pgbouncer?.length) return null;
   const nodes = addMemberAvailability(snapshot.pgbouncer, snapshot);
-  const clusters = [assessments.patroni?.report, ...(assessments.patroni?.others ?? [])];
   const reasons = [
     ...memberProblemReasons(nodes, { system: 'pgbouncer', role: () => null, isSystemUnknown: false, canLose: null }),
     ...nodes.flatMap(poolReasons),
-    ...staleLeaderReasons(nodes, snapshot.patroni ?? [], clusters),
+    ...staleLeaderReasons(nodes, postgresServersIn(snapshot), postgresPrimariesIn(assessments)),
   ];
   return { report: { verdict: worstLevelOf(reasons), members: nodes.map((node) => rowOf(node, snapshot)) }, reasons };
 }
@@ -77,15 +77,14 @@ function poolReasons(node: PgbouncerNode): readonly Reason[] {
 }
 
 /**
- * Reports poolers that are connected to Patroni members while no pooler is connected to the leader. Poolers are judged
+ * Reports poolers that are connected to database servers while no pooler is connected to the leader. Poolers are judged
  * together, because a per-node pooler or a read pool may rightly connect only to replicas.
  */
 function staleLeaderReasons(
   nodes: readonly PgbouncerNode[],
-  databases: NonNullable<Snapshot['patroni']>,
-  clusters: readonly ({ readonly leader: string | null } | undefined)[],
+  databases: readonly ProbedMember<unknown>[],
+  leaders: readonly string[],
 ): readonly Reason[] {
-  const leaders = clusters.flatMap((cluster) => cluster?.leader ?? []);
   const open = nodes.flatMap((node) => {
     const to = Object.entries(currentStatusOf(node)?.open ?? {});
     return to.flatMap(([address, count]) => {
@@ -104,10 +103,10 @@ function rowOf(node: PgbouncerNode, snapshot: Snapshot): PgbouncerRow {
   const status = currentStatusOf(node);
   const sum = (field: 'clients' | 'waiting' | 'servers') =>
     status === null ? null : status.pools.reduce((all, pool) => all + pool[field], 0);
-  const patroni = snapshot.patroni ?? [];
+  const servers = postgresServersIn(snapshot);
   const to = Object.keys(status?.open ?? {}).map(
     (address) =>
-      (findMemberByAddress(patroni, address) ?? findMemberByAddress(snapshot.haproxy ?? [], address))?.name ?? address,
+      (findMemberByAddress(servers, address) ?? findMemberByAddress(snapshot.haproxy ?? [], address))?.name ?? address,
   );
   return {
     ...commonRowFields(node, snapshot.at),

@@ -4,8 +4,9 @@ import { connect as connectTls } from 'node:tls';
 import { Client } from 'pg';
 import type { StackError } from '../../base/errors.ts';
 import { requiresTls, type SslMode } from '../../base/ssl-modes.ts';
-import type { Endpoint, MemberAccess, TlsSetting } from '../../engine/types.ts';
+import type { MemberAccess, TlsSetting } from '../../model/access.ts';
 import { passwordNotFoundText } from '../../model/presence.ts';
+import type { Endpoint } from '../../platform/platform.ts';
 import type { ProbeConnection } from '../kit/connection.ts';
 import {
   createProbeError,
@@ -49,7 +50,10 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): Po
 
   async function open(tls: TlsSetting): Promise<Client> {
     const client = newClient(login, await openPostgresSocket(endpoint, tls, trackSocket));
-    client.on('error', () => undefined);
+    // node-postgres refuses all queries after this event, even if the socket is still open.
+    client.on('error', () => {
+      ended = true;
+    });
     client.on('notice', ({ code, message }) => {
       // Filter by code, because the severity is localised. Informational notices have the success code 00000.
       if (code !== '00000') for (const listener of warningListeners) listener(message ?? 'a warning');

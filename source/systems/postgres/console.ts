@@ -1,4 +1,5 @@
-import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import type { SystemConsole } from '../kit/actions/console.ts';
 import { containerPortOf } from '../kit/connection-strings.ts';

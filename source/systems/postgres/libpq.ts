@@ -1,11 +1,18 @@
 /** libpq's sources of connection settings (PostgreSQL manual, "Environment Variables" and the two sections after it). */
+
 import { existsSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { parseSslMode } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { readText } from '../../engine/text-file.ts';
+import type { ConfiguredConnectionSettings } from '../../config/project-file.ts';
+import { parseServers, type StartAddress } from '../../config/start-address.ts';
+import { readText } from '../../config/text-file.ts';
+import type { Credentials } from '../../model/access.ts';
+import { definedIn } from '../kit/fields.ts';
+import type { ServerAddress } from './types.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 /** By libpq's keywords, such as `dbname`. */
@@ -66,4 +73,38 @@ export async function readPasswordFile(path: string | undefined): Promise<Passwo
       wanted.every((value, index) => entry[index] === '*' || plain(entry[index]) === String(value));
     return plain(entries.find(matches)?.[4]) || undefined;
   };
+}
+
+/** Returns the servers that a `postgres://` address names (none for another scheme), and the logins for their cluster. */
+export async function resolveStartLogins(address: StartAddress, env: Env) {
+  const isPostgres = address.scheme.startsWith('postgres');
+  const given = definedIn({ user: address.user, password: address.password, dbname: address.path });
+  // A service names a server of its own, so its password is not meant for the members behind another address.
+  const libpq = await (isPostgres
+    ? resolveLibpqSettings({ ...given, ...address.query }, env)
+    : resolveLibpqSettings({}, { ...env, PGSERVICE: undefined }));
+  const servers = isPostgres ? serversOf(address, libpq) : [];
+  const passwordIn = await readPasswordFile(libpq.passfile);
+  const database = libpq.dbname ?? 'postgres';
+
+  /** All members share their roles, so a password for the first address is valid for each. */
+  function loginTo(server: ServerAddress, superuser?: Credentials): ConfiguredConnectionSettings {
+    const { username, password: configured } = superuser ?? {};
+    const user = libpq.user ?? username ?? 'postgres';
+    const inFile = [server, ...servers].map(({ host, port }) => passwordIn(host, port, database, user)).find(Boolean);
+    const typed = isPostgres ? address.password : null;
+    const password = typed ?? (user === username ? configured : null) ?? libpq.password ?? inFile;
+    const sslmode = libpq.sslmode && parseSslMode(libpq.sslmode, 'sslmode');
+    return definedIn({ user, password, database, sslmode: sslmode || undefined, sslrootcert: libpq.sslrootcert });
+  }
+  return { servers, loginTo };
+}
+
+function serversOf({ servers }: StartAddress, { host = '', port = '' }: LibpqSettings): readonly ServerAddress[] {
+  const named = host.split(',').map((each) => (each.includes(':') ? `[${each}]` : each));
+  const ports = port.split(',').map(Number);
+  return (servers.length > 0 ? servers : parseServers(named.join())).map((server, index) => ({
+    host: server.host,
+    port: server.port ?? ((ports[index] ?? ports[0]) || 5_432),
+  }));
 }

@@ -1,4 +1,9 @@
-/** What a PostgreSQL server reports about itself, unmodified. Sizes are bytes and times are in ms. */
+import type { Level } from '../../base/levels.ts';
+import type { MemberRowBase } from '../../model/report.ts';
+import type { OpenProbe } from '../kit/connection.ts';
+import type { PredictionStep } from '../kit/drills/prediction-steps.ts';
+
+/** What a PostgreSQL server reports about itself, unmodified, and its part of the report. Sizes are bytes and times are in ms. */
 
 /** A PostgreSQL client. Older recordings have no address. */
 export type PostgresClientIdentity = { readonly application: string; readonly address?: string };
@@ -63,4 +68,85 @@ export type PostgresProbeResult = {
     readonly sentLagBytes: number | null;
     readonly replayLagBytes: number | null;
   }[];
+};
+
+/** The status of a server without Patroni, which also has to tell where it stands in its cluster. */
+export type PostgresServerStatus = PostgresProbeResult & {
+  /** Set by initdb, and the same on every physical copy. */
+  readonly systemId: string;
+  readonly timeline: number | null;
+  /** The WAL position that a primary has written, or that a standby has replayed. */
+  readonly lsn: number | null;
+  /** The server that a standby streams from; null if it has no primary_conninfo, absent if the role may not read that. */
+  readonly upstream?: (ServerAddress & { readonly applicationName: string }) | null;
+  readonly isStreaming: boolean;
+  readonly isReplayPaused?: true;
+  /** The login lacks pg_monitor, so the details of replication and of other roles' sessions are hidden. */
+  readonly lacksMonitorRole?: true;
+  readonly manager?: ManagerStatus;
+};
+
+export type ServerAddress = { readonly host: string; readonly port: number };
+
+/** A program that manages a cluster, such as repmgr. Each is one folder, and one line in systems.ts. */
+export type PostgresManager = {
+  readonly name: string;
+  /** Whether it manages a server that has these shared_preload_libraries, or this operator on Kubernetes. */
+  manages(server: { readonly libraries: readonly string[]; readonly operator?: string | undefined }): boolean;
+  /** Opens the probe of what the manager knows about one server. */
+  readonly openProbe: OpenProbe<Omit<ManagerStatus, 'name'>>;
+};
+
+/** A manager's view of one server. It is plain data, so that the verdict and recordings need no manager's code. */
+export type ManagerStatus = {
+  readonly name: string;
+  /** What this server does when its primary fails; null if it waits for an operator, or if that is `unchecked`. */
+  readonly failover: AutomaticFailover | null;
+  /** Why it is unknown whether this server would take over. */
+  readonly unchecked?: string;
+  /** What keeps this server from taking over, although it is meant to. */
+  readonly obstacle?: { readonly text: string; readonly fix: string };
+  /** How to turn a former primary into a standby. */
+  readonly howToRejoin?: string;
+  /** The servers that are registered with the manager. */
+  readonly servers?: readonly ServerAddress[];
+};
+
+export type AutomaticFailover = {
+  /** A promotion needs the majority of this many servers, not counting the primary. */
+  readonly voters: number;
+  /** The steps from the primary's death to the promotion. */
+  readonly steps: readonly PredictionStep[];
+};
+
+export type PostgresRow = MemberRowBase & {
+  /** Null if the server has never answered, or if it was the primary and is down. */
+  readonly role: 'primary' | 'standby' | 'sync_standby' | 'quorum_standby' | null;
+  readonly state: 'running' | 'streaming' | 'not streaming' | null;
+  /** The member or address that a standby streams from. */
+  readonly upstream: string | null;
+  readonly timeline: number | null;
+  /** Replay lag behind the primary. */
+  readonly lagBytes: number | null;
+  readonly tps: number | null;
+  readonly connections: number | null;
+  readonly maxConnections: number | null;
+  readonly sizeBytes: number | null;
+  readonly latencyMs: number | null;
+};
+
+export type PostgresReport = {
+  readonly verdict: Level;
+  /** The primary. */
+  readonly leader: string | null;
+  readonly writable: boolean | null;
+  readonly timeline: number | null;
+  /** The name of the manager, such as `repmgr`; null if there is none. */
+  readonly manager: string | null;
+  /** Whether a standby is set up to take over by itself; null if the manager's settings cannot be read. */
+  readonly hasAutomaticFailover: boolean | null;
+  /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
+  readonly unwrittenMs?: number;
+  readonly canLose: number;
+  readonly members: readonly PostgresRow[];
 };

@@ -1,4 +1,4 @@
-import type { Credentials, MemberAccess } from '../../engine/types.ts';
+import type { Credentials, MemberAccess } from '../../model/access.ts';
 import {
   buildConnectionString,
   type ConnectionStringInput,

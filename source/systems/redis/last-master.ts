@@ -1,6 +1,7 @@
-import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import type { RunSubprocess } from '../../engine/run.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { RunSubprocess } from '../../base/run.ts';
+import { pollUntil } from '../../base/wait.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ComposeService } from '../../platform/docker/compose/compose-file.ts';
 import {
   type ColdStartContext,
   type ColdStartRequirements,
@@ -9,7 +10,6 @@ import {
   type RequiredMembers,
   serviceNamesOfMembers,
 } from '../kit/actions/cold-start.ts';
-import { pollUntil } from '../kit/poll.ts';
 import { openRedisNodes, readReplicationStatus } from './actions/nodes.ts';
 
 export const redisRestartRequirements: ColdStartRequirements = {

@@ -1,5 +1,5 @@
 import { compareByName } from '../../base/topology.ts';
-import type { MemberAccess } from '../../engine/types.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import {
   type PlannedSwitchover,
   redundancyWarnings,

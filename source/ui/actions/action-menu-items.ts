@@ -2,6 +2,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { StackState } from '../../model/view.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import type { Action, ActionScope, ActionTarget } from '../../systems/kit/types.ts';
+import { systemByName } from '../../systems/systems.ts';
 import { fuzzySearch } from '../../text/filter.ts';
 import type { ActionMenuItem, RowTarget } from './action-types.ts';
 
@@ -52,7 +53,11 @@ export function toActionMenuItem(
 ): ActionMenuItem | null {
   const targets = targetsFor(action, subjects, stackState);
   if (targets.length === 0) return null;
-  const changed = ['stack', 'profile'].includes(action.scope) ? undefined : targets.map(({ system }) => system);
+  // Of a system that may be unrelated, only an action on a whole cluster has to know which one is meant.
+  const involved = targets
+    .map(({ system }) => system)
+    .filter((system) => action.scope === 'cluster' || !systemByName(system ?? '')?.mayBeUnrelated);
+  const changed = ['stack', 'profile'].includes(action.scope) ? undefined : involved;
   const blockReason =
     engineUnavailableReason(stackState) ??
     (isClusterIndependent(action) ? null : ambiguousClusterMessage(stackState.report, changed));

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { openSync } from 'node:fs';
 import { setImmediate as tick } from 'node:timers/promises';
 import { ReadStream } from 'node:tty';
+import { withTimeout } from '../../base/wait.ts';
 import type { FramePacer } from '../terminal/frame-pacer.ts';
 
 /** Passed to the code that temporarily controls the terminal. */
@@ -150,7 +151,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
       const { abort, ended } = session;
       abort.abort();
       endEnterWait?.();
-      return Promise.race([ended, new Promise<void>((resolve) => setTimeout(resolve, reclaimTimeoutMs))]);
+      return withTimeout(ended, reclaimTimeoutMs, () => {});
     },
 
     resetNow() {

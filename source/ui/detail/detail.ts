@@ -108,6 +108,7 @@ function tableLines(title: string, table: DetailTable, filter: TextFilter, width
 
 const routeDescriptions = {
   published: 'published port',
+  'port-forward': 'Kubernetes API',
   address: 'container address',
   ssh: 'SSH port forwarding',
   exec: 'container engine (exec)',

@@ -2,6 +2,7 @@ import { formatCount, plural } from '../../base/format.ts';
 import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '../../drills/app/judge.ts';
 import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
+import { appFiguresOf, hasMissedTarget, verdictLabelOf } from '../../drills/report/result-view.ts';
 import type { AppDrillResult, DrillReport, SystemDrillResult } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
@@ -14,10 +15,9 @@ export function drawDrillVerdict(report: DrillReport, columns: number): readonly
   // Remove the results of applications that recovered from the verdict's reason, because they are listed below it.
   const recoveredApps = apps.filter((app) => !isAppFailing(app));
   const why = recoveredApps.reduce((text, app) => text.replace(` ${describeAppResult(app)}`, ''), report.why);
-  const verdictLabel = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();
   const subject = sanitizeText(`${fault} of ${target}`);
   return [
-    [drillVerdictSymbols[verdict], span(` ${verdictLabel}`, 'strong'), span(` · ${subject}`)],
+    [drillVerdictSymbols[verdict], span(` ${verdictLabelOf(verdict)}`, 'strong'), span(` · ${subject}`)],
     ...wrapText(sanitizeText(why, 2_000), columns - 2).map((line) => [span(`  ${line}`)]),
     ...overloadNotes(report).flatMap((text) => hangingIndentSpans([span('▲', 'warning'), span(' ')], text, columns)),
     ...(healed || verdict === 'not-run'
@@ -46,11 +46,14 @@ const factLines = (name: string, facts: readonly Fact[], columns: number): reado
     return hangingIndentSpans([label, mark, span(' ')], text, columns, strong ? 'strong' : 'plain');
   });
 
-const appFact = (app: AppDrillResult): Fact => ({
-  mark: drillVerdictSymbols[appFailures(app).length > 0 ? 'failed' : isAppFailing(app) ? 'inconclusive' : 'passed'],
-  text: `${describeAppResult(app)} ${formatCount(app.failed)} of ${formatCount(app.requests)} requests failed; the slowest took ${formatDrillDuration(app.slowestMs)}.`,
-  strong: isAppFailing(app),
-});
+function appFact(app: AppDrillResult): Fact {
+  const { failed, requests, slowest } = appFiguresOf(app);
+  return {
+    mark: drillVerdictSymbols[appFailures(app).length > 0 ? 'failed' : isAppFailing(app) ? 'inconclusive' : 'passed'],
+    text: `${describeAppResult(app)} ${failed} of ${requests} requests failed; the slowest took ${slowest}.`,
+    strong: isAppFailing(app),
+  };
+}
 
 /** Lists the results of one system, omitting failures that the verdict's reason already mentions. */
 function systemFacts(result: SystemDrillResult, verdictReason: string): readonly Fact[] {
@@ -69,13 +72,12 @@ function systemFacts(result: SystemDrillResult, verdictReason: string): readonly
   ];
 }
 
-function downtimeFact({ outageMs, predicted, asPredicted, targetMs, failures }: SystemDrillResult): Fact {
+function downtimeFact(result: SystemDrillResult): Fact {
+  const { outageMs, predicted, asPredicted, targetMs } = result;
   const expectation = `(expected ${range(predicted)}, target ${formatTimeLimit(targetMs)})`;
   if (outageMs === null) return inconclusiveFact(`downtime (RTO): unknown ${expectation}`);
   const comparison = asPredicted === null ? '' : asPredicted ? ', as predicted' : ', not as predicted';
-  // A deliberate outage that lasts until the fault is healed exceeds the target but is not a failure.
-  const hasFailed = outageMs > targetMs && failures.length > 0;
-  const mark = hasFailed
+  const mark = hasMissedTarget(result, outageMs)
     ? drillVerdictSymbols.failed
     : asPredicted === false
       ? span('▲', 'warning')

@@ -1,4 +1,5 @@
 import { formatCount, plural } from '../../base/format.ts';
+import { formatFaultOffset } from '../../drills/report/result-view.ts';
 import type { DrillProgress, DrillReport, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { drawFrame, frameInnerSize } from '../../text/box.ts';
@@ -138,7 +139,7 @@ function timelineLines(timeline: DrillReport['timeline'], columns: number): read
   return [
     [span('Timeline', 'strong')],
     ...timeline.map(({ atMs, source, text }): Spans => {
-      const time = `${atMs < 0 ? '−' : '+'}${(Math.abs(atMs) / 1000).toFixed(columns >= 70 ? 2 : 1)} s`;
+      const time = `${formatFaultOffset(atMs, columns >= 70 ? 2 : 1)} s`;
       return [
         span(padToWidth(time, 9, 'right'), 'faint'),
         span(`  ${padToWidth(sanitizeText(source), 9)} `, 'faint'),

@@ -10,7 +10,7 @@ import { blockedIntentReason } from '../history/state-history.ts';
 import { activeFilterText, emptyLayout, type Layer, type ScreenLayout } from '../layers.ts';
 import { minTerminalSize } from '../overview/layout.ts';
 import { drawOverview } from '../overview/overview.ts';
-import { panesInStack } from '../overview/panes.ts';
+import { isBindingUnsupported, panesInStack } from '../overview/panes.ts';
 import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
 import { activityIndicators, pendingQuitMessage } from './activity-header.ts';
 import { drawFooter } from './footer.ts';
@@ -80,7 +80,7 @@ function footerOf(model: ScreenModel): string {
     !(ended && intent.ui === 'action-stop') &&
     !(!canChoose && scope === 'dialog' && intent.ui === 'move');
   const offered = (binding: KeyBinding) => {
-    if (!enabled(binding)) return null;
+    if (!enabled(binding) || isBindingUnsupported(binding, model.view)) return null;
     return state.isPaused && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : binding;
   };
   if (!state.typing) return drawFooter(scopes, offered, columns, theme);

@@ -3,6 +3,7 @@ import type { Incident } from '../../model/incident.ts';
 import type { Reason } from '../../model/report.ts';
 import type { StackView } from '../../model/view.ts';
 import { isWriteTarget, systemSupportedBy } from '../../stack/components.ts';
+import { systemByName } from '../../systems/systems.ts';
 import type { Spans } from '../../text/spans.ts';
 
 type LinkView = Pick<StackView, 'snapshot' | 'incidents'>;
@@ -37,7 +38,7 @@ const minuteOf = (at: number): number => at - (at % minuteMs);
 
 /** Returns the dashboard name, matching the file names in compose/grafana/dashboards. */
 function dashboardOf(part: StackComponent): string {
-  if (part === 'engine') return 'overview';
+  if (part === 'engine' || systemByName(part)?.mayBeUnrelated) return 'overview';
   if (part === 'containers') return 'application';
   return isWriteTarget(part) ? part : (systemSupportedBy(part) ?? 'proxies');
 }

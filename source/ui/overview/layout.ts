@@ -103,7 +103,9 @@ const heightOf = ({ columns }: LayoutBand): number => sum((columns[0]?.slots ?? 
 
 /** Divides `columns` by weight into widths that add up exactly. */
 function widthsOf(weights: readonly number[], columns: number): readonly number[] {
-  const end = (column: number) => Math.floor((columns * sum(weights.slice(0, column + 1))) / sum(weights));
+  // The last column ends at the edge. Computing that in floating point can come out one column short.
+  const end = (column: number) =>
+    column === weights.length - 1 ? columns : Math.floor((columns * sum(weights.slice(0, column + 1))) / sum(weights));
   return weights.map((_, column) => end(column) - (column === 0 ? 0 : end(column - 1)));
 }
 

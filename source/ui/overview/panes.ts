@@ -24,6 +24,7 @@ export function paneById(id: PaneId): OverviewPane {
   return pane;
 }
 
-/** Whether a key binding targets an optional pane that this stack does not have. */
-export const isBindingForMissingPane = ({ isOptionalPane, intent }: KeyBinding, view: StackView | null): boolean =>
-  isOptionalPane === true && !panesInStack(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);
+/** Whether a key binding needs a capability that the platform lacks, or an optional pane that the stack does not have. */
+export const isBindingUnsupported = ({ isOptionalPane, intent, needs }: KeyBinding, view: StackView | null): boolean =>
+  (needs !== undefined && view?.snapshot.engine.lacks?.includes(needs) === true) ||
+  (isOptionalPane === true && !panesInStack(view).some(({ id }) => intent.ui === 'pane' && intent.to === id));

@@ -1,12 +1,38 @@
+import { toProblem } from '../../base/errors.ts';
+import { actionBusyReason } from '../actions/state-actions.ts';
+import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
+import { type LayerOfKind, replaceTopLayer, toggleLayer } from '../layers.ts';
 
-/** The command palette. Enter closes it and runs the selected command. */
+/** The command palette, which also serves as the picker of stacks. Enter closes it and runs the selected entry. */
 export const paletteFeature: Feature = {
-  scopes: { palette: () => ['text', 'dialog', 'global'] },
-  createEffects: ({ state, layout }) => ({
-    perform({ ui }) {
-      const top = state().layers.at(-1);
-      return ui === 'accept' && top?.kind === 'palette' && (layout().commands[top.index] ?? false);
+  keys: {
+    stacks: {
+      isAvailable: ({ canSwitchStack }) => canSwitchStack,
+      reduce: (state) => toggleLayer(state, { kind: 'palette', index: 0, filter: '', stacks: 'loading' }),
     },
-  }),
+  },
+  scopes: { palette: () => ['text', 'dialog', 'global'] },
+  createEffects({ state, setState, layout, dependencies: { stacks, drills, actions } }) {
+    function showStacks(list: NonNullable<LayerOfKind<'palette'>['stacks']>): void {
+      const top = state().layers.at(-1);
+      if (top?.kind === 'palette' && top.stacks !== undefined)
+        setState(replaceTopLayer(state(), { ...top, stacks: list }));
+    }
+    return {
+      perform(intent) {
+        if (intent.ui === 'stacks') {
+          const busy = drillBusyReason(drills) ?? actionBusyReason(actions);
+          const listing = busy === null ? stacks?.list() : Promise.resolve(busy);
+          listing?.then(showStacks, (error: unknown) => showStacks(toProblem(error).message));
+        }
+        if (intent.ui === 'switch') {
+          stacks?.restartOnExit(intent.flags);
+          return { ui: 'quit' };
+        }
+        const top = state().layers.at(-1);
+        return intent.ui === 'accept' && top?.kind === 'palette' && (layout().commands[top.index] ?? false);
+      },
+    };
+  },
 };

@@ -8,7 +8,7 @@ import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
-import { isBindingForMissingPane } from '../overview/panes.ts';
+import { isBindingUnsupported } from '../overview/panes.ts';
 import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
 
 /** Draws the help screen: all key bindings grouped by scope, and a legend of the symbols. */
@@ -28,7 +28,7 @@ export function drawHelpScreen(
   const entryLines = (label: string, text: string): readonly Spans[] =>
     hangingIndentSpans([span('  '), span(padToWidth(label, 16), 'strong')], text, columns);
   const all = groupBindingsByScope(
-    (binding) => isBindingAvailable(model.state, binding) && !isBindingForMissingPane(binding, model.view),
+    (binding) => isBindingAvailable(model.state, binding) && !isBindingUnsupported(binding, model.view),
   );
   const ordered = [...all.filter(({ scope }) => scope === first), ...all.filter(({ scope }) => scope !== first)];
   const keyHelpGroups = ordered.map(({ title, bindings }) => ({

@@ -1,6 +1,7 @@
 import { keyBindings } from '../../keys/bindings.ts';
 import { formatBindingKeys, isLogBinding } from '../../keys/key-reference.ts';
 import type { KeyIntent, KeyScope } from '../../keys/types.ts';
+import type { StackChoice } from '../../platform/orchestrator.ts';
 import { fuzzySearch } from '../../text/filter.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { nextSortOrder } from '../../text/table.ts';
@@ -11,7 +12,7 @@ import { drawMenu } from '../frame/menu.ts';
 import type { Menu, ScreenModel } from '../frame/screen.ts';
 import { activeTableId, closeTopLayer, type LayerOfKind, type ScreenLayout } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
-import { isBindingForMissingPane, paneById } from '../overview/panes.ts';
+import { isBindingUnsupported, paneById } from '../overview/panes.ts';
 import { sessionTabs } from '../sessions/tabs.ts';
 import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 
@@ -33,7 +34,7 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
         scopes.includes(binding.scope) &&
         !unlisted.has(binding.intent.ui) &&
         isBindingAvailable(state, binding) &&
-        !isBindingForMissingPane(binding, model.view) &&
+        !isBindingUnsupported(binding, model.view) &&
         ((!isLogBinding(binding) && binding.scope !== 'past') || isIntentEnabled(below, binding.intent)),
     )
     .map((binding) => ({
@@ -58,19 +59,36 @@ function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
   }));
 }
 
+function stackChoices(typed: string, stacks: readonly StackChoice[] | string): readonly Command[] {
+  const all = (typeof stacks === 'string' ? [] : stacks).map(
+    ({ label, flags }): Command => ({ name: sanitizeText(label), help: '', keys: '', intent: { ui: 'switch', flags } }),
+  );
+  return typed === '' ? all : fuzzySearch(typed, all, ({ name }) => name);
+}
+
 export function drawCommandPalette(
   layer: LayerOfKind<'palette'>,
   model: ScreenModel,
   maxLines: number,
 ): Menu & Pick<ScreenLayout, 'commands'> {
-  const choices = paletteChoices(layer.filter, model);
-  const width = Math.min(32, Math.max(20, ...choices.slice(0, 40).map(({ name }) => name.length + 2)));
+  const { filter, stacks } = layer;
+  const choices = stacks === undefined ? paletteChoices(filter, model) : stackChoices(filter, stacks);
+  const width = Math.min(
+    stacks === undefined ? 32 : 72,
+    Math.max(20, ...choices.slice(0, 40).map(({ name }) => name.length + 2)),
+  );
   const rows = choices.map(({ name, help, keys }): [Spans, Spans] => [
     [span(padToWidth(name, width)), span(help, 'faint')],
     [span(keys, 'faint')],
   ]);
-  const title = [span(': ', 'strong'), span(sanitizeText(layer.filter)), span('▏')];
-  const menu = drawMenu(title, rows, layer.index, model, Math.min(maxLines, 14), 'no command matches');
+  const title = [
+    span(stacks === undefined ? ': ' : 'Switch to ', 'strong'),
+    span(sanitizeText(layer.filter)),
+    span('▏'),
+  ];
+  const noStack = typeof stacks === 'string' ? sanitizeText(stacks) : 'no other namespace or context matches';
+  const empty = stacks === undefined ? 'no command matches' : noStack;
+  const menu = drawMenu(title, rows, layer.index, model, Math.min(maxLines, 14), empty);
   return { ...menu, commands: choices.map(({ intent }) => intent) };
 }
 

@@ -8,8 +8,8 @@ import {
   isChangeStillSettling,
   type ProfilePlanInput,
 } from '../../../source/actions/profile/plan-input.ts';
-import { type ComposeFile, parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
+import { type ComposeFile, parseComposeFile } from '../../../source/platform/docker/compose/compose-file.ts';
 import { stackStateOf } from '../../drills/stack-state.ts';
 import * as h from '../../helpers/snapshots.ts';
 
@@ -247,7 +247,10 @@ test('with a third-party compose file, the Compose steps are planned and unknown
     'await',
   ]);
   expect(plan).toMatchObject({ from: 'work', missing: [] });
-  expect(plan.unknown).toEqual([expect.stringContaining('etcd, Patroni or Redis'), expect.stringMatching(/^worker /)]);
+  expect(plan.unknown).toEqual([
+    expect.stringContaining('etcd, Patroni, Redis or PostgreSQL'),
+    expect.stringMatching(/^worker /),
+  ]);
   const fresh = planProfileChange(factsOf(full(), { project, containers: [], stackState: null }), 'work');
   expect(fresh).toMatchObject({ from: null, missing: [], steps: [{ kind: 'start', names: ['web', 'worker'] }, {}] });
 });

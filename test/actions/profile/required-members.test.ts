@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listDeclaredMembers, listProjectVolumes } from '../../../source/actions/profile/declared-members.ts';
-import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
-import type { RunSubprocess } from '../../../source/engine/run.ts';
+import { listDeclaredMembers } from '../../../source/actions/profile/declared-members.ts';
+import type { RunSubprocess } from '../../../source/base/run.ts';
+import { listProjectVolumes } from '../../../source/platform/docker/cli-queries.ts';
+import { parseComposeFile, servicesInProfile } from '../../../source/platform/docker/compose/compose-file.ts';
 import {
   parsePatroniStoredState,
   requiredPatroniMembers,
@@ -14,7 +15,7 @@ import {
   requiredRedisServicesByRole,
   requiredRedisServicesBySavedState,
 } from '../../../source/systems/redis/last-master.ts';
-import { errorWith } from '../../engine/error-with.ts';
+import { errorWith } from '../../platform/error-with.ts';
 
 const shipped = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
 if (shipped === null) throw new Error('the shipped compose file is invalid');

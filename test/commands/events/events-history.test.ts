@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { type EventHistorySources, reconstructPastEvents } from '../../../source/commands/events/events-history.ts';
 import { incidentsFromDrills } from '../../../source/commands/events/events-incidents.ts';
-import type { EngineEvent } from '../../../source/engine/types.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
+import type { ContainerEvent, ContainerEventType } from '../../../source/platform/container.ts';
 import type { DrillReport, JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { eventOf } from '../../helpers/events.ts';
@@ -13,13 +13,17 @@ const hour = 60 * minute;
 /** Excludes the entry from 40 minutes ago in the fixture's Patroni history. */
 const range = { since: now - hour / 2, until: now };
 
-const engineEvent = (name: string, action: string, at: number, rest: Partial<EngineEvent> = {}): EngineEvent => ({
+const engineEvent = (
+  name: string,
+  type: ContainerEventType,
+  at: number,
+  rest: Partial<ContainerEvent> = {},
+): ContainerEvent => ({
   containerId: `id of ${name}`,
   name,
   project: 'paws',
-  action,
+  type,
   at,
-  attributes: {},
   ...rest,
 });
 
@@ -73,18 +77,18 @@ test('engine events have the codes of the timeline, sorted by time, and limited 
   expect(
     pastEvents({
       engineEvents: [
-        engineEvent('paws-redis2-1', 'start', now - 10_000),
-        engineEvent('paws-redis1-1', 'kill', now - 20_001, { attributes: { signal: '9' } }),
-        engineEvent('paws-redis1-1', 'die', now - 20_000, { attributes: { exitCode: '137' } }),
-        engineEvent('paws-redis3-1', 'pause', now - 9_000),
-        engineEvent('paws-redis3-1', 'unpause', now - 8_000),
-        engineEvent('paws-redis3-1', 'health_status: unhealthy', now - 7_000),
-        engineEvent('paws-redis3-1', 'oom', now - 6_000),
-        engineEvent('shop-web-1', 'die', now - 5_000, other),
-        engineEvent('paws-gone-1', 'destroy', now - 4_000, { attributes: { 'com.docker.compose.service': 'gone' } }),
-        engineEvent('paws-run-1', 'die', now - 3_000, { attributes: { 'com.docker.compose.oneoff': 'True' } }),
-        engineEvent('paws-redis3-1', 'start', now - hour / 2 - 1),
-        engineEvent('paws-redis3-1', 'start', now + 1),
+        engineEvent('paws-redis2-1', 'started', now - 10_000),
+        engineEvent('paws-redis1-1', 'signalled', now - 20_001, { signal: 9 }),
+        engineEvent('paws-redis1-1', 'exited', now - 20_000, { exitCode: 137 }),
+        engineEvent('paws-redis3-1', 'paused', now - 9_000),
+        engineEvent('paws-redis3-1', 'resumed', now - 8_000),
+        engineEvent('paws-redis3-1', 'unhealthy', now - 7_000),
+        engineEvent('paws-redis3-1', 'out-of-memory', now - 6_000),
+        engineEvent('shop-web-1', 'exited', now - 5_000, other),
+        engineEvent('paws-gone-1', 'removed', now - 4_000, { service: 'gone' }),
+        engineEvent('paws-run-1', 'exited', now - 3_000, { isOneOff: true }),
+        engineEvent('paws-redis3-1', 'started', now - hour / 2 - 1),
+        engineEvent('paws-redis3-1', 'started', now + 1),
       ],
     }),
   ).toEqual([
@@ -99,15 +103,15 @@ test('engine events have the codes of the timeline, sorted by time, and limited 
 });
 
 test('a new container joining its network is not reported, however slow the engine; a forced disconnect is reported once', () => {
-  const network = { attributes: { name: 'paws' } };
+  const network = { network: 'paws' };
   expect(
     pastEvents({
       engineEvents: [
-        engineEvent('paws-redis1-1', 'create', now - 20_000),
-        engineEvent('paws-redis1-1', 'network-connect', now - 18_500, network),
-        engineEvent('paws-redis1-1', 'start', now - 17_000),
-        engineEvent('paws-redis1-1', 'network-disconnect', now - 10_000, network),
-        engineEvent('paws-redis1-1', 'network-disconnect', now - 9_996, network),
+        engineEvent('paws-redis1-1', 'created', now - 20_000),
+        engineEvent('paws-redis1-1', 'network-connected', now - 18_500, network),
+        engineEvent('paws-redis1-1', 'started', now - 17_000),
+        engineEvent('paws-redis1-1', 'network-disconnected', now - 10_000, network),
+        engineEvent('paws-redis1-1', 'network-disconnected', now - 9_996, network),
       ],
     }),
   ).toEqual([
@@ -117,14 +121,14 @@ test('a new container joining its network is not reported, however slow the engi
 });
 
 test('network events are reported for a partition, but not when a container exits or starts', () => {
-  const network = { attributes: { name: 'paws' } };
+  const network = { network: 'paws' };
   expect(
     pastEvents({
       engineEvents: [
-        engineEvent('paws-redis1-1', 'network-disconnect', now - 9_800, network),
-        engineEvent('paws-redis1-1', 'die', now - 10_000, { attributes: { exitCode: '0' } }),
-        engineEvent('paws-redis2-1', 'network-disconnect', now - 10_000, network),
-        engineEvent('paws-redis2-1', 'network-connect', now - 5_000, network),
+        engineEvent('paws-redis1-1', 'network-disconnected', now - 9_800, network),
+        engineEvent('paws-redis1-1', 'exited', now - 10_000, { exitCode: 0 }),
+        engineEvent('paws-redis2-1', 'network-disconnected', now - 10_000, network),
+        engineEvent('paws-redis2-1', 'network-connected', now - 5_000, network),
       ],
     }),
   ).toEqual([
@@ -137,7 +141,7 @@ test('network events are reported for a partition, but not when a container exit
 test('beyond the engine’s event log, a container’s last exit and start are used, without duplicates', () => {
   expect(
     pastEvents({
-      engineEvents: [engineEvent('paws-redis1-1', 'start', now - 10_000.5)],
+      engineEvents: [engineEvent('paws-redis1-1', 'started', now - 10_000.5)],
       containers: [
         inspectedContainer('redis1', { startedAt: now - 10_050 }, now - 30_000),
         inspectedContainer('redis2', { state: 'exited', startedAt: null, finishedAt: now - 20_000, exitCode: 1 }),
@@ -183,7 +187,7 @@ test('a drill’s fault and result are reported, and container events are attrib
     pastEvents({
       reports: [drill({})],
       containers: [inspectedContainer('patroni1', { startedAt: now - 40_000 }, now - 59_900)],
-      engineEvents: [engineEvent('paws-patroni1-1', 'health_status: healthy', now - 35_000)],
+      engineEvents: [engineEvent('paws-patroni1-1', 'healthy', now - 35_000)],
     }),
   ).toEqual([
     [-59.9, 'container.killed patroni1', by],
@@ -197,10 +201,10 @@ test('a slow stop is reported once, as is a kill without an exit event', () => {
   const by = 'drill patroni-leader-kill';
   const of = (fault: string) => ({
     reports: [drill({ fault })],
-    engineEvents: [engineEvent('paws-patroni1-1', 'start', now - 35_000)],
+    engineEvents: [engineEvent('paws-patroni1-1', 'started', now - 35_000)],
   });
   const [stop, kill] = [of('stop'), of('kill')];
-  const died = engineEvent('paws-patroni1-1', 'die', now - 58_400, { attributes: { exitCode: '0' } });
+  const died = engineEvent('paws-patroni1-1', 'exited', now - 58_400, { exitCode: 0 });
   expect(pastEvents({ ...stop, engineEvents: [died, ...stop.engineEvents] }).slice(0, -1)).toEqual([
     [-58.4, 'container.stopped patroni1', by],
     [-35, 'container.started patroni1', by],
@@ -213,8 +217,7 @@ test('a slow stop is reported once, as is a kill without an exit event', () => {
 
 test('events from an engine whose clock is 90 s ahead are converted to the local clock', () => {
   const clockSkewMs = 90_000;
-  const attributes = { exitCode: '137' };
-  const engineEvents = [engineEvent('paws-patroni1-1', 'die', now - 60_000 + clockSkewMs, { attributes })];
+  const engineEvents = [engineEvent('paws-patroni1-1', 'exited', now - 60_000 + clockSkewMs, { exitCode: 137 })];
   expect(pastEvents({ engineEvents, reports: [drill({})], clockSkewMs })[0]).toEqual([
     -60,
     'container.killed patroni1',
@@ -248,7 +251,7 @@ test('a drill that was not run and a fault that is not undone yet are both repor
 
 test('past events name their container, exit code, fault and drill result', () => {
   const events = reconstruct({
-    engineEvents: [engineEvent('paws-redis1-1', 'die', now - 20_000, { attributes: { exitCode: '137' } })],
+    engineEvents: [engineEvent('paws-redis1-1', 'exited', now - 20_000, { exitCode: 137 })],
     containers: [
       inspectedContainer('redis2', { state: 'exited', startedAt: null, finishedAt: now - 15_000, exitCode: 1 }),
       inspectedContainer('redis3', { startedAt: now - 5_000 }, now - 10_000),

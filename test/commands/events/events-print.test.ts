@@ -5,7 +5,7 @@ import type { PastEventsAndReports } from '../../../source/commands/events/event
 import { followEvents, formatTimelineLines, printPastEvents } from '../../../source/commands/events/events-print.ts';
 import { createTextEventFormat, jsonEventFormat } from '../../../source/commands/events/events-text.ts';
 import { openPipeWriter } from '../../../source/commands/logs/logs-output.ts';
-import type { DiscoveredStack } from '../../../source/engine/types.ts';
+import type { DiscoveredStack } from '../../../source/model/access.ts';
 import type { Incident } from '../../../source/model/incident.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
 import { eventOf } from '../../helpers/events.ts';
@@ -69,7 +69,7 @@ function run(readBacklog: (until: number) => Promise<PastEventsAndReports>, stdo
 
 const pause = (engine: ReturnType<typeof fakeEngine>, name: string, at: number): void => {
   engine.put(details(name, 'paused'));
-  engine.emit({ containerId: name, action: 'pause', at });
+  engine.emit({ containerId: name, type: 'paused', at });
 };
 
 test('past events come first and are marked, then live events, each once and on its own line', async () => {

@@ -7,7 +7,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { logsCommand } from '../../../source/commands/logs/logs.ts';
 import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
-import type { Engine, LogRange } from '../../../source/engine/types.ts';
+import type { LogRange, Platform } from '../../../source/platform/platform.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { buildLogFrame } from '../../logs/frame.ts';
@@ -27,7 +27,7 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
   const stored = new Map(Object.entries(services).map(([service, lines]) => [service, [...lines]]));
   const open: { id: string; stream: PassThrough }[] = [];
   const requests: (LogRange & { readonly id: string })[] = [];
-  const logsOf: Engine['logs'] = async (id, range, signal) => {
+  const logsOf: Platform['logs'] = async (id, range, signal) => {
     requests.push({ ...range, id });
     if (refused.includes(id)) throw new StackError('rejected', 'unsupported log driver');
     const [since, until] = [secondsOf(range.since), secondsOf(range.until)];
@@ -59,13 +59,13 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
     add(service: string) {
       stored.set(service, []);
       engine.put(details(service));
-      engine.emit({ containerId: service, action: 'create' });
+      engine.emit({ containerId: service, type: 'created' });
     },
     following: () => open.filter(({ stream }) => !stream.destroyed).length,
   };
 }
 
-function run(connect: () => Promise<Engine>, flags: Partial<Flags> = {}, services: readonly string[] = []) {
+function run(connect: () => Promise<Platform>, flags: Partial<Flags> = {}, services: readonly string[] = []) {
   const stdout = new PassThrough();
   const interrupted = new AbortController();
   const text = { out: '', notices: [] as string[] };
@@ -246,7 +246,7 @@ test('a service whose past lines arrive late is awaited before newer lines of ot
     busy: { line: [began - 1_000, 'newer'], afterMs: 0 },
     slow: { line: [began - 2_000, 'older'], afterMs: 400 },
   };
-  const late: Engine['logs'] = async (id, _range, signal) => {
+  const late: Platform['logs'] = async (id, _range, signal) => {
     const stream = new PassThrough();
     const { line, afterMs } = past[id] ?? expect.fail(id);
     setTimeout(() => stream.write(bytes(line)), afterMs);
@@ -272,7 +272,7 @@ test('the command exits 0 when the reader closes the pipe', async () => {
 test('a stalled reader applies backpressure instead of filling memory, and Ctrl+C still works', async () => {
   let sent = 0;
   const chunk = () => Buffer.concat(Array.from({ length: 200 }, (_, index) => bytes([sent + index, 'x'.repeat(200)])));
-  const flood: Engine['logs'] = async () => ({
+  const flood: Platform['logs'] = async () => ({
     stream: Readable.from(
       (function* () {
         for (; sent < 500_000; sent += 200) yield chunk();

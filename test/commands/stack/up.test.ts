@@ -3,19 +3,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
+import type { RunSubprocess } from '../../../source/base/run.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
 import { findContainersOutsideProfile } from '../../../source/commands/stack/up-remove.ts';
 import { serviceProgressRow, waitForHealthyServices } from '../../../source/commands/stack/up-wait.ts';
-import { loadComposeProject } from '../../../source/engine/compose/compose.ts';
-import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
-import type { RunSubprocess } from '../../../source/engine/run.ts';
-import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import type { StackState } from '../../../source/model/view.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
+import { loadComposeProject } from '../../../source/platform/docker/compose/compose.ts';
+import { parseComposeFile, servicesInProfile } from '../../../source/platform/docker/compose/compose-file.ts';
+import type { Platform } from '../../../source/platform/platform.ts';
 import type { ActionDependencies } from '../../../source/systems/kit/types.ts';
-import { containerWith } from '../../engine/containers.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
+import { containerWith, labelled } from '../../platform/containers.ts';
 
 const yaml = `
 services:
@@ -144,9 +145,9 @@ test('an unhealthy member does not block its own removal, and readiness is check
   expect(servicesAtCheck).toEqual([['db']]);
 });
 
-const labelled = (service: string, system: string, state: State = {}) => {
+const withSystem = (service: string, system: string, state: State = {}) => {
   const { labels, ...rest } = member(service, state);
-  return { ...rest, labels: { ...labels, 'paws-top.system': system } };
+  return { ...rest, ...labelled({ ...labels, 'paws-top.system': system }) };
 };
 /** Fake action dependencies for a stack that needs no switchover. `openedProjects` records the projects they were opened for. */
 function noSwitchoverDependencies(fake: FakeDocker) {
@@ -194,7 +195,7 @@ function noSwitchoverDependencies(fake: FakeDocker) {
 }
 
 test('removing members that could be leaders runs as a profile change', async () => {
-  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
+  const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')]);
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
   expect(await upWith(fake, { openDependencies })).toBe(0);
   expect(openedProjects).toEqual(['theirs']);
@@ -202,20 +203,23 @@ test('removing members that could be leaders runs as a profile change', async ()
 });
 
 test('if the switchover fails, no member is removed and the reason is reported', async () => {
-  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
+  const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')]);
   expect(await upWith(fake)).toBe(1);
   expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
   expect(stderr).toContain('no failover candidate');
 });
 
 test('a stopped member is removed without a switchover', async () => {
-  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni', { state: 'exited', exitCode: 0 })]);
+  const fake = fakeDocker([
+    withSystem('db', 'patroni'),
+    withSystem('db2', 'patroni', { state: 'exited', exitCode: 0 }),
+  ]);
   expect(await upWith(fake)).toBe(0);
   expect(fake.changed()).toContain('docker rm theirs-db2-1');
 });
 
 test('down moves leadership to the members that every profile has, and stops the others first', async () => {
-  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni'), member('web')], [], {
+  const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni'), member('web')], [], {
     'docker ps': 'id',
   });
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
@@ -228,17 +232,17 @@ test('down moves leadership to the members that every profile has, and stops the
 });
 
 test('down continues if the switchover fails, and explains the consequence', async () => {
-  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
+  const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')], [], { 'docker ps': 'id' });
   expect(await downWith(fake)).toBe(0);
   expect(stderr).toMatch(/\(no failover candidate\); .*`up` .* extra members/);
   expect(fake.changed()[0]).toMatch(/ down --remove-orphans$/);
 });
 
 test('down does no switchover with --volumes or for the smallest profile', async () => {
-  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
+  const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')], [], { 'docker ps': 'id' });
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
   await downWith(fake, { openDependencies, volumes: true });
-  await downWith(fakeDocker([labelled('db', 'patroni')], [], { 'docker ps': 'id' }), { openDependencies });
+  await downWith(fakeDocker([withSystem('db', 'patroni')], [], { 'docker ps': 'id' }), { openDependencies });
   expect(openedProjects).toEqual([]);
 });
 
@@ -365,7 +369,7 @@ test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', 
   const stack = parseComposeFile(`services: {${services.map((name) => `${name}: {}`).join(', ')}}`, {});
   const containers = services.map((name) => ({
     ...member(name),
-    labels: { 'paws-top.system': name.replace('9', '') },
+    ...labelled({ 'paws-top.system': name.replace('9', '') }),
   }));
   if (stack === null) throw new Error('invalid compose file in the test');
   const order = findContainersOutsideProfile({ name: 'theirs', file: stack }, [], containers).map(
@@ -374,7 +378,7 @@ test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', 
   expect(order).toEqual(['app9', 'sentinel9', 'redis9', 'patroni9', 'etcd9']);
 });
 
-function awaiting(list: Engine['list'], timeoutMs?: number, log = ''): Promise<boolean> {
+function awaiting(list: Platform['list'], timeoutMs?: number, log = ''): Promise<boolean> {
   const output = {
     write: (text: string) => {
       stderr += text;

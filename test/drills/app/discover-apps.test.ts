@@ -1,8 +1,9 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { discoverApps } from '../../../source/drills/app/discover-apps.ts';
-import { thisMachine } from '../../../source/engine/machine.ts';
-import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
+import { thisMachine } from '../../../source/platform/docker/machine.ts';
+import type { Platform } from '../../../source/platform/platform.ts';
 import { stateFromSnapshot } from '../../actions/fake-dependencies.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 
@@ -40,7 +41,7 @@ test('the published ports of database clients are probed with GET only, until a 
       })) as unknown as readonly ContainerDetails[],
     peers: async ({ id }: { readonly id: string }) =>
       id === container('unrelated', null).id ? ['192.0.2.1:443'] : [database?.aliases[0] ?? ''],
-  } as unknown as Engine;
+  } as unknown as Platform;
   const state = stateFromSnapshot({
     ...snapshot,
     containers: [...snapshot.containers, ...names.map((name) => container(name, null))],

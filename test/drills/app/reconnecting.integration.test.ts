@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { addRemediesToReport } from '../../../source/drills/app/remedies.ts';
 import { addStrandedClientsToReport } from '../../../source/drills/app/stranded.ts';
-import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../source/model/access.ts';
 import type { StackState } from '../../../source/model/view.ts';
+import type { Platform } from '../../../source/platform/platform.ts';
 import type { AppDrillResult } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
@@ -11,7 +12,7 @@ import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { accessTo } from '../../systems/fake-server.ts';
 
 const snapshot = healthySnapshot();
-const engine = { local: true, list: async () => [] } as unknown as Engine;
+const engine = { local: true, list: async () => [] } as unknown as Platform;
 let former: PostgresServer;
 let access: readonly MemberAccess[];
 

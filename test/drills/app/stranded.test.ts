@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parsePeerAddresses } from '../../../source/engine/processes.ts';
 import { createStrandedClientFinder } from '../../../source/monitor/clients/stranded-client-finder.ts';
+import { parsePeerAddresses } from '../../../source/platform/processes.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { describeStrandedClients } from '../../../source/stack/stranded.ts';
 import { details } from '../../helpers/fake-engine.ts';

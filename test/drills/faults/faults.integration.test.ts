@@ -3,9 +3,9 @@ import { hasNetem } from '../../../source/drills/faults/fault-network.ts';
 import { type FaultContext, prepareFault } from '../../../source/drills/faults/faults.ts';
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
 import { bindRequestFaults } from '../../../source/drills/request-faults.ts';
-import { connectEngine } from '../../../source/engine/connect.ts';
-import { nettoolsImage } from '../../../source/engine/nettools.ts';
-import type { Engine } from '../../../source/engine/types.ts';
+import { connectEngines } from '../../../source/platform/docker/connect.ts';
+import { nettoolsImage } from '../../../source/platform/docker/nettools.ts';
+import type { ContainerPlatform } from '../../../source/platform/platform.ts';
 import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { docker, eventually } from '../../helpers/stack.ts';
@@ -30,12 +30,12 @@ const unusedUndoHandlers = {
   cleanLedger: async () => expect.fail('unused'),
 };
 
-let engine: Engine;
+let engine: ContainerPlatform;
 let ids: Awaited<ReturnType<typeof startFaultContainers>>;
 let context: FaultContext;
 
 beforeAll(async () => {
-  engine = await connectEngine({ host: null, env: process.env });
+  engine = await connectEngines({ host: null, env: process.env });
   ids = await startFaultContainers();
   const access = (['victim', 'peer'] as const).map((name) => ({
     member: { name, system: 'redis' as const, container: `${network}-${name}`, aliases: [] },

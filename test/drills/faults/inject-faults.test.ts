@@ -6,8 +6,9 @@ import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { startSafetyNet } from '../../../source/drills/journal/safety-net.ts';
 import { createDrillRecorder } from '../../../source/drills/recorder.ts';
 import { buildAbortedReport } from '../../../source/drills/report/results.ts';
-import type { ContainerControl } from '../../../source/engine/types.ts';
 import type { StackState } from '../../../source/model/view.ts';
+import type { ContainerEventType } from '../../../source/platform/container.ts';
+import type { ContainerControl } from '../../../source/platform/platform.ts';
 import type { DrillPlan } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
@@ -22,13 +23,13 @@ async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Co
   const env = tempStateEnv();
   const fake = fakeControl(parts);
   const engines = fakeEngine([details('redis1'), details('redis2')], fake.control);
-  const emit = (containerId: string, action: string) => engines.emit({ containerId, action, at: Date.now() });
+  const emit = (containerId: string, type: ContainerEventType) => engines.emit({ containerId, type, at: Date.now() });
   const control: ContainerControl = {
     ...fake.control,
     kill: async (id, signal) => {
       await fake.control.kill(id, signal);
       engines.put(details(id, 'exited'));
-      emit(id, 'kill');
+      emit(id, 'signalled');
     },
     start: async (id) => {
       await fake.control.start(id);
@@ -37,7 +38,7 @@ async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Co
     pause: async (id) => {
       await fake.control.pause(id);
       engines.put(details(id, 'paused'));
-      emit(id, 'pause');
+      emit(id, 'paused');
     },
     unpause: async (id) => {
       await fake.control.unpause(id);

@@ -7,7 +7,8 @@ import { createEventAttributor } from '../../../source/drills/journal/attributio
 import { createFaultTracker } from '../../../source/drills/journal/fault-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
-import { projectStateDir } from '../../../source/engine/state-dir.ts';
+import type { ContainerEventType } from '../../../source/platform/container.ts';
+import { projectStateDir } from '../../../source/platform/state-dir.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
@@ -24,7 +25,7 @@ const newAttributor = () =>
     ),
   );
 const changing = { drill: 'action', what: 'change of profile to minimal', undo: [] };
-const container = (action: string, id = 'c2') => ({ id, action });
+const container = (type: ContainerEventType, id = 'c2') => ({ id, type });
 
 beforeEach(() => {
   env = tempStateEnv();
@@ -37,28 +38,28 @@ describe('a container event', () => {
   test('is attributed to the drill that journaled an undo step for the container', async () => {
     await write({ createdAt: 1_000 });
     const attribute = newAttributor();
-    expect(attribute(container('pause'), 1_005)).toBe(drill);
-    expect(attribute(container('pause', 'c3'), 1_005)).toBeNull();
-    expect(attribute(container('health_status: healthy'), 1_005)).toBeNull();
+    expect(attribute(container('paused'), 1_005)).toBe(drill);
+    expect(attribute(container('paused', 'c3'), 1_005)).toBeNull();
+    expect(attribute(container('healthy'), 1_005)).toBeNull();
   });
 
   test('is not attributed if there is no entry, only a later one, or one of another project', async () => {
-    expect(newAttributor()(container('die'), 1_000)).toBeNull();
+    expect(newAttributor()(container('exited'), 1_000)).toBeNull();
     await write({ createdAt: 9_000 });
-    expect(newAttributor()(container('die'), 1_000)).toBeNull();
-    expect(createEventAttributor(createFaultTracker(env, () => 'other'))(container('die'), 9_500)).toBeNull();
-    expect(createEventAttributor(createFaultTracker(env, () => ''))(container('die'), 9_500)).toBeNull();
+    expect(newAttributor()(container('exited'), 1_000)).toBeNull();
+    expect(createEventAttributor(createFaultTracker(env, () => 'other'))(container('exited'), 9_500)).toBeNull();
+    expect(createEventAttributor(createFaultTracker(env, () => ''))(container('exited'), 9_500)).toBeNull();
   });
 
   test('caused by an undo is attributed to the drill once, even after its entry is gone', async () => {
     await write({ createdAt: 1_000 });
     const attribute = newAttributor();
-    expect(attribute(container('pause'), 1_005)).toBe(drill);
+    expect(attribute(container('paused'), 1_005)).toBe(drill);
     await remove();
     now = 21_000;
-    expect(attribute(container('unpause'), 20_990)).toBe(drill);
-    expect(attribute(container('pause'), 21_500)).toBeNull();
-    expect(attribute(container('unpause'), 22_000)).toBeNull();
+    expect(attribute(container('resumed'), 20_990)).toBe(drill);
+    expect(attribute(container('paused'), 21_500)).toBeNull();
+    expect(attribute(container('resumed'), 22_000)).toBeNull();
   });
 
   test('can no longer be attributed a minute after the undo', async () => {
@@ -79,10 +80,10 @@ describe('a container event', () => {
   test('is attributed to a profile change in progress, for any container', async () => {
     await write({ ...changing, owner: await currentProcessIdentity() });
     const attribute = newAttributor();
-    expect(attribute(container('die', 'any'), 1_500)).toBe('action change of profile to minimal');
+    expect(attribute(container('exited', 'any'), 1_500)).toBe('action change of profile to minimal');
     await remove();
     now = 5_000;
-    expect(attribute(container('start', 'any'), 6_000)).toBeNull();
+    expect(attribute(container('started', 'any'), 6_000)).toBeNull();
   });
 
   test('is not attributed to a profile change that was killed, even if its entry remains', async () => {
@@ -90,11 +91,11 @@ describe('a container event', () => {
     await once(child, 'spawn');
     await write({ ...changing, owner: { pid: child.pid ?? 0, startedAt: 'then' } });
     const attribute = newAttributor();
-    expect(attribute(container('die', 'any'), 1_200)).toBe('action change of profile to minimal');
+    expect(attribute(container('exited', 'any'), 1_200)).toBe('action change of profile to minimal');
     child.kill('SIGKILL');
     await once(child, 'exit');
     now = 5_000;
-    expect(attribute(container('die', 'any'), 4_990)).toBeNull();
+    expect(attribute(container('exited', 'any'), 4_990)).toBeNull();
   });
 });
 
@@ -112,7 +113,7 @@ test('a request to a system is attributed to the drill that is active at that ti
 test('an invalid or unreadable journal attributes nothing', async () => {
   const folder = join(projectStateDir(env, 'shop'), 'faults');
   mkdirSync(join(folder, 'odd.json'), { recursive: true });
-  expect(newAttributor()(container('die'), 1_500)).toBeNull();
+  expect(newAttributor()(container('exited'), 1_500)).toBeNull();
   rmSync(folder, { recursive: true });
-  expect(newAttributor()(container('die'), 1_500)).toBeNull();
+  expect(newAttributor()(container('exited'), 1_500)).toBeNull();
 });

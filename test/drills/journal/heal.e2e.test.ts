@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { nettoolsImage } from '../../../source/engine/nettools.ts';
+import { nettoolsImage } from '../../../source/platform/docker/nettools.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import {

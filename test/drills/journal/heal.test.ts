@@ -6,8 +6,8 @@ import { type HealOptions, healJournals } from '../../../source/drills/journal/h
 import { appendUndoRecord, takeUndoRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
-import { projectStateDir } from '../../../source/engine/state-dir.ts';
-import type { Engine } from '../../../source/engine/types.ts';
+import type { Platform } from '../../../source/platform/platform.ts';
+import { projectStateDir } from '../../../source/platform/state-dir.ts';
 import type { JournalEntry, UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
@@ -39,7 +39,7 @@ async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOp
   return { env, journal, logged, hosts, options, left, heal: () => healJournals(options) };
 }
 
-async function engineAt(address: string): Promise<Engine> {
+async function engineAt(address: string): Promise<Platform> {
   return { ...(await fakeEngine([]).connect()), address };
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openAllJournals, openJournal } from '../../../source/drills/journal/journal.ts';
 import { hasJournalLeftovers } from '../../../source/drills/journal/leftovers.ts';
-import { projectStateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/platform/state-dir.ts';
 import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type FileLock, tryLock, withLock } from '../../../source/drills/journal/lock.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
-import { projectStateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/platform/state-dir.ts';
 import { deadOwner, tempStateEnv } from '../journal-entries.ts';
 
 const lockIn = (env: NodeJS.ProcessEnv) => join(projectStateDir(env, 'shop'), 'drilling');

@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
-import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../source/model/access.ts';
+import type { Platform } from '../../../source/platform/platform.ts';
 import type { JournalEntry, UndoStep } from '../../../source/systems/kit/drills/types.ts';
-import { restoreUndoStep } from '../../../source/systems/patroni/actions/restore-undo.ts';
+import { restoreUndoStep } from '../../../source/systems/postgres/actions/restore-undo.ts';
 
 test('the ledger cleanup of a removed stack is abandoned rather than reported forever', async () => {
   const undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' } as const;
-  const message = await createUndoHandler(async () => [])(undo, { project: 'gone' } as JournalEntry, {} as Engine);
+  const message = await createUndoHandler(async () => [])(undo, { project: 'gone' } as JournalEntry, {} as Platform);
   expect(message).toMatch(/^ledger of redis.*skipped/);
 });
 
@@ -16,7 +17,7 @@ const syncCount: UndoStep = {
   name: 'synchronous_node_count',
   patch: { synchronous_node_count: null },
 };
-const restore = restoreUndoStep('0123abcd', '1');
+const restore = restoreUndoStep('patroni', '0123abcd', '1');
 const pause: UndoStep = {
   op: 'system',
   system: 'pgbouncer',
@@ -34,7 +35,7 @@ const heal = (undo: UndoStep, engine: object, access: readonly object[] = []) =>
   createUndoHandler(async () => access as readonly MemberAccess[])(
     undo,
     { project: 'shop' } as JournalEntry,
-    { list: async () => [], ...engine } as unknown as Engine,
+    { list: async () => [], ...engine } as unknown as Platform,
   );
 
 test.for([syncCount, restore])(

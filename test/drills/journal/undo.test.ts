@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerState } from '../../../source/base/topology.ts';
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
-import type { ContainerControl, NetworkAttachment } from '../../../source/engine/types.ts';
+import type { ContainerControl, NetworkAttachment } from '../../../source/platform/platform.ts';
 import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';

@@ -11,9 +11,9 @@ import { takeUndoRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { readProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
-import { connectEngine } from '../../../source/engine/connect.ts';
-import { helperContainerLabel } from '../../../source/engine/control.ts';
-import type { Engine } from '../../../source/engine/types.ts';
+import { connectEngines } from '../../../source/platform/docker/connect.ts';
+import { helperContainerLabel } from '../../../source/platform/docker/control.ts';
+import type { ContainerPlatform } from '../../../source/platform/platform.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';
 import { reserveAddresses } from '../../helpers/addresses.ts';
 import { docker, eventually, project as workerProject } from '../../helpers/stack.ts';
@@ -30,11 +30,11 @@ const state = mkdtempSync(join(tmpdir(), 'paws-top-crashing-'));
 const env = { ...process.env, XDG_STATE_HOME: state };
 const subnet = `${block.subnetPrefix}.0`;
 const running = new Set<ChildProcess>();
-let engine: Engine;
+let engine: ContainerPlatform;
 let addresses = 10;
 
 beforeAll(async () => {
-  engine = await connectEngine({ host: null, env });
+  engine = await connectEngines({ host: null, env });
   await removeAll();
   const IPAM = { Driver: 'default', Config: [{ Subnet: `${subnet}.0/24` }] };
   await docker.createNetwork({ Name: name, IPAM, Labels: { [name]: '' } });
@@ -225,7 +225,7 @@ async function runHeal(project: string): Promise<readonly string[]> {
   const code = await healCommand({
     env,
     project,
-    connect: () => connectEngine({ host: null, env }),
+    connect: () => connectEngines({ host: null, env }),
     applyUndo: createUndoHandler(async () => []),
     write: async (text) => void out.push(text),
     stderr: { write: (text: string) => out.push(text) },

@@ -5,7 +5,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { runWatchdog, startWatchdog } from '../../../source/drills/journal/watchdog.ts';
-import { projectStateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/platform/state-dir.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { deadOwner, entryWith, tempStateEnv } from '../journal-entries.ts';
 

@@ -8,7 +8,7 @@ import {
   selectedEngineEnvVar,
   stackStateDir,
   writePrivateFile,
-} from '../../../source/engine/state-dir.ts';
+} from '../../../source/platform/state-dir.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { cascade, patroniLeaderKill, repeatedRunReports } from '../../helpers/drill-reports.ts';
 

@@ -3,17 +3,17 @@ import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toProblem } from '../../../source/base/errors.ts';
-import type { Engine } from '../../../source/engine/types.ts';
 import {
   createContainerLogFollower,
   createReadThrottle,
   type InitialLogRange,
 } from '../../../source/logs/follow/follow.ts';
+import type { ContainerPlatform } from '../../../source/platform/platform.ts';
 import { createFakeLogStore } from '../fake-log-store.ts';
 import { buildLogFrame } from '../frame.ts';
 
 function followed(
-  engine: Pick<Engine, 'logs'>,
+  engine: Pick<ContainerPlatform, 'logs'>,
   initialRange: InitialLogRange = {},
   onLine: (count: number) => void = () => {},
 ) {
@@ -31,7 +31,7 @@ function followed(
   const attach = (follow = true) => {
     const leave = new AbortController();
     const ended = follower
-      .attach(engine as Engine, { follow, signal: leave.signal })
+      .attach(engine as ContainerPlatform, { follow, signal: leave.signal })
       .then(() => 'ended')
       .catch((error: unknown) => toProblem(error).kind);
     return { ended, leave: () => leave.abort() };
@@ -41,7 +41,7 @@ function followed(
 
 test('a tail that starts within a second is not duplicated when timestamps are whole seconds', async () => {
   const wrote = ['a', 'b', 'c', 'd'];
-  const logs: Engine['logs'] = async (_, { tail = wrote.length }) => {
+  const logs: ContainerPlatform['logs'] = async (_, { tail = wrote.length }) => {
     const frames = wrote
       .slice(-tail)
       .map((text) => buildLogFrame('out', Buffer.from(`2026-12-25T00:18:22Z ${text}\n`)));
@@ -215,7 +215,7 @@ test('several flooding streams take turns', async () => {
       const stream = new PassThrough({ highWaterMark: 1024 * 1024 });
       for (let sent = 0; sent < 100; sent++) stream.write(long(sent));
       stream.end();
-      const logs: Engine['logs'] = async () => ({ stream, framed: true, timestampsEachPart: false });
+      const logs: ContainerPlatform['logs'] = async () => ({ stream, framed: true, timestampsEachPart: false });
       const sink = () => void order.push(source);
       const tracker = () => (_: Uint8Array, at: { ms: number; ns: number }) => at;
       const follower = createContainerLogFollower({
@@ -227,7 +227,7 @@ test('several flooding streams take turns', async () => {
         throttle,
         now: () => 0,
       });
-      return follower.attach({ logs } as Engine, { follow: true, signal: new AbortController().signal });
+      return follower.attach({ logs } as ContainerPlatform, { follow: true, signal: new AbortController().signal });
     }),
   );
   expect(order).toHaveLength(300);

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { createStackLogFollower, type StackLogFollowerOptions } from '../../../source/logs/follow/following.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { noControl } from '../../helpers/fake-control.ts';
 import { details, type FakeEngine, fakeEngine } from '../../helpers/fake-engine.ts';
 import { createFakeLogStore, type FakeLogStore } from '../fake-log-store.ts';
@@ -106,18 +106,18 @@ test.each([
 test('a kill and restart add an exit note, and a restart note before the first new line even if that predates the event', async () => {
   const { engine, store, shown, states } = open([container('a')]);
   await expect.poll(() => states()).toEqual({ a: 'following' });
-  engine.emit({ containerId: 'a', action: 'kill', at: began + 9, attributes: { signal: '9' } });
-  engine.emit({ containerId: 'a', action: 'die', at: began + 10, attributes: { exitCode: '137' } });
+  engine.emit({ containerId: 'a', type: 'signalled', at: began + 9, signal: 9 });
+  engine.emit({ containerId: 'a', type: 'exited', at: began + 10, exitCode: 137 });
   engine.put(container('a', { state: 'exited', exitCode: 137 }));
   store.write('a', 'last words', began + 8);
   store.end('a');
   await expect.poll(() => states()).toEqual({ a: 'waiting' });
   engine.put(container('a', { startedAt: began + 20 }));
   store.write('a', 'second', began + 20);
-  engine.emit({ containerId: 'a', action: 'start', at: began + 21 });
+  engine.emit({ containerId: 'a', type: 'started', at: began + 21 });
   await expect.poll(() => states()).toEqual({ a: 'following' });
-  engine.emit({ containerId: 'a', action: 'die', at: began + 30, attributes: { exitCode: '3' } });
-  engine.emit({ containerId: 'a', action: 'start', at: began + 40 });
+  engine.emit({ containerId: 'a', type: 'exited', at: began + 30, exitCode: 3 });
+  engine.emit({ containerId: 'a', type: 'started', at: began + 40 });
   await expect
     .poll(() => shown())
     .toEqual([
@@ -134,8 +134,8 @@ test('a kill and restart add an exit note, and a restart note before the first n
 test('out of memory, pause and unpause events add notes', async () => {
   const { engine, shown, states } = open([container('a')]);
   await expect.poll(() => states()).toEqual({ a: 'following' });
-  for (const [at, action] of ['pause', 'unpause', 'oom', 'die'].entries()) {
-    engine.emit({ containerId: 'a', action, at: began + 1 + at, attributes: { exitCode: '137' } });
+  for (const [at, type] of (['paused', 'resumed', 'out-of-memory', 'exited'] as const).entries()) {
+    engine.emit({ containerId: 'a', type, at: began + 1 + at, exitCode: 137 });
   }
   await expect.poll(() => shown()).toEqual(['a first', '[a paused]', '[a unpaused]', '[a killed: out of memory]']);
 });
@@ -145,15 +145,15 @@ test('a container that Compose recreates under a temporary name remains the same
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
   const successor = { service: 'a', state: 'created', startedAt: null } as const;
   engine.put(container('a2', { ...successor, name: '0123456789ab_paws-a-1' }));
-  engine.emit({ containerId: 'a2', name: '0123456789ab_paws-a-1', action: 'create', at: began + 1 });
-  engine.emit({ containerId: 'a', action: 'die', at: began + 2, attributes: { exitCode: '0' } });
+  engine.emit({ containerId: 'a2', name: '0123456789ab_paws-a-1', type: 'created', at: began + 1 });
+  engine.emit({ containerId: 'a', type: 'exited', at: began + 2, exitCode: 0 });
   store.end('a');
   engine.remove('a');
-  engine.emit({ containerId: 'a', action: 'destroy', at: began + 3 });
+  engine.emit({ containerId: 'a', type: 'removed', at: began + 3 });
   engine.put(container('a2', { ...successor, name: 'paws-a-1' }));
-  engine.emit({ containerId: 'a2', name: 'paws-a-1', action: 'rename', at: began + 4 });
+  engine.emit({ containerId: 'a2', name: 'paws-a-1', type: 'renamed', at: began + 4 });
   engine.put(container('a2', { service: 'a', name: 'paws-a-1', startedAt: began + 5 }));
-  engine.emit({ containerId: 'a2', name: 'paws-a-1', action: 'start', at: began + 5 });
+  engine.emit({ containerId: 'a2', name: 'paws-a-1', type: 'started', at: began + 5 });
   store.write('a2', 'new', began + 6);
   await expect.poll(() => shown()).toContain('a new');
   expect(shown().filter((line) => !line.includes('b '))).toEqual([
@@ -174,7 +174,7 @@ test('a new container is followed if all services are selected, and otherwise on
     await expect.poll(() => states()).toEqual({ a: 'following' });
     engine.put(container('late'));
     store.write('late', 'hello', began + 2);
-    engine.emit({ containerId: 'late', action: 'start', at: began + 1 });
+    engine.emit({ containerId: 'late', type: 'started', at: began + 1 });
     await expect.poll(() => states()).toEqual({ a: 'following', late: chosen === null ? 'following' : 'waiting' });
     expect(shown()).toEqual(['a first', ...(chosen === null ? ['late hello'] : [])]);
   }
@@ -186,8 +186,8 @@ test('a deselected service stops, and later resumes where it was, with notes for
   following.select(['b']);
   await expect.poll(() => store.open).toBe(1);
   store.write('a', 'missed', began + 1);
-  engine.emit({ containerId: 'a', action: 'die', at: began + 2, attributes: { exitCode: '1' } });
-  engine.emit({ containerId: 'a', action: 'start', at: began + 4 });
+  engine.emit({ containerId: 'a', type: 'exited', at: began + 2, exitCode: 1 });
+  engine.emit({ containerId: 'a', type: 'started', at: began + 4 });
   store.write('a', 'again', began + 5);
   store.write('b', 'second', began + 6);
   await expect.poll(() => shown()).toContain('b second');

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { System } from '../../../source/systems/system.ts';
 import { turnstile } from '../../drills/turnstile.ts';
-import { containerWith } from '../../engine/containers.ts';
+import { containerWith } from '../../platform/containers.ts';
 import { undiscoverable } from './undiscoverable.ts';
 
 /** Creates an additional system whose keywords and program are on the lists of known non-members. */

@@ -3,20 +3,22 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { connectEngine } from '../../../source/engine/connect.ts';
-import { ensureExecTunnel } from '../../../source/engine/tunnel.ts';
-import type { ContainerDetails, DiscoveredStack, Engine } from '../../../source/engine/types.ts';
+import type { DiscoveredStack } from '../../../source/model/access.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
+import { connectEngines } from '../../../source/platform/docker/connect.ts';
+import type { ContainerPlatform } from '../../../source/platform/platform.ts';
+import { ensureExecTunnel } from '../../../source/platform/tunnel.ts';
 import { discoverTopology } from '../../../source/systems/find/discovery.ts';
 import { coreSystems } from '../../../source/systems/systems.ts';
 import { docker, ensureStack, eventually, project } from '../../helpers/stack.ts';
 
-let engine: Engine;
+let engine: ContainerPlatform;
 let details: readonly ContainerDetails[];
 let found: DiscoveredStack;
 
 beforeAll(async () => {
   await ensureStack();
-  engine = await connectEngine({ host: null, env: process.env });
+  engine = await connectEngines({ host: null, env: process.env });
   details = await engine.list();
   found = await discoverTopology(engine, details, { project });
 });
@@ -112,8 +114,8 @@ test('container changes arrive as events, including a healthy event after each p
   const opened = Promise.withResolvers<void>();
   const reported: string[] = [];
   const listening = async () => {
-    for await (const { name, action } of engine.events(stop.signal, opened.resolve)) {
-      if (name === sleeperName && !action.startsWith('network-')) reported.push(action);
+    for await (const { name, type } of engine.events(stop.signal, opened.resolve)) {
+      if (name === sleeperName && !type.startsWith('network-')) reported.push(type);
     }
   };
   listening().catch(opened.reject);
@@ -128,12 +130,12 @@ test('container changes arrive as events, including a healthy event after each p
   onTestFinished(() => sleeper.remove({ force: true, v: true }));
   await sleeper.start();
   const eventsUntilHealthy = () =>
-    eventually(() => (reported.at(-1) === 'health_status: healthy' ? reported.splice(0) : null), 30_000);
-  expect(await eventsUntilHealthy()).toEqual(['create', 'start', 'health_status: healthy']);
+    eventually(() => (reported.at(-1) === 'healthy' ? reported.splice(0) : null), 30_000);
+  expect(await eventsUntilHealthy()).toEqual(['created', 'started', 'healthy']);
   for (const _ of ['once', 'twice']) {
     await sleeper.pause();
     await sleeper.unpause();
     // A pause this short may be reported twice: by the command and by containerd's late event (moby daemon/monitor.go).
-    expect([...new Set(await eventsUntilHealthy())]).toEqual(['pause', 'unpause', 'health_status: healthy']);
+    expect([...new Set(await eventsUntilHealthy())]).toEqual(['paused', 'resumed', 'healthy']);
   }
 });

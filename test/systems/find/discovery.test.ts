@@ -1,17 +1,22 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { toContainerDetails } from '../../../source/engine/details.ts';
-import { thisMachine } from '../../../source/engine/machine.ts';
-import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
+import { toContainerDetails } from '../../../source/platform/docker/details.ts';
+import { thisMachine } from '../../../source/platform/docker/machine.ts';
+import { resolveContainerEndpoint } from '../../../source/platform/endpoints.ts';
+import type { ContainerPlatform } from '../../../source/platform/platform.ts';
 import { discoverTopology } from '../../../source/systems/find/discovery.ts';
-import { containerWith, fullStack, loadCapturedInspects } from '../../engine/containers.ts';
 import { noControl } from '../../helpers/fake-control.ts';
+import { containerWith, fullStack, loadCapturedInspects } from '../../platform/containers.ts';
 
 /** A fake engine that only serves files, and records which paths are read. */
-function engineWith(files: Record<string, string> = {}, parts: Partial<Engine> = {}): Engine & { reads: string[] } {
+function engineWith(
+  files: Record<string, string> = {},
+  parts: Partial<ContainerPlatform> = {},
+): ContainerPlatform & { reads: string[] } {
   const reads: string[] = [];
   const unused = () => expect.fail('discovery must not call this');
-  return {
+  const platform: ContainerPlatform & { reads: string[] } = {
     reads,
     address: 'unix:///var/run/docker.sock',
     local: true,
@@ -38,8 +43,11 @@ function engineWith(files: Record<string, string> = {}, parts: Partial<Engine> =
       if (text === undefined) throw new StackError('rejected', 'no such file');
       return text;
     },
+    listFolder: async () => [],
+    endpoint: (details, port) => resolveContainerEndpoint(platform, details, port),
     ...parts,
   };
+  return platform;
 }
 
 const running = (all: ContainerDetails[]) =>

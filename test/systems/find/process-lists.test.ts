@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import type { ContainerDetails } from '../../../source/engine/types.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 

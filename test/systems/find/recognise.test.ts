@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ContainerRole } from '../../../source/base/topology.ts';
 import { recogniseContainerRole } from '../../../source/systems/find/recognise.ts';
-import { containerWith } from '../../engine/containers.ts';
+import { containerWith } from '../../platform/containers.ts';
 
 type Case = {
   what: string;
@@ -137,13 +137,60 @@ const cases: Case[] = [
     env: { PATRONI_SCOPE: 'x' },
     role: null,
   },
-  { what: 'PostgreSQL on its own', image: 'postgres:16', argv: [entrypoint, 'postgres'], ports: [5432], role: null },
   {
-    what: 'repmgr as a non-member',
+    what: 'PostgreSQL on its own',
+    image: 'postgres:16',
+    argv: [entrypoint, 'postgres'],
+    ports: [5432],
+    role: 'postgres',
+  },
+  {
+    what: 'PostgreSQL with options only',
+    image: 'postgis/postgis',
+    argv: [entrypoint, '-c', 'fsync=off'],
+    role: 'postgres',
+  },
+  { what: 'a PostgreSQL service without a container', image: 'postgres:16', argv: [], role: 'postgres' },
+  {
+    what: 'PostgreSQL started by pg_ctl',
+    image: 'debian',
+    argv: ['sh', '-c', 'pg_ctl -w start; tail -f log'],
+    role: 'postgres',
+  },
+  {
+    what: "a migration in PostgreSQL's image",
+    image: 'postgres:16',
+    argv: [entrypoint, '/migrate.sh'],
+    ports: [5432],
+    role: null,
+  },
+  {
+    what: 'an application that waits for the host postgres',
+    image: 'shop',
+    argv: ['./wait-for.sh', 'postgres', 'npm', 'start'],
+    role: null,
+  },
+  { what: "psql in PostgreSQL's image", image: 'postgres:16', argv: [entrypoint, 'psql', '-f', 'x.sql'], role: null },
+  { what: "PostgreSQL's exporter", image: 'prometheuscommunity/postgres-exporter', argv: [], role: null },
+  {
+    what: 'Patroni after a temporary PostgreSQL',
+    image: 'postgres:16',
+    argv: ['sh', '-c', 'postgres --single; patroni /p.yml'],
+    role: 'patroni',
+  },
+  {
+    what: 'PostgreSQL that is labelled as none',
+    image: 'postgres:16',
+    argv: ['postgres'],
+    labels: { 'paws-top.system': 'none' },
+    role: null,
+  },
+  {
+    what: 'PostgreSQL with repmgr',
     image: 'bitnami/postgresql-repmgr',
     argv: bitnami('postgresql-repmgr'),
     ports: [5432],
-    role: null,
+    role: 'postgres',
   },
   {
     what: 'PgBouncer',
@@ -321,4 +368,15 @@ test('ignores user-chosen container and service names', () => {
     argv: ['httpd', '-f'],
   });
   expect(recogniseContainerRole(named)).toBe(null);
+});
+
+test.each([
+  [['chown', '-R', '999', '/var/lib/postgresql/data'], null],
+  [['/init-replica.sh'], null],
+  [['/start-replica.sh'], 'postgres'],
+])("%j in PostgreSQL's image, stopped and with a data volume, is %s", (argv, role) => {
+  const mounts = [{ destination: '/var/lib/postgresql/data', type: 'volume', name: 'shop_data' }];
+  expect(recogniseContainerRole({ ...containerWith({ container: { image: 'postgres:16' }, argv }), mounts })).toBe(
+    role,
+  );
 });

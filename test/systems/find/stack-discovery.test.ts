@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { generateProjectFile } from '../../../source/commands/stack/init.ts';
-import type { ContainerDetails } from '../../../source/engine/types.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { labelled } from '../../platform/containers.ts';
 
 const file = `
 services:
@@ -30,7 +31,7 @@ function container(
   const base = details(service);
   const number = { 'com.docker.compose.container-number': '1', 'com.docker.compose.project': 'paws' };
   const from = { 'com.docker.compose.project.config_files': join(folder, 'compose.yaml') };
-  return { ...base, argv, labels: { ...number, ...from, ...labels }, container: { ...base.container, image } };
+  return { ...base, argv, ...labelled({ ...number, ...from, ...labels }), container: { ...base.container, image } };
 }
 const discover = async (...found: ContainerDetails[]) => {
   const engine = await fakeEngine(found).connect();

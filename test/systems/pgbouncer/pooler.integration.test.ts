@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { ContainerDetails, Engine, MemberAccess } from '../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../source/model/access.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
+import type { Platform } from '../../../source/platform/platform.ts';
 import { pgbouncerDiscovery } from '../../../source/systems/pgbouncer/discovery.ts';
 import { connectionsThroughPgbouncer } from '../../../source/systems/pgbouncer/pooled-routes.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
@@ -133,9 +135,9 @@ test('the port and an MD5 user are found through %include, with the password fro
 });
 
 async function routeThrough({ server, access }: Awaited<ReturnType<typeof pooler>>) {
-  const engine = { readFile: (_id: string, path: string) => read(path) } as unknown as Engine;
+  const engine = { readFile: (_id: string, path: string) => read(path) } as unknown as Platform;
   const container = { id: server.folder, startedAt: 0 };
-  const details = { container, argv: ['pgbouncer', ...server.args], env: {}, labels: {}, ports: [], pid: null };
+  const details = { container, argv: ['pgbouncer', ...server.args], env: {}, origin: {}, ports: [], pid: null };
   const direct = [standby, primary].map(({ port }): MemberAccess => {
     const memberAccess = accessTo(port, 'patroni');
     return { ...memberAccess, postgres: { endpoint: memberAccess.endpoint, credentials, database: 'postgres' } };

@@ -1,7 +1,7 @@
 /** A real Patroni whose configuration is a folder. Its REST API has TLS and a password outside Latin-1. */
 import { beforeAll, expect, test } from 'vitest';
-import { connectEngine } from '../../../source/engine/connect.ts';
-import type { MemberAccess } from '../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../source/model/access.ts';
+import { connectPlatform } from '../../../source/platform/connect.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { sendPatroniChange } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
@@ -44,7 +44,7 @@ beforeAll(async () => {
   await stack.waitForReport(
     ({ patroni }) => patroni?.members[0]?.postgres?.reading === 'ok' && patroni.leader === 'db',
   );
-  const engine = await connectEngine({ host: null, env: process.env });
+  const engine = await connectPlatform({ host: null, env: process.env });
   const found = await runStackDiscovery(engine, await engine.list(), { project }).finally(() => engine.close());
   access = found.access.find(({ member }) => member.system === 'patroni') as MemberAccess;
 });

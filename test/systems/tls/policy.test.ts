@@ -3,18 +3,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
+import { parseProjectFile } from '../../../source/config/project-file.ts';
 import { findWeakPasswords } from '../../../source/doctor/checks-containers-passwords.ts';
 import { findUnverifiedConnections } from '../../../source/doctor/checks-tls.ts';
-import { createLogRedactor } from '../../../source/engine/compose/log-redactor.ts';
-import { thisMachine } from '../../../source/engine/machine.ts';
-import { parseProjectFile } from '../../../source/engine/project-file.ts';
-import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../source/model/access.ts';
+import type { ContainerDetails } from '../../../source/platform/container.ts';
+import { createLogRedactor } from '../../../source/platform/docker/compose/log-redactor.ts';
+import { thisMachine } from '../../../source/platform/docker/machine.ts';
+import { resolveContainerEndpoint } from '../../../source/platform/endpoints.ts';
+import type { ContainerPlatform, Endpoint, Platform } from '../../../source/platform/platform.ts';
 import { discoverTopology } from '../../../source/systems/find/discovery.ts';
 import { discoverListedMembers } from '../../../source/systems/find/listed-members.ts';
 import { withProxySslPolicy } from '../../../source/systems/find/ssl-policy.ts';
 import { redisDiscovery } from '../../../source/systems/redis/discovery.ts';
-import { containerWith } from '../../engine/containers.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
+import { containerWith } from '../../platform/containers.ts';
 import { accessTo } from '../fake-server.ts';
 
 const { 'ca.pem': ca = '', 'node.pem': cert = '' } = certificatesFor();
@@ -67,19 +70,21 @@ test.each<[string, Env, string]>([
   await expect(listed(text, env)).rejects.toMatchObject({ code });
 });
 
-function engineWith(files: Env | null, more: Partial<Engine> = {}): Engine {
+function engineWith(files: Env | null, more: Partial<Platform> = {}): Platform {
   const readFile = async (_: string, path: string) => {
     if (files === null) throw new StackError('timeout', 'the engine did not answer');
     return files[path] ?? Promise.reject(new StackError('rejected', 'no such file'));
   };
-  return {
+  const platform: ContainerPlatform = {
     address: 'unix:///x',
     local: true,
     machine: thisMachine(),
     listeningPorts: async () => [],
     readFile,
+    endpoint: (details, port) => resolveContainerEndpoint(platform, details, port),
     ...more,
-  } as Engine;
+  } as ContainerPlatform;
+  return platform;
 }
 
 async function discovered(command: string, files: Env | null, more: Partial<ContainerDetails> = {}) {

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
-import { openEtcdGateway } from '../probes/gateway.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import { openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
 import { parseEtcdStatus } from '../probes/responses.ts';
 import type { EtcdProbeResult } from '../types.ts';
 

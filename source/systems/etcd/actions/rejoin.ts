@@ -1,10 +1,11 @@
 import { StackError } from '../../../base/errors.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import { requireCapability } from '../../../platform/platform.ts';
 import { optionValue } from '../../find/command.ts';
 import { configWithoutFiles } from '../../find/config.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { createMemberTarget, respondingMemberNames } from '../../kit/actions/targets.ts';
 import { storesDataInContainer } from '../../kit/container-data.ts';
-import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { etcdDiscovery } from '../discovery.ts';
@@ -151,13 +152,13 @@ async function withContainerStopped(config: JoinConfig, { dependencies }: Action
     { op: 'start', container, name: service },
   ]);
   try {
-    await dependencies.engine.control.stop(container);
+    await requireCapability(dependencies.engine, 'control').stop(container);
     await work();
   } finally {
     let keepEntry = true;
     try {
       await dependencies.cli(['rm', '--force', temporary]); // safe: every acknowledged write is already on disk
-      await dependencies.engine.control.start(container);
+      await requireCapability(dependencies.engine, 'control').start(container);
       const containers = (await dependencies.containers()).map((details) => details.container);
       keepEntry = containers.some(({ name, state }) => name === container && state === 'exited');
     } finally {
@@ -168,6 +169,7 @@ async function withContainerStopped(config: JoinConfig, { dependencies }: Action
 
 export const etcdRejoinAction: Action = {
   id: 'etcd.rejoin',
+  needs: 'lifecycle',
   label: 'Rejoin cluster',
   description:
     'Removes this member from the cluster, deletes its data and adds it again, so that it copies the data from the others.',

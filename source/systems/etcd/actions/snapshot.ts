@@ -7,9 +7,9 @@ import { formatBytes } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
 import { respondingMemberNames } from '../../kit/actions/targets.ts';
 import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
+import type { EtcdGateway } from '../../kit/etcd-api/gateway.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action } from '../../kit/types.ts';
-import type { EtcdGateway } from '../probes/gateway.ts';
 
 /** A member that sends no data for this long is considered hung, in ms. */
 const idleTimeoutMs = 20_000;
@@ -96,7 +96,7 @@ export const etcdSnapshotAction: Action = {
     const access = await dependencies.access();
     const connection = access.find(({ member: { system, name } }) => system === 'etcd' && name === member);
     if (connection === undefined) throw new StackError('unreachable.no-member', 'cannot reach any etcd member');
-    const { openEtcdGateway } = await import('../probes/gateway.ts');
+    const { openEtcdGateway } = await import('../../kit/etcd-api/gateway.ts');
     const gateway = openEtcdGateway(connection);
     try {
       const size = await writeFileAtomically(path, (file) => saveEtcdSnapshot(gateway, file, signal));

@@ -8,11 +8,11 @@ import {
   respondingMemberNames,
   sortForShutdown,
 } from '../../kit/actions/targets.ts';
+import { openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { etcdLeadership } from '../leadership.ts';
-import { openEtcdGateway } from '../probes/gateway.ts';
 
 /** A member rewrites its whole database during defragmentation and serves no requests meanwhile. */
 const defragmentTimeoutMs = 120_000;

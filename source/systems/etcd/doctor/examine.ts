@@ -1,12 +1,15 @@
 import { StackError } from '../../../base/errors.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { requireCapability } from '../../../platform/platform.ts';
 import { extractCommands, optionValue } from '../../find/command.ts';
 import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
+import { openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { openMemberHttpClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
-import { openEtcdGateway } from '../probes/gateway.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
 import type { EtcdPeer } from '../types.ts';
 
@@ -96,13 +99,21 @@ function percentile99(text: string, name: string): number | null {
 }
 
 /** Returns the kernel's device number for the data directory. Fails if the image has no `stat`. */
-async function readDevice(engine: Engine, { argv, env, mounts, container }: ContainerDetails): Promise<string | null> {
+async function readDevice(
+  engine: Platform,
+  { argv, env, mounts, container }: ContainerDetails,
+): Promise<string | null> {
   const args = extractCommands(argv, env).flatMap((command) => command.args);
   const only = mounts?.length === 1 ? mounts[0]?.destination : undefined;
   const folder = optionValue(args, 'data-dir') ?? env.ETCD_DATA_DIR ?? only;
   if (folder === undefined)
     throw new StackError('rejected.setting-unknown', "--data-dir is not set in the container's command or environment");
-  const { exitCode, output } = await engine.control.command(container.id, ['stat', '-c', '%d', folder]);
+  const { exitCode, output } = await requireCapability(engine, 'control').command(container.id, [
+    'stat',
+    '-c',
+    '%d',
+    folder,
+  ]);
   const number = /^\d+$/.exec(output.trim())?.[0];
   if (exitCode !== 0 || number === undefined)
     throw new StackError('rejected.stat-failed', '`stat` failed in the container');

@@ -1,5 +1,5 @@
 import { compareByName } from '../../../base/topology.ts';
-import type { ContainerDetails } from '../../../engine/types.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
 import { optionValue } from '../../find/command.ts';
 import {
   type DrillSupport,
@@ -11,7 +11,7 @@ import {
   nothingToUndo,
   optionalNameToList,
 } from '../../kit/drills/drill-support.ts';
-import { defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
+import { assessEtcdFaultImpact, defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */
 const untilReadOnlyMs = 30_000;
@@ -80,6 +80,7 @@ export const etcdDrills: DrillSupport = {
   ],
   facts: (containers) => ({ etcdElectionMs: Math.max(...containers.map(electionMs), 0) || defaultElectionTimeoutMs }),
   predict: predictEtcdDowntime,
+  quorumImpact: assessEtcdFaultImpact,
 };
 
 const electionMs = ({ env, argv }: ContainerDetails): number =>

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -8,9 +8,9 @@ import {
   requireLedgerMemberAccess,
   type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../../kit/etcd-api/gateway.ts';
 import { errorMessageOf, toSocketError } from '../../kit/failures.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../probes/gateway.ts';
 
 /** Keeps each response of the final read well below 1 MiB. */
 const pageSize = 2000;

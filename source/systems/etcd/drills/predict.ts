@@ -7,58 +7,59 @@ import {
   predictDegradedNetworkDowntime,
   predictionStep,
   predictNoDowntime,
+  type QuorumImpact,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
+import type { DowntimePrediction } from '../../kit/drills/types.ts';
 
 /** etcd's default election timeout (etcd server/embed/config.go), in ms. */
 export const defaultElectionTimeoutMs = 1_000;
 
-type Impact = {
-  readonly leaderFault: Fault | null;
-  readonly hasQuorum: boolean;
-  readonly remaining: number;
-  readonly needed: number;
-};
+type Impact = QuorumImpact & { readonly remaining: number; readonly needed: number };
 
-export function assessEtcdFaultImpact({ faultedMembers, stackState }: PredictionInput): Impact {
+export function assessEtcdFaultImpact({ faultedMembers, stackState, facts }: PredictionInput): Impact {
   const etcd = stackState.report.etcd;
   const lost = faultedMembers.filter(({ fault, system }) => system === 'etcd' && makesMemberUnavailable(fault));
   const leaderFault = lost.find(({ name }) => name === etcd?.leader)?.fault ?? null;
   const remaining = (etcd?.quorum.healthy ?? 0) - lost.length;
   const needed = etcd?.quorum.needed ?? 0;
-  return { leaderFault, hasQuorum: lost.length === 0 || remaining >= needed, remaining, needed };
+  const { etcdElectionMs: electionTimeoutMs = defaultElectionTimeoutMs } = facts;
+  return {
+    ...{ leaderFault, hasQuorum: lost.length === 0 || remaining >= needed, remaining, needed, electionTimeoutMs },
+    election: etcdElectionStep(electionTimeoutMs),
+    reelection: etcdReelectionStep(electionTimeoutMs),
+  };
 }
 
 /** Followers vote one to two election timeouts after the last heartbeat. Heartbeats are a tenth of that timeout apart. */
-export function etcdElectionStep(electionMs: number): PredictionStep {
+function etcdElectionStep(electionMs: number): PredictionStep {
   const [minMs, maxMs] = [0.9 * electionMs, 2 * electionMs];
   const text = `followers wait ${formatSecondsRange(minMs, maxMs)} for a heartbeat, then vote within 0.5 s`;
   return predictionStep(minMs, maxMs + 500, text);
 }
 
 /** The step in which restarted members elect a leader after a quorum loss. */
-export function etcdReelectionStep(electionMs: number): PredictionStep {
+function etcdReelectionStep(electionMs: number): PredictionStep {
   const maxMs = 3 * electionMs + 500;
   return predictionStep(0, maxMs, `then etcd elects a leader within ${formatSecondsRange(maxMs)}`);
 }
 
 export function predictEtcdDowntime(scenario: PredictionInput): DowntimePrediction {
-  const { faultedMembers, facts } = scenario;
-  const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
-  const { leaderFault, hasQuorum, remaining, needed } = assessEtcdFaultImpact(scenario);
+  const { faultedMembers } = scenario;
+  const { leaderFault, hasQuorum, remaining, needed, electionTimeoutMs, election, reelection } =
+    assessEtcdFaultImpact(scenario);
   if (!hasQuorum) {
     const text = `etcd loses its quorum (${remaining} left, ${needed} required) and rejects writes`;
     const loss = predictionStep(0, 0, text);
-    return sumPredictionSteps([loss, healingPredictionStep(scenario), etcdReelectionStep(etcdElectionMs)]);
+    return sumPredictionSteps([loss, healingPredictionStep(scenario), reelection]);
   }
   if (leaderFault?.kind === 'stop' || leaderFault?.kind === 'restart') {
-    const transfer = predictionStep(0, etcdElectionMs, 'the etcd leader transfers leadership before it stops');
+    const transfer = predictionStep(0, electionTimeoutMs, 'the etcd leader transfers leadership before it stops');
     return sumPredictionSteps([transfer]);
   }
   if (leaderFault !== null) {
     const retry = predictionStep(0, 500, 'clients time out and try another member');
-    return sumPredictionSteps([etcdElectionStep(etcdElectionMs), ...(causesPeerTimeouts(leaderFault) ? [retry] : [])]);
+    return sumPredictionSteps([election, ...(causesPeerTimeouts(leaderFault) ? [retry] : [])]);
   }
   if (faultedMembers.some(({ fault }) => fault.kind === 'etcd-move-leader')) {
     return predictNoDowntime('leadership is transferred within one or two heartbeats, without an election timeout');

@@ -2,7 +2,8 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Channel, credentials } from '@grpc/grpc-js';
 import { isTunnel } from '../../../base/topology.ts';
-import type { Endpoint, TlsSetting } from '../../../engine/types.ts';
+import type { TlsSetting } from '../../../model/access.ts';
+import type { Endpoint } from '../../../platform/platform.ts';
 import { memberTlsOptions } from '../../kit/tls.ts';
 
 export type ManagedGrpcChannel = {

@@ -1,7 +1,8 @@
 import { noop } from 'cockatiel';
 import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
 import type { StackError } from '../../../base/errors.ts';
-import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { Endpoint } from '../../../platform/platform.ts';
 import {
   createPersistentProbe,
   formatMemberWithAddress,

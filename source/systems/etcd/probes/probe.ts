@@ -1,10 +1,11 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
+import { toGatewayError } from '../../kit/etcd-api/gateway.ts';
 import { openMemberHttpClient } from '../../kit/http.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../types.ts';
-import { memberListRefreshMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
+import { memberListRefreshMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
 
 /**
  * Polls a member's status, and its member list every 5 s. Both are local reads that work without a quorum, unlike the

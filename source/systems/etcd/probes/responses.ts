@@ -1,5 +1,4 @@
-import type { StackError } from '../../../base/errors.ts';
-import { createProbeError, missingPasswordError } from '../../kit/failures.ts';
+import { createProbeError } from '../../kit/failures.ts';
 import { arrayOrEmpty, isUnknownRecord, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../types.ts';
 
@@ -48,17 +47,6 @@ export function parseEtcdMemberList(body: unknown): readonly EtcdPeer[] {
       clientUrls: arrayOrEmpty(member.clientURLs).map(stringOrEmpty),
       peerUrls: arrayOrEmpty(member.peerURLs).map(stringOrEmpty),
     }));
-}
-
-/** Returns the gateway's error text, which is in `error` up to etcd 3.5 and in `message` in later versions. */
-export const gatewayErrorText = (body: unknown): string =>
-  stringOrEmpty(recordOrEmpty(body).error) || stringOrEmpty(recordOrEmpty(body).message);
-
-export function toGatewayError(body: unknown, subject: string): StackError {
-  const text = gatewayErrorText(body);
-  return /user name is empty/.test(text)
-    ? missingPasswordError(subject)
-    : createProbeError('rejected', subject, undefined, text);
 }
 
 const hexId = (decimal: string): string => BigInt(decimal).toString(16);

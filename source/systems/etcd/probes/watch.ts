@@ -1,8 +1,8 @@
 import type { PushNotification } from '../../../base/events.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import { type EtcdGateway, openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
 import type { FailoverSubscription } from '../../system.ts';
-import { type EtcdGateway, openEtcdGateway } from './gateway.ts';
 import { parseEtcdStatus } from './responses.ts';
 
 const pollIntervalMs = 100;

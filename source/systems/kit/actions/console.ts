@@ -1,4 +1,5 @@
-import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
 
 /** A command to run inside a container. Secrets appear only in `env`; `argv` refers to them by variable name. */
 export type ConsoleCommand = {

@@ -42,6 +42,8 @@ export type SystemOperations = {
 };
 
 export type DumpOperations = {
+  /** Says why the user must select the cluster, although only one is known; null if there is no doubt. */
+  describeAmbiguity?(state: StackState): string | null;
   /** Selects the member to dump from. @throws StackError if none is available */
   readonly selectSource: (dependencies: ActionDependencies) => Promise<{
     readonly member: string;

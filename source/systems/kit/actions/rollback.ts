@@ -1,8 +1,9 @@
 import { errorCodeOf, StackError, toProblem } from '../../../base/errors.ts';
-import type { Engine, MemberAccess } from '../../../engine/types.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import type { RunUndo } from '../../system.ts';
-import { pollUntil } from '../poll.ts';
 import type { ActionDependencies, ActionRunContext, SystemUndo } from '../types.ts';
 import type { PreparedSwitchover } from './scale-down.ts';
 import { findMemberAccess } from './targets.ts';
@@ -56,7 +57,7 @@ export const undoIfStillRunning =
   };
 
 /** Whether the container is stopped or removed. @throws StackError if it may be on a host that does not respond */
-async function hasEnded(engine: Engine, name: string, isListed: boolean): Promise<boolean> {
+async function hasEnded(engine: Platform, name: string, isListed: boolean): Promise<boolean> {
   const find = async () => (await engine.list()).find(({ container }) => container.name === name);
   const found = (await find()) ?? (await engine.hosts?.all().then(find));
   return found === undefined ? !isListed : ['created', 'exited', 'dead'].includes(found.container.state);

@@ -1,5 +1,5 @@
 import type { SystemName } from '../../../base/topology.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { Reason } from '../../../model/report.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { UnknownRecord } from '../fields.ts';

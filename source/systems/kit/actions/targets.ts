@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { ContainerRow } from '../../../model/report.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ActionDependencies, ActionTarget } from '../types.ts';

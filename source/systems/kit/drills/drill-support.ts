@@ -1,7 +1,8 @@
-import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { Report } from '../../../model/report.ts';
 import type { StackState } from '../../../model/view.ts';
-import type { PredictionInput } from './prediction-steps.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { PredictionInput, QuorumImpact } from './prediction-steps.ts';
 import type { DowntimePrediction, Drill, DrillExpectation, DrillFacts, MeasuredSystem } from './types.ts';
 
 /** A system's drill definitions, and the hooks that drills use to plan and predict. */
@@ -12,6 +13,8 @@ export type DrillSupport = {
   readonly drills: readonly DrillDefinition[];
   /** Returns system-specific reasons why a drill involving this system cannot run. The verdict is checked separately. */
   readonly blockers?: (state: StackState) => readonly string[];
+  /** Whether a folder may hold the data. If so and it is lost when the container stops, a sole leader must not be stopped. */
+  readonly mayHoldData?: (path: string) => boolean;
   /** Adapts a drill of any system to the live stack. Must be idempotent. */
   readonly adapt?: (drill: Drill, state: StackState, facts: DrillFacts) => Drill;
   /** Inputs for predictions. `facts` come from containers; `preInjectionFacts` change fast and are read just before injection. */
@@ -19,6 +22,8 @@ export type DrillSupport = {
   readonly preInjectionFacts?: (access: readonly MemberAccess[]) => Promise<Partial<DrillFacts>>;
   /** For a system that accepts writes: predicts the time from injection to the first durable write. */
   readonly predict?: (input: PredictionInput) => DowntimePrediction;
+  /** For the predictions of the systems that depend on this one. */
+  readonly quorumImpact?: (input: PredictionInput) => QuorumImpact;
   /** Returns the deadline for writes to stop in a drill that blocks them, in ms since the last fault. The default is 1 s. */
   readonly stopsByMs?: (state: StackState) => number;
 };

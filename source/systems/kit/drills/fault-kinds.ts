@@ -3,7 +3,10 @@ import type { Fault, UndoStep } from './types.ts';
 
 /** Whether the fault makes the member unavailable until it is undone. */
 export const makesMemberUnavailable = ({ kind }: Fault): boolean =>
-  ['kill', 'stop', 'restart', 'pause', 'partition', 'isolate'].includes(kind);
+  ['kill', 'stop', 'restart', 'pause', 'partition', 'isolate', 'delete', 'evict', 'drain'].includes(kind);
+
+/** Whether the fault shuts the member down gracefully and removes its pod. */
+export const removesPod = ({ kind }: Fault): boolean => kind === 'delete' || kind === 'evict' || kind === 'drain';
 
 /** Whether the fault degrades a member's network without disconnecting it. */
 export const isNetworkDegradation = ({ kind }: Fault): boolean =>

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { MeasuredSystem } from './types.ts';
 
 /** The outcome of a write. `readOnly` is true if the member responded that it does not accept writes. */

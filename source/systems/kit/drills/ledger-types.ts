@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { MeasuredSystem } from './types.ts';
 
 /** One attempted write. Times are ms on the process's monotonic clock (`performance.now()`). */
@@ -39,6 +39,8 @@ export type Ledger = {
    * timeout, and over another with no timeout, like a client that waits indefinitely.
    */
   forceWrites(member: string): void;
+  /** Makes new connections use the members' present addresses. A container may get another one when it restarts. */
+  relocate?(access: readonly MemberAccess[]): void;
   /** Returns the attempts so far in sending order. It is always the same array, which keeps growing. */
   attempts(): readonly WriteAttempt[];
   counts(): WriteCounts;

@@ -44,6 +44,20 @@ export type PredictionInput = {
   readonly hold: Drill['hold'];
   readonly stackState: StackState;
   readonly facts: DrillFacts;
+  /** Returns what the faults do to another system's quorum; null if that system has none. */
+  readonly quorumOf: (system: SystemName) => QuorumImpact | null;
+  /** Adds the delay of another proxy to a prediction. */
+  readonly throughProxy: (proxy: SystemName, backend: DowntimePrediction) => DowntimePrediction;
+};
+
+export type QuorumImpact = {
+  readonly hasQuorum: boolean;
+  /** The fault that takes the leader down; null if it stays. */
+  readonly leaderFault: Fault | null;
+  readonly electionTimeoutMs: number;
+  /** The election after the loss of the leader, and the one after a lost quorum has returned. */
+  readonly election: PredictionStep;
+  readonly reelection: PredictionStep;
 };
 
 /** The step that covers holding the fault and then undoing it. */

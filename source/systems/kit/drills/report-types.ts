@@ -98,6 +98,10 @@ export type AppDrillResult = {
   readonly brokenLimitCodes?: readonly string[];
 };
 
+/** What clients saw: the writes that a pod sent through the Service in front of a system's leader. */
+export type ServiceDrillResult = Pick<SystemDrillResult, 'system' | 'outageMs'> &
+  Pick<SystemDrillResult['writes'], 'acked' | 'lost'> & { readonly service: string };
+
 /** The load of the machine that ran paws-top, in the busiest five seconds of a drill. It never changes the verdict. */
 export type HostLoad = {
   readonly overloaded: boolean;
@@ -125,6 +129,8 @@ export type DrillReport = {
   /** The time from injection until healing began; null if there was nothing to undo. */
   readonly healedMs?: number | null;
   readonly systems: readonly SystemDrillResult[];
+  /** Absent if no Service was measured. */
+  readonly services?: readonly ServiceDrillResult[];
   /** Absent if no application was checked. */
   readonly apps?: readonly AppDrillResult[];
   /** Absent if no client was stranded. */

@@ -1,7 +1,9 @@
 import type { HealthCheckedApp } from '../../../base/app.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import type { Engine, MemberAccess, NetworkAttachment } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
+import type { OrchestratorUndo } from '../../../platform/orchestrator.ts';
+import type { NetworkAttachment, Platform } from '../../../platform/platform.ts';
 import type { ActionUndo, ContainerUndo } from '../types.ts';
 import type { DrillProgress, LimitsBySystem } from './report-types.ts';
 
@@ -14,6 +16,10 @@ export type MeasuredSystem = string;
 /** A fault that can be injected into a member. Rates are in kbit/s, times in ms, loss in percent. */
 export type Fault =
   | { readonly kind: 'kill' | 'stop' | 'pause' | 'restart' }
+  /** An orchestrator deletes or evicts the member's pod, or its operator promotes another member. */
+  | { readonly kind: 'delete' | 'evict' | 'promote' }
+  /** Evicts the members on a host, and keeps them off it. */
+  | { readonly kind: 'drain'; readonly host: string }
   /** Crashes the postgres process inside the container; the container keeps running. */
   | { readonly kind: 'crash' }
   /** Firewall rules in the member's namespace cut it off from these systems (`all`: the stack). The host can still reach it. */
@@ -111,6 +117,8 @@ export type DrillFacts = {
   readonly journal: readonly JournalEntry[];
   /** The process that is currently running a drill on this stack, according to the journal. */
   readonly running?: { readonly pid: number; readonly drill: string } | null;
+  /** For each kind of fault that the user may not inject, which permissions are missing. */
+  readonly forbidden?: Readonly<Record<string, string>>;
   /** etcd's election timeout; omitted if unknown. */
   readonly etcdElectionMs?: number;
   /** The remaining lease time of Patroni's leader key; null or omitted if it was not queried. */
@@ -131,6 +139,8 @@ export type UndoStep =
   | { readonly op: 'clear-network'; readonly container: string; readonly name: string }
   /** Removes our firewall chain from the host of the engine with this address. */
   | { readonly op: 'clear-host'; readonly engine: string; readonly name: string }
+  /** A step that only the platform's orchestrator understands. */
+  | { readonly op: 'orchestrator'; readonly name: string; readonly data: OrchestratorUndo }
   /** Reverts the temporary changes of a planned Redis switchover or a profile change. */
   | ActionUndo
   | {
@@ -181,7 +191,7 @@ export type DrillMonitor = {
 };
 
 export type DrillContext = {
-  readonly engine: Engine;
+  readonly engine: Platform;
   /** Discovers the members and their connection details afresh on every call. */
   readonly survey: () => Promise<readonly MemberAccess[]>;
   /** The monitor is stopped when the drill that opened it ends. */

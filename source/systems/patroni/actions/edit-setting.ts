@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { UnknownRecord } from '../../kit/fields.ts';
-import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../kit/types.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';

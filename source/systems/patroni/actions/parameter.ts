@@ -1,6 +1,8 @@
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { queryPostgresOnce } from '../../postgres/query-once.ts';
+import { loadPostgresQueries } from '../../postgres/index.ts';
+
+const { queryPostgresOnce } = await loadPostgresQueries();
 
 /** A configuration parameter of one Postgres server (PostgreSQL documentation, view pg_settings). */
 export type PostgresParameter = {

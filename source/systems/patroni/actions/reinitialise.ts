@@ -1,7 +1,7 @@
+import { pollUntil } from '../../../base/wait.ts';
 import type { StackState } from '../../../model/view.ts';
 import { waitUntilHealthy } from '../../kit/actions/health.ts';
 import { createMemberTarget } from '../../kit/actions/targets.ts';
-import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action } from '../../kit/types.ts';
 import { patroniLeadership } from '../leadership.ts';

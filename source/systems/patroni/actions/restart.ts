@@ -1,10 +1,10 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
 import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { createMemberTarget, formatTargetNames, sortForShutdown } from '../../kit/actions/targets.ts';
-import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionRunContext, ActionTarget } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import { waitUntil } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
 import type { PatroniProbeResult } from '../types.ts';
@@ -114,13 +114,10 @@ const leaderIn = (nodes: readonly PatroniNodeStatus[]): string | null =>
   nodes.find(({ status }) => status !== null && isLeader(status))?.status?.name ?? null;
 
 /** Polls the member's view of the cluster. Returns true if a new leader appears before the timeout. */
-async function waitForLeaderChange(access: MemberAccess, before: string | null): Promise<boolean> {
-  const deadline = performance.now() + lateResultTimeoutMs;
-  while (performance.now() < deadline) {
+function waitForLeaderChange(access: MemberAccess, before: string | null): Promise<boolean> {
+  const hasNewLeader = async (): Promise<boolean> => {
     const [node] = await fetchNodeStatuses([access]);
-    const leader = node?.status?.cluster?.members.find(({ role }) => role === 'leader')?.name ?? null;
-    if (leader !== null && leader !== before) return true;
-    await sleep(500);
-  }
-  return false;
+    return node?.status?.cluster?.members.some(({ role, name }) => role === 'leader' && name !== before) === true;
+  };
+  return waitUntil(hasNewLeader, { intervalMs: 500, timeoutMs: lateResultTimeoutMs });
 }

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { UnknownRecord } from '../../kit/fields.ts';
-import { pollUntil } from '../../kit/poll.ts';
 import type { PatroniConfigUndo } from '../../kit/types.ts';
 import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';

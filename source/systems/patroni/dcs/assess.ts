@@ -1,10 +1,12 @@
 import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
+import type { TypesBySystem } from '../../../base/system-types.ts';
 import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
 import type { StateStore } from '../../../base/topology.ts';
 import { isKnownDown } from '../../../model/presence.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
-import type { EtcdQuorumState } from '../../etcd/rules.ts';
 import { isCutOffFromDcs, type PatroniMemberProblem, type PatroniNode } from '../leader.ts';
+
+type EtcdQuorumState = TypesBySystem['etcd']['shared'];
 
 const titles: Readonly<Record<string, string>> = {
   consul: 'Consul',

@@ -3,7 +3,7 @@ import { toProblem } from '../../../base/errors.ts';
 import type { PushNotification } from '../../../base/events.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { FailoverSubscription } from '../../system.ts';
 import { isLeaderRole } from '../leader.ts';
 import { fetchClusterBody } from '../probes/fetch-cluster.ts';

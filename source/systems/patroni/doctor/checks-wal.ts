@@ -2,7 +2,10 @@ import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import { isOlderVersion } from '../../kit/version.ts';
+import { loadPostgresDoctor } from '../../postgres/index.ts';
 import type { PatroniFacts } from './examine.ts';
+
+const { createArchiveCheck } = await loadPostgresDoctor();
 
 export const patroniWalChecks: readonly DoctorCheck[] = [
   {
@@ -15,16 +18,7 @@ export const patroniWalChecks: readonly DoctorCheck[] = [
       'https://patroni.readthedocs.io/en/latest/rest_api.html (timeline); postgresql.org/docs/current/app-pgrewind.html',
     find: findDivergedTimelines,
   },
-  {
-    id: 'patroni.archive',
-    area: 'patroni',
-    what: 'WAL is archived',
-    why: 'Segments that cannot be archived are kept until the disk is full, and they delay a shutdown of the leader.',
-    fix: 'Check the log of the leader for the error from archive_command, then fix or remove the command.',
-    source:
-      'postgresql.org/docs/current/monitoring-stats.html (pg_stat_archiver); https://github.com/patroni/patroni/issues/1905',
-    find: ({ patroni }) => patroni.flatMap(findArchiveFailure),
-  },
+  createArchiveCheck('patroni'),
 ];
 
 function findDivergedTimelines(facts: DoctorFacts): readonly CheckProblem[] {
@@ -49,10 +43,4 @@ function findDivergedTimelines(facts: DoctorFacts): readonly CheckProblem[] {
       const text = `the replica is on timeline ${member.timeline}${stateNote}, but the leader ${leader.member} is on ${timeline}`;
       return { level: 'bad' as const, subject: member.member, text, how: 'GET /patroni: timeline' };
     });
-}
-
-function findArchiveFailure({ member, postgres }: PatroniFacts): readonly CheckProblem[] {
-  if (postgres?.archiveFailing !== true) return [];
-  const text = 'the last attempt to archive a WAL segment failed';
-  return [{ level: 'bad', subject: member, text, how: 'select * from pg_stat_archiver' }];
 }

@@ -1,19 +1,23 @@
 import { sanitizeLine } from '../../../base/format.ts';
-import type { Engine, MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { requireCapability } from '../../../platform/platform.ts';
 import { readMemberConfig } from '../../find/config.ts';
 import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { openMemberHttpClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
-import { type PostgresFacts, readPostgresFacts } from '../../postgres/doctor-facts.ts';
+import { loadPostgresDoctor, type PostgresFacts } from '../../postgres/index.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { patroniDiscovery } from '../discovery.ts';
 import { parsePatroniStatus } from '../probes/probe.ts';
 import { patroniChecks } from './checks.ts';
 import { patroniSlotChecks } from './checks-slots.ts';
-import { nonStreamingReplicas, patroniReplicationChecks } from './checks-streams.ts';
+import { nonStreamingReplicas, patroniStreamCheck } from './checks-streams.ts';
 import { patroniWalChecks } from './checks-wal.ts';
+
+const { readPostgresFacts } = await loadPostgresDoctor();
 
 /** Examines a member's REST API, its Postgres and, if `testsPatronictl` is set, patronictl. Returns null if none of them answers. */
 export async function examinePatroniMember(
@@ -98,8 +102,8 @@ async function readUsesRewind(
 }
 
 /** Python imports its modules before it parses arguments, so `patronictl version` reveals a missing module. */
-async function tryPatronictl(engine: Engine, id: string): Promise<PatroniFacts['patronictl']> {
-  const { exitCode, output } = await engine.control.command(id, ['patronictl', 'version']);
+async function tryPatronictl(engine: Platform, id: string): Promise<PatroniFacts['patronictl']> {
+  const { exitCode, output } = await requireCapability(engine, 'control').command(id, ['patronictl', 'version']);
   const lines = output.split(/\r?\n/).filter((line) => line.trim() !== '');
   return { works: exitCode === 0, lastOutputLine: sanitizeLine(lines.at(-1) ?? '').slice(0, 200) };
 }
@@ -122,7 +126,7 @@ export type PatroniFacts = {
 };
 
 export const patroniDoctor: SystemDoctor<PatroniFacts> = {
-  checks: [...patroniChecks, ...patroniReplicationChecks, ...patroniWalChecks, ...patroniSlotChecks],
+  checks: [...patroniChecks, patroniStreamCheck, ...patroniWalChecks, ...patroniSlotChecks],
   brokenReplicas: nonStreamingReplicas,
   read: (member, { members, readFailures }) =>
     examinePatroniMember(member, isFirstOfImage(member, members), readFailures),

@@ -1,10 +1,4 @@
 import { plural } from '../../../base/format.ts';
-import {
-  assessEtcdFaultImpact,
-  defaultElectionTimeoutMs,
-  etcdElectionStep,
-  etcdReelectionStep,
-} from '../../etcd/drills/predict.ts';
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
@@ -14,10 +8,11 @@ import {
   predictDegradedNetworkDowntime,
   predictionStep,
   predictNoDowntime,
+  type QuorumImpact,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
-import { parseSyncStandbyNames } from '../../postgres/sync-standby-names.ts';
+import { parseSyncStandbyNames } from '../../postgres/index.ts';
 import { countDcsVotes, dcsTitleOf, otherDcsOf } from '../dcs/assess.ts';
 import { patroniNodesOf } from '../leader.ts';
 import { describeSlotLoss } from '../logical-slots.ts';
@@ -61,7 +56,7 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
     sync ? 'confirmations from the standby' : 'responses',
   );
   if (network !== null) return network;
-  if (dcs.isEtcdLeaderLost) {
+  if (dcs.etcd?.leaderFault) {
     const retryTimeout = formatSecondsRange(settings.retryTimeoutMs);
     return predictNoDowntime(`Patroni keeps its leader: it has ${retryTimeout} to switch to another etcd member`);
   }
@@ -70,21 +65,21 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
     : predictNoDowntime('Patroni keeps its leader, so writes continue');
 }
 
-type DcsImpact = Readonly<{ kind: string; title: string; hasQuorum: boolean; isEtcdLeaderLost: boolean }>;
+type DcsImpact = Readonly<{ kind: string; title: string; hasQuorum: boolean; etcd: QuorumImpact | null }>;
 
 function assessDcsFaultImpact(input: PredictionInput): DcsImpact {
   const { snapshot } = input.stackState;
   const other = otherDcsOf(snapshot.patroni);
   if (other === null) {
-    const { hasQuorum, leaderFault } = assessEtcdFaultImpact(input);
-    return { kind: 'etcd', title: 'etcd', hasQuorum, isEtcdLeaderLost: leaderFault !== null };
+    const etcd = input.quorumOf('etcd');
+    return { kind: 'etcd', title: 'etcd', hasQuorum: etcd?.hasQuorum ?? true, etcd };
   }
   const lost = input.faultedMembers
     .filter(({ system, fault }) => system === 'patroni' && makesMemberUnavailable(fault))
     .map(({ name }) => name);
   const votes = countDcsVotes(other, patroniNodesOf(snapshot));
   const hasQuorum = votes === null || votes.up.filter((voter) => !lost.includes(voter ?? '')).length >= votes.needed;
-  return { kind: other.kind, title: dcsTitleOf(other), hasQuorum, isEtcdLeaderLost: false };
+  return { kind: other.kind, title: dcsTitleOf(other), hasQuorum, etcd: null };
 }
 
 /** Whether the fault stops the leader from renewing its lease. A partition does so only if it cuts off the DCS. */
@@ -115,7 +110,9 @@ function predictLeaderLoss(
     return sumPredictionSteps([...handover, ...slotLossNotes(input)]);
   const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
   const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
-  const lease = dcs.isEtcdLeaderLost ? renewedLeaseSteps(settings, input) : [leaseExpiryStep(fault, settings, input)];
+  const lease = dcs.etcd?.leaderFault
+    ? renewedLeaseSteps(settings, dcs.etcd)
+    : [leaseExpiryStep(fault, settings, input)];
   const demotes = `the old primary steps down by itself within ${formatSecondsRange(settings.retryTimeoutMs + settings.loopWaitMs)}`;
   const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [note(demotes)] : [];
   const checkMs = leaseCheckMsOf(dcs);
@@ -154,10 +151,12 @@ function narrowLeaseRange([from, to]: readonly [number, number], leftMs: number 
 }
 
 /** A new etcd leader resets every lease to its full ttl plus an election timeout (etcd server/lease/lessor.go, Promote). */
-function renewedLeaseSteps({ ttlMs }: PredictionSettings, { facts }: PredictionInput): readonly PredictionStep[] {
-  const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
-  const text = `the new etcd leader resets the lease to its full ${formatSecondsRange(ttlMs)}, plus an election timeout of ${formatSecondsRange(etcdElectionMs)}`;
-  return [etcdElectionStep(etcdElectionMs), predictionStep(ttlMs, ttlMs + etcdElectionMs, text)];
+function renewedLeaseSteps(
+  { ttlMs }: PredictionSettings,
+  { election, electionTimeoutMs }: QuorumImpact,
+): readonly PredictionStep[] {
+  const text = `the new etcd leader resets the lease to its full ${formatSecondsRange(ttlMs)}, plus an election timeout of ${formatSecondsRange(electionTimeoutMs)}`;
+  return [election, predictionStep(ttlMs, ttlMs + electionTimeoutMs, text)];
 }
 
 /** Patroni restarts Postgres in place in its next cycle (patroni/ha.py, recover), unless primary_start_timeout is 0. */
@@ -201,9 +200,7 @@ function predictDcsOutage(settings: PredictionSettings, input: PredictionInput, 
     ...assumedDefaultsNote(settings),
     note(`without ${dcs.title} the leader goes read-only within ${formatSecondsRange(maxDemotionDelayMs(settings))}`),
     healingPredictionStep(input),
-    dcs.kind === 'etcd'
-      ? etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs)
-      : predictionStep(0, 10_000, `then ${dcs.title} is assumed to have a quorum within 10 s`),
+    dcs.etcd?.reelection ?? predictionStep(0, 10_000, `then ${dcs.title} is assumed to have a quorum within 10 s`),
     nextCycleStep(settings, 'that'),
     restartStep,
   ]);

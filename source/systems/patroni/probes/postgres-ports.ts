@@ -1,5 +1,5 @@
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { DiscoveredStack, MemberAccess } from '../../../engine/types.ts';
+import type { DiscoveredStack, MemberAccess } from '../../../model/access.ts';
 import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrNull } from '../../kit/fields.ts';
 import { fetchClusterBody } from './fetch-cluster.ts';
 

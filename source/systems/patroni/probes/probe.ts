@@ -1,8 +1,8 @@
-import { startCountdown } from '../../../base/countdown.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Member } from '../../../base/topology.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import { startCountdown } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import {

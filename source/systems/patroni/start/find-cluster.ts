@@ -1,54 +1,37 @@
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { hostOfAddress, resolveAdvertisedHost } from '../../../base/members.ts';
-import { parseSslMode } from '../../../base/ssl-modes.ts';
-import type { ConfiguredConnectionSettings, ConfiguredSystem, ListedMember } from '../../../engine/project-file.ts';
-import { parseServers, type StartAddress } from '../../../engine/start-address.ts';
+import type { ConfiguredConnectionSettings, ConfiguredSystem, ListedMember } from '../../../config/project-file.ts';
+import type { StartAddress } from '../../../config/start-address.ts';
 import type { ClusterSearch, DiscoveryRules, ListedCluster } from '../../find/discovery-types.ts';
 import { joinHostPort } from '../../find/ports.ts';
 import { createProbeError } from '../../kit/failures.ts';
-import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
+import { arrayOrEmpty, definedIn, numberOrNull, recordOrEmpty, stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
 import { firstAnswer } from '../../kit/first-answer.ts';
-import { type LibpqSettings, readPasswordFile, resolveLibpqSettings } from '../../postgres/libpq.ts';
-import { queryPostgresOnce } from '../../postgres/query-once.ts';
+import { loadLibpq, loadPostgresQueries } from '../../postgres/index.ts';
 import { fetchPatroniJson } from '../actions/rest.ts';
 import { readMemberKeys } from '../dcs/etcd/member-keys.ts';
 import { etcdOfEnvironment, type LocalConfiguration, readLocalConfiguration } from './configuration.ts';
+
+const { resolveStartLogins } = await loadLibpq();
+const { queryPostgresOnce } = await loadPostgresQueries();
 
 type Listing = { readonly scope: string; readonly systemId: string; readonly members: readonly ListedMember[] };
 type PostgresServer = { readonly host: string; readonly port: number };
 
 /** Finds a cluster from a member's REST API, its PostgreSQL or its configuration file. `rules` are Patroni's own. */
-export async function findPatroniCluster(search: ClusterSearch, rules: DiscoveryRules): Promise<ListedCluster> {
+export async function findPatroniCluster(search: ClusterSearch, rules: DiscoveryRules): Promise<ListedCluster | null> {
   const { address, known, env } = search;
   const isFile = address.scheme === 'file';
   const isPostgres = address.scheme.startsWith('postgres');
   const path = isFile ? `/${address.path}` : env.PATRONICTL_CONFIG_FILE;
   const anyLocal = path ? await readLocalConfiguration(path, env, rules) : null;
-  const given = { user: address.user ?? undefined, password: address.password ?? undefined, dbname: address.path };
-  // A service names a server of its own, so its password is not meant for the members behind another address.
-  const libpq = await (isPostgres
-    ? resolveLibpqSettings({ ...definedIn(given), ...address.query }, env)
-    : resolveLibpqSettings({}, { ...env, PGSERVICE: undefined }));
-  const first = isPostgres ? postgresServersOf(address, libpq) : [];
-  const passwordIn = await readPasswordFile(libpq.passfile);
-  const database = libpq.dbname ?? 'postgres';
+  const { servers: first, loginTo } = await resolveStartLogins(address, env);
 
-  /** The login for a server. All members share their roles, so a password for the first address is valid for each. */
-  function loginTo(server: PostgresServer, local: LocalConfiguration | null): ConfiguredConnectionSettings {
-    const { username, password: configured } = local?.superuser ?? {};
-    const user = libpq.user ?? username ?? 'postgres';
-    const inFile = [server, ...first].map(({ host, port }) => passwordIn(host, port, database, user)).find(Boolean);
-    const typed = isPostgres ? address.password : null;
-    const password = typed ?? (user === username ? configured : null) ?? libpq.password ?? inFile;
-    const sslmode = libpq.sslmode && parseSslMode(libpq.sslmode, 'sslmode');
-    return definedIn({ user, password, database, sslmode: sslmode || undefined, sslrootcert: libpq.sslrootcert });
-  }
-
-  async function findListing(): Promise<Listing> {
+  async function findListing(): Promise<Listing | null> {
     const ask = (member: ListedMember) => askMember(member, search, known?.name ?? (isFile ? anyLocal?.scope : null));
     if (known !== null) return firstAnswer((known.systems.patroni?.members ?? []).map(ask));
-    if (isPostgres) return firstAnswer(first.map((server) => askPostgres(server, loginTo(server, null), search)));
+    if (isPostgres) return firstAnswer(first.map((server) => askPostgres(server, loginTo(server), search)));
     const tls = address.scheme === 'https';
     if (!isFile) return firstAnswer(address.servers.map((server) => ask({ ...server, name: server.host, tls })));
     const own = anyLocal?.api ? [ask(anyLocal.api)] : [];
@@ -56,7 +39,9 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
     return firstAnswer([...own, registered()]);
   }
 
-  const { scope, members } = await findListing();
+  const listing = await findListing();
+  if (listing === null) return null;
+  const { scope, members } = listing;
   // The credentials in patronictl's file are those of one cluster.
   const local = isFile || anyLocal?.scope === scope ? anyLocal : null;
   const typed = isFile || isPostgres || address.user === null ? null : { username: address.user, ...address };
@@ -64,30 +49,13 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   const patroni: ConfiguredSystem = {
     members: members.map((member) => {
       const { host = member.host, port = 5_432 } = member.postgres ?? {};
-      return { ...member, postgres: { host, port, ...loginTo({ host, port }, local) } };
+      return { ...member, postgres: { host, port, ...loginTo({ host, port }, local?.superuser) } };
     }),
     settings: definedIn({ user: username, password }),
     ...(local?.otherDcs && { store: local.otherDcs }),
   };
   const etcd = local?.otherDcs ? null : (local?.etcd ?? etcdOfEnvironment(env));
   return { name: scope, systems: { ...(await findEtcd(etcd, search)), patroni } };
-}
-
-const definedIn = <T extends object>(values: T) =>
-  Object.fromEntries(Object.entries(values).filter(([, value]) => value != null)) as {
-    readonly [Key in keyof T]?: NonNullable<T[Key]>;
-  };
-
-function postgresServersOf(
-  { servers }: StartAddress,
-  { host = '', port = '' }: LibpqSettings,
-): readonly PostgresServer[] {
-  const named = host.split(',').map((each) => (each.includes(':') ? `[${each}]` : each));
-  const ports = port.split(',').map(Number);
-  return (servers.length > 0 ? servers : parseServers(named.join())).map((server, index) => ({
-    host: server.host,
-    port: server.port ?? ((ports[index] ?? ports[0]) || 5_432),
-  }));
 }
 
 /** Asks without credentials. `expectedScope` keeps an address that another cluster has taken over from adding members. */
@@ -129,13 +97,18 @@ function memberAt(name: string, url: URL | null, advertiser: string): readonly L
   return [{ name: sanitizeLine(name), host, port: Number(url.port) || (tls ? 443 : 80), tls }];
 }
 
-const identityQuery = 'select system_identifier::text as id, host(inet_server_addr()) as host from pg_control_system()';
+const identityQuery = `select system_identifier::text as id, host(inet_server_addr()) as host,
+  exists (select from pg_stat_activity where application_name like 'Patroni%') as has_patroni from pg_control_system()`;
 
-/** PostgreSQL does not know Patroni's port, so the default is tried. The system identifier proves that it is the same cluster. */
+/**
+ * PostgreSQL does not know Patroni's port, so the default is tried. The system identifier proves that it is the same
+ * cluster. Returns null for a server without Patroni, which always has a session open (patroni/postgresql/connection.py).
+ */
 async function askPostgres(server: PostgresServer, login: ConfiguredConnectionSettings, search: ClusterSearch) {
   const named = { name: server.host, host: server.host, port: null };
   const access = await search.accessOf('patroni', { ...named, tls: false, postgres: { ...server, ...login } }, {});
-  const [{ id, host } = {}] = await queryPostgresOnce(access, identityQuery, []);
+  const [{ id, host, has_patroni: hasPatroni } = {}] = await queryPostgresOnce(access, identityQuery, []);
+  if (hasPatroni !== true) return null;
   const hosts = [...new Set([server.host, resolveAdvertisedHost(stringOrNull(host) ?? server.host, server.host)])];
   const apis = hosts.flatMap((each) => [false, true].map((tls) => ({ ...named, host: each, tls })));
   const requests = apis.map(async (api) => {
@@ -146,8 +119,7 @@ async function askPostgres(server: PostgresServer, login: ConfiguredConnectionSe
   const listing = await firstAnswer(requests).catch(fallbackOnStackError(null));
   if (listing !== null) return listing;
   const problem = `no Patroni for ${joinHostPort(server.host, server.port)} answers at port ${access.endpoint?.port}`;
-  const hint =
-    'give the address of its REST API, such as http://HOST:PORT; PostgreSQL without Patroni is not supported';
+  const hint = 'give the address of its REST API, such as http://HOST:PORT';
   throw new StackError('unreachable.no-member', `${problem}: ${hint}`);
 }
 

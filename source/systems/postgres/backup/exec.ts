@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { sanitizeLine } from '../../../base/format.ts';
+import { requireCapability } from '../../../platform/platform.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 
 /** How to reach a member's Postgres with the client programs inside its container. Contains secrets. */
@@ -36,15 +37,19 @@ export async function execInPostgresContainer(
 ): Promise<PostgresExecProcess> {
   let stderr = '';
   let exitCode: number | null = null;
-  const stdio = await engine.exec(containerId, ['sh', '-c', `${extendPathScript}\n${script}`, 'paws-top', ...argv], {
-    env: { ...env, ...extraEnv },
-    onStderr: (chunk) => {
-      stderr = `${stderr}${chunk.toString()}`.slice(-maxStderrLength);
+  const stdio = await requireCapability(engine, 'exec')(
+    containerId,
+    ['sh', '-c', `${extendPathScript}\n${script}`, 'paws-top', ...argv],
+    {
+      env: { ...env, ...extraEnv },
+      onStderr: (chunk) => {
+        stderr = `${stderr}${chunk.toString()}`.slice(-maxStderrLength);
+      },
+      onExit: (code) => {
+        exitCode = code;
+      },
     },
-    onExit: (code) => {
-      exitCode = code;
-    },
-  });
+  );
   return { stdio, stderrTail: () => stderr, exitCode: () => exitCode };
 }
 

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { StackError } from '../../../base/errors.ts';
-import type { Engine } from '../../../engine/types.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import { execInPostgresContainer, lastErrorLine, type PostgresExecTarget } from './exec.ts';
 
 export const restorePsqlArgv = [
@@ -21,7 +21,7 @@ const pgOptions = [
 /** psql also exits with 0 when its input is truncated, so this line confirms that the whole script ran. */
 const endMark = 'paws-top: end of script';
 
-export type PsqlTarget = { readonly engine: Engine; readonly leader: PostgresExecTarget };
+export type PsqlTarget = { readonly engine: Platform; readonly leader: PostgresExecTarget };
 
 type PsqlOptions = {
   readonly database?: string;

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, systemErrorCodeOf } from '../../kit/failures.ts';
 import { stringOrEmpty } from '../../kit/fields.ts';

@@ -1,5 +1,5 @@
 import { redactSql } from '../../../base/redact/sql.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import type { Session } from '../../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../client.ts';
@@ -42,7 +42,7 @@ from pg_stat_activity
 where backend_type in ('client backend', 'autovacuum worker') and application_name <> 'paws-top'`,
 };
 
-/** Polls the sessions of a Patroni member's Postgres, excluding those of paws-top. */
+/** Polls the sessions of a server, excluding those of paws-top. */
 export function openSessionsProbe(access: MemberAccess, timeoutMs: number): Probe<readonly Session[]> {
   const { postgres } = access;
   const endpoint = postgres?.endpoint ?? null;

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { ContainerControl } from '../../../engine/types.ts';
+import type { ContainerControl } from '../../../platform/platform.ts';
 import { parseInjectionTime } from '../../kit/drills/network-rules.ts';
 import type { DrillTarget } from '../../kit/drills/types.ts';
 

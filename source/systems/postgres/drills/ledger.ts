@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -15,7 +15,7 @@ import { withPostgresClient } from '../query-once.ts';
 type Work<T> = (client: PostgresClient) => Promise<T>;
 
 /** Stores each id as a marker, `RUN:ID`, in the database of the given connections. */
-export function openPostgresLedgerStore(access: readonly MemberAccess[], run: string): LedgerStore {
+export function openPostgresLedgerStore(access: readonly MemberAccess[], run: string): Omit<LedgerStore, 'system'> {
   const prefix = `${run}:`;
 
   const onPrimary = <T>(member: MemberAccess, work: Work<T>, timeoutMs = ledgerRequestTimeoutMs) =>
@@ -35,7 +35,6 @@ export function openPostgresLedgerStore(access: readonly MemberAccess[], run: st
   };
 
   return {
-    system: 'patroni',
     isMultiWriter: false,
     // Each hung write holds a server connection even after the client disconnects, and the included stack allows 50.
     maxHungWrites: 30,

@@ -1,6 +1,6 @@
-/** Checks whether a standby could serve the leader's clients. Patroni does not, and would promote it all the same. */
+/** Checks whether a standby could serve the leader's clients. A failover manager does not, and would promote it all the same. */
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { type FailoverObstacle, probeTimeoutMs } from '../../kit/inspection.ts';
 import { withPostgresClient } from '../query-once.ts';
 import { findHbaRejection, mayReadHbaRules, type RemoteClient, readHbaRules } from './hba.ts';
@@ -36,6 +36,6 @@ export const findCandidateObstacle = (
     return {
       member,
       text: `would reject a client after a promotion: ${rejection}`,
-      fix: "Give it the leader's pg_hba.conf rules, in postgresql.pg_hba of Patroni's configuration, and reload.",
+      fix: "Give it the leader's pg_hba.conf rules (with Patroni, in postgresql.pg_hba), and reload.",
     };
   });

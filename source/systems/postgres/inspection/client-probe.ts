@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf, systemErrorCodeOf } from '../../kit/failures.ts';
 import {
   type EntryPoint,
@@ -112,7 +112,7 @@ export const knownPostgresErrors: readonly KnownError[] = [
   {
     pattern: /pg_hba\.conf/,
     cause: "the application's address is not allowed",
-    fix: "Unless that is intended, add a rule to postgresql.pg_hba in Patroni's configuration, and reload.",
+    fix: 'Unless that is intended, add a rule to pg_hba.conf (with Patroni, to postgresql.pg_hba), and reload.',
   },
   {
     pattern: /not permitted to log in|permission denied for database|not currently accepting connections/,

@@ -1,6 +1,7 @@
-import type { ContainerDetails } from '../../../engine/types.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
 import type { InspectionContext } from '../../kit/inspection.ts';
 import { clientPortOf, leadsTo, type MemberPort } from '../../kit/listening.ts';
+import { isPostgresSystem } from '../servers.ts';
 
 export type Login = {
   readonly role: string;
@@ -21,10 +22,10 @@ type Stack = Pick<InspectionContext, 'access' | 'containers' | 'logins'>;
 export const maxLogins = 20;
 const postgresPort = 5_432;
 
-/** Returns the PostgreSQL ports of the named Patroni members, or of all of them. */
+/** Returns the PostgreSQL ports of the named servers, or of all of them. */
 export const postgresPortsOf = ({ access, containers }: Stack, names?: readonly string[]): readonly MemberPort[] =>
   access
-    .filter(({ member }) => member.system === 'patroni' && (names?.includes(member.name) ?? true))
+    .filter(({ member }) => isPostgresSystem(member.system) && (names?.includes(member.name) ?? true))
     .map((member) => clientPortOf(member, containers, postgresPort));
 
 /** Returns the logins with which the stack's applications connect to one of these ports. Passwords are never guessed. */

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { StackError } from '../../../base/errors.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
+import { withTimeout } from '../../../base/wait.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -8,7 +9,6 @@ import {
   stringOrEmpty,
   type UnknownRecord,
 } from '../../kit/fields.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
 import type { PostgresClient } from '../client.ts';
 import type { BlockingSession, PostgresClientIdentity, PostgresProbeResult } from '../types.ts';
 import { blocksVacuumConditionSql, type PostgresStatusRow } from './status-query.ts';
@@ -60,7 +60,8 @@ export async function findSessionBlockers(
 ): Promise<SessionBlockers | null> {
   const deadline = performance.now() + timeoutMs;
   const queryRow = async (text: string): Promise<UnknownRecord | null> => {
-    const answer = await nullOnTimeout(client.query(text), Math.max(10, deadline - performance.now()));
+    const leftMs = Math.max(10, deadline - performance.now()) * timeoutMultiplier();
+    const answer = await withTimeout(client.query(text), leftMs, () => null);
     return answer === null ? null : recordOrEmpty(answer[0]);
   };
   const held: { -readonly [K in keyof SessionBlockers]: SessionBlockers[K] } = {};
@@ -94,15 +95,6 @@ export async function findSessionBlockers(
     }
   }
   return held;
-}
-
-async function nullOnTimeout<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
-  try {
-    return await withMemberTimeout(work, timeoutMs, '');
-  } catch (error) {
-    if (error instanceof StackError && error.kind === 'timeout') return null;
-    throw error;
-  }
 }
 
 /** Connections available to ordinary roles, excluding those reserved for superusers and pg_use_reserved_connections (16+). */

@@ -1,4 +1,5 @@
-import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { Endpoint } from '../../../platform/platform.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import { classifyPostgresError, openPostgresClient, type PostgresClient } from '../client.ts';
@@ -18,10 +19,15 @@ const sizeEveryMs = 30_000;
 const sizeBackoffMs = 600_000;
 
 /**
- * Polls a Patroni member's Postgres with one prepared query, and reads the size of its databases every 30 s. The
+ * Polls a server with one prepared query, and reads the size of its databases every 30 s. The
  * timeout is client-side: a server-side one would only cancel the query, and the connection is destroyed anyway.
+ * `readMore` may run one more query in each poll.
  */
-export function openPostgresProbe(access: MemberAccess, timeoutMs: number): Probe<PostgresProbeResult> {
+export function openPostgresProbe(
+  access: MemberAccess,
+  timeoutMs: number,
+  readMore?: (client: PostgresClient) => Promise<void>,
+): Probe<PostgresProbeResult> {
   const login = access.postgres ?? noPostgres;
   const { endpoint } = login;
   const subject = formatMemberWithAddress(`Postgres on ${access.member.name}`, endpoint);
@@ -40,6 +46,10 @@ export function openPostgresProbe(access: MemberAccess, timeoutMs: number): Prob
       const status = parsePostgresStatus(row, subject);
       const now = performance.now();
       session.transactionRate = updateTransactionRate(session.transactionRate, status.counters, now);
+      const countOwnQuery = () => {
+        session.transactionRate = { ...session.transactionRate, ownQueries: session.transactionRate.ownQueries + 1 };
+      };
+      await readMore?.(session).then(countOwnQuery);
       if (now >= nextSizeAt) {
         const sizeTimeoutMs = Math.max(10, 0.8 * timeoutMs - (now - startedAt));
         const answer = await nullOnFailureOrTimeout(
@@ -48,7 +58,7 @@ export function openPostgresProbe(access: MemberAccess, timeoutMs: number): Prob
         );
         size = answer?.[0]?.bytes ?? size;
         nextSizeAt = performance.now() + (answer === null ? sizeBackoffMs : sizeEveryMs);
-        session.transactionRate = { ...session.transactionRate, ownQueries: session.transactionRate.ownQueries + 1 };
+        countOwnQuery();
         // Discard the connection, because the timed-out query would block the next one.
         if (answer === null) session.isUnusable = true;
       }

@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { Member } from '../../../base/topology.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import { retryOnce } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { arrayOrEmpty, numberOrNull, stringOrEmpty } from '../../kit/fields.ts';
-import { retryOnce } from '../../kit/poll.ts';
 import { parseRedisInfo } from '../probes/probe.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { readSoleMasterName } from '../sentinel/failover.ts';

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
-import { pollUntil, retryOnce } from '../../kit/poll.ts';
+import { pollUntil, retryOnce } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { RedisSwitchoverUndo } from '../../kit/types.ts';
 import {
   demoteToReplica,

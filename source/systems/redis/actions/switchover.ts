@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
-import { pollUntil, retryOnce } from '../../kit/poll.ts';
+import { pollUntil, retryOnce } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import {
   demoteToReplica,
   findMonitoredRedisNodes,

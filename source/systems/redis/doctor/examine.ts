@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { numberOrNull, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { parseInfoReply } from '../probes/client.ts';

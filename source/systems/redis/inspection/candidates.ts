@@ -1,6 +1,8 @@
 /** Checks whether a replica could be promoted, and would then serve the master's clients. The Sentinels check neither. */
+
 import { formatBytes, formatList, plural } from '../../../base/format.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import { requireCapability } from '../../../platform/platform.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import type { FailoverObstacle, InspectionContext } from '../../kit/inspection.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
@@ -99,7 +101,7 @@ async function commandsUnknownToSentinels(names: readonly string[], context: Ins
     const id = containers.find((details) => details.container.name === container)?.container.id;
     if (sentinel !== undefined && id !== undefined) {
       const [info] = await withRedisSession(sentinel, (session) => session.send(['info', 'server']));
-      return engine.readFile(id, parseInfoReply(stringOrEmpty(info)).get('config_file') ?? '');
+      return requireCapability(engine, 'readFile')(id, parseInfoReply(stringOrEmpty(info)).get('config_file') ?? '');
     }
     unchecked.add(`whether ${name} knows the renamed commands of Redis: its configuration file cannot be read`);
     return null;

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf } from '../../kit/failures.ts';
 import {
   type EntryPoint,

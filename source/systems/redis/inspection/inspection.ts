@@ -51,6 +51,7 @@ export const redisInspection: SystemInspection = {
     return { instance: value.runId, counts: { keys: value.keys } };
   },
   readSettings: readRedisSettings,
+  probeAsClient: probeRedisAsClient,
   knownErrors: knownRedisErrors,
   log: {
     noise: /CONFIG REWRITE executed|WARNING Memory overcommit|Transparent Huge Pages/,

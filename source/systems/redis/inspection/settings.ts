@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import type { LeaderSettings } from '../../kit/inspection.ts';

@@ -1,6 +1,7 @@
 import { Redis } from 'ioredis';
 import { StackError } from '../../../base/errors.ts';
-import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { Endpoint } from '../../../platform/platform.ts';
 import {
   createPersistentProbe,
   formatMemberWithAddress,

@@ -1,4 +1,4 @@
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import { numberOrNull, numberOrZero } from '../../kit/fields.ts';

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { noEndpointError } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';

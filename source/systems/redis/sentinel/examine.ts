@@ -1,4 +1,5 @@
-import type { ContainerDetails } from '../../../engine/types.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { requireCapability } from '../../../platform/platform.ts';
 import type { ExaminedMember } from '../../kit/connection.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
@@ -26,7 +27,7 @@ export async function readSentinelFacts(
       configFile === null || details === null
         ? null
         : readFailures.attempt(`Configuration file of ${name}`, () =>
-            engine.readFile(details.container.id, configFile),
+            requireCapability(engine, 'readFile')(details.container.id, configFile),
           ),
       Promise.all(arrayOrEmpty(masters).map((reply) => readMonitored(session, redisReplyToObject(reply)))),
     ]);

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 

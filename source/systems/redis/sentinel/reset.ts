@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
+import { pollUntil } from '../../../base/wait.ts';
 import { numberOrZero } from '../../kit/fields.ts';
-import { pollUntil } from '../../kit/poll.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import {
   findNodeByAddress,

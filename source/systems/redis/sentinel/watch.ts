@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
-import type { MemberAccess } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import type { FailoverSubscription } from '../../system.ts';

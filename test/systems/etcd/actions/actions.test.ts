@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemberAccess } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/model/access.ts';
 import { etcdActions } from '../../../../source/systems/etcd/actions/actions.ts';
 import type { Action } from '../../../../source/systems/kit/types.ts';
 import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';

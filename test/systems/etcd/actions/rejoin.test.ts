@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import type { ComposeFile } from '../../../../source/engine/compose/compose-file.ts';
-import type { MemberAccess } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/model/access.ts';
+import type { ComposeFile } from '../../../../source/platform/docker/compose/compose-file.ts';
 import { etcdRejoinAction } from '../../../../source/systems/etcd/actions/rejoin.ts';
 import type { ComposeDependencies } from '../../../../source/systems/kit/types.ts';
 import { fakeActionDependencies, serviceTarget } from '../../../actions/fake-dependencies.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
-import { containerWith } from '../../../engine/containers.ts';
 import { healthySnapshot, stopped, withChanges } from '../../../helpers/snapshots.ts';
+import { containerWith } from '../../../platform/containers.ts';
 import { accessTo } from '../../fake-server.ts';
 
 const flags = ['--name', 'etcd3', '--data-dir=/data/', '--initial-advertise-peer-urls', 'http://etcd3:2380'];

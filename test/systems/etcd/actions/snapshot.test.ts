@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { saveEtcdSnapshot } from '../../../../source/systems/etcd/actions/snapshot.ts';
-import type { EtcdGateway } from '../../../../source/systems/etcd/probes/gateway.ts';
+import type { EtcdGateway } from '../../../../source/systems/kit/etcd-api/gateway.ts';
 import { errorWithCode } from '../../../helpers/code-matchers.ts';
 
 const database = randomBytes(100_000);

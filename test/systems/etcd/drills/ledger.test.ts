@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../../../source/drills/ledgers.ts';
-import type { MemberAccess } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/model/access.ts';
 import type { Ledger } from '../../../../source/systems/kit/drills/types.ts';
 import { accessTo } from '../../fake-server.ts';
 

@@ -5,12 +5,17 @@ import { gunzipSync } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { cancelledMessage } from '../../../../source/systems/kit/preview.ts';
 import type { Action } from '../../../../source/systems/kit/types.ts';
-import { backupAction } from '../../../../source/systems/patroni/actions/backup.ts';
-import { restoreAction } from '../../../../source/systems/patroni/actions/restore.ts';
+import { isReplicationRestored } from '../../../../source/systems/patroni/leadership.ts';
+import { createBackupAction } from '../../../../source/systems/postgres/actions/backup.ts';
+import { createRestoreAction } from '../../../../source/systems/postgres/actions/restore.ts';
 import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';
 import { type FakeProcess, fakeExec, fakePatroniMember } from '../../../actions/fake-exec.ts';
 import { sampleDump } from '../../../actions/sample-dump.ts';
 import { healthySnapshot } from '../../../helpers/snapshots.ts';
+
+const system = { name: 'patroni', title: 'Patroni', leaderRole: 'leader' } as const;
+const backupAction = createBackupAction(system);
+const restoreAction = createRestoreAction(system, isReplicationRestored, false);
 
 let folder: string;
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemberAccess } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/model/access.ts';
 import { createPatroniConfigUndo, undoPatroniConfigChange } from '../../../../source/systems/patroni/actions/sync.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';

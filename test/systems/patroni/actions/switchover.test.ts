@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemberAccess } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/model/access.ts';
 import {
   requestPatroniFailover,
   requestPatroniSwitchover,

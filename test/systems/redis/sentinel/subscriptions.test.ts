@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { MemberAccess } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/model/access.ts';
 import { subscribeToSentinels } from '../../../../source/systems/redis/sentinel/subscriptions.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { eventOfSignal, matchingCode } from '../../../helpers/code-matchers.ts';

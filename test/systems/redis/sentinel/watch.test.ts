@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { startCountdown } from '../../../../source/base/countdown.ts';
+import { startCountdown } from '../../../../source/base/wait.ts';
 import { openFailoverWatches } from '../../../../source/drills/failover-watches.ts';
-import type { MemberAccess } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/model/access.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort, startServer } from '../../fake-server.ts';

@@ -1,13 +1,13 @@
-import { startCountdown } from '../../../../base/countdown.ts';
 import { StackError } from '../../../../base/errors.ts';
-import type { MemberAccess } from '../../../../engine/types.ts';
+import { startCountdown } from '../../../../base/wait.ts';
+import type { MemberAccess } from '../../../../model/access.ts';
 import {
   type EtcdGateway,
   etcdPrefixRange,
   fromBase64,
   openEtcdGateway,
   toBase64,
-} from '../../../etcd/probes/gateway.ts';
+} from '../../../kit/etcd-api/gateway.ts';
 import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../kit/fields.ts';
 import { openMemberHttpClient } from '../../../kit/http.ts';
 

@@ -1,6 +1,6 @@
 import type { PushNotification } from '../../../../base/events.ts';
-import type { MemberAccess } from '../../../../engine/types.ts';
-import { etcdKeyRange } from '../../../etcd/probes/gateway.ts';
+import type { MemberAccess } from '../../../../model/access.ts';
+import { etcdKeyRange } from '../../../kit/etcd-api/gateway.ts';
 import { otherDcsOf } from '../assess.ts';
 import { createPatroniKeyWatcher } from './watch-leader-key.ts';
 

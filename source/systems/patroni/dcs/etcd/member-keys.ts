@@ -1,5 +1,5 @@
-import type { MemberAccess } from '../../../../engine/types.ts';
-import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../../etcd/probes/gateway.ts';
+import type { MemberAccess } from '../../../../model/access.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../../kit/etcd-api/gateway.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty } from '../../../kit/fields.ts';
 import { parseEtcdJsonValue } from './patroni-keys.ts';
 

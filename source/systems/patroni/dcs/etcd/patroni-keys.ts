@@ -1,7 +1,7 @@
 import type { PushNotification } from '../../../../base/events.ts';
 import { findMemberByAddress } from '../../../../base/members.ts';
 import { compareByName, type Member } from '../../../../base/topology.ts';
-import { fromBase64 } from '../../../etcd/probes/gateway.ts';
+import { fromBase64 } from '../../../kit/etcd-api/gateway.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,

@@ -1,13 +1,7 @@
 import { StackError } from '../../../../base/errors.ts';
 import { formatList } from '../../../../base/format.ts';
-import type { MemberAccess } from '../../../../engine/types.ts';
-import {
-  type EtcdGateway,
-  etcdPrefixRange,
-  fromBase64,
-  openEtcdGateway,
-  toBase64,
-} from '../../../etcd/probes/gateway.ts';
+import { pollUntil } from '../../../../base/wait.ts';
+import type { MemberAccess } from '../../../../model/access.ts';
 import {
   type ColdStartContext,
   type ColdStartRequirements,
@@ -16,8 +10,14 @@ import {
   type RequiredMembers,
   serviceNamesOfMembers,
 } from '../../../kit/actions/cold-start.ts';
+import {
+  type EtcdGateway,
+  etcdPrefixRange,
+  fromBase64,
+  openEtcdGateway,
+  toBase64,
+} from '../../../kit/etcd-api/gateway.ts';
 import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../../../kit/fields.ts';
-import { pollUntil } from '../../../kit/poll.ts';
 import { parseEtcdJsonValue } from './patroni-keys.ts';
 
 export const patroniRestartRequirements: ColdStartRequirements = {

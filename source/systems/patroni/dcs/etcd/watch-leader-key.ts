@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../../base/events.ts';
-import type { MemberAccess } from '../../../../engine/types.ts';
-import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../../etcd/probes/gateway.ts';
-import { etcdResponseRevision, type WatchedRange, watchEtcdRangeWithRetry } from '../../../etcd/probes/stream.ts';
+import { withTimeout } from '../../../../base/wait.ts';
+import type { MemberAccess } from '../../../../model/access.ts';
+import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../../kit/etcd-api/gateway.ts';
+import { etcdResponseRevision, type WatchedRange, watchEtcdRangeWithRetry } from '../../../kit/etcd-api/stream.ts';
 import { errorMessageOf } from '../../../kit/failures.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../kit/fields.ts';
 import type { FailoverSubscription } from '../../../system.ts';
@@ -33,11 +33,7 @@ export async function watchLeaderKey(
   watch.follow(access);
   try {
     await watch.find();
-    const cancelTimeout = new AbortController();
-    const timeout = sleep(openTimeoutMs, false as const, { signal: cancelTimeout.signal, ref: false });
-    const hasOpened = await Promise.race([opened.promise, timeout]);
-    cancelTimeout.abort();
-    timeout.catch(() => undefined);
+    const hasOpened = await withTimeout(opened.promise, openTimeoutMs, () => false);
     if (!hasOpened) reportNotWatched(`no etcd member accepted the watch within ${openTimeoutMs / 1_000} s`);
   } catch (error) {
     const reason = error instanceof AggregateError ? error.errors[0] : error;

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { PushNotification } from '../../../../../source/base/events.ts';
-import type { MemberAccess } from '../../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../../source/model/access.ts';
 import { maintainPatroniKeyWatches } from '../../../../../source/systems/patroni/dcs/etcd/maintain-key-watches.ts';
 import { createEtcdStore, startEtcd, startHttp } from '../../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../../drills/signals.ts';

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openFailoverWatches } from '../../../../../source/drills/failover-watches.ts';
-import type { MemberAccess } from '../../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../../source/model/access.ts';
 import { readLeaderLeaseLeftMs } from '../../../../../source/systems/patroni/dcs/etcd/leader-key.ts';
 import { createEtcdStore, startEtcd, startHttp } from '../../../../drills/fake-etcd.ts';
 import { collectSignals, threeMembersOf } from '../../../../drills/signals.ts';

@@ -1,0 +1,59 @@
+/** Chooses an HTTP proxy from the variables that curl reads (curl(1), "Environment"). */
+import type { Agent } from 'node:http';
+import { BlockList, isIP } from 'node:net';
+
+export type HttpProxy = { readonly variable: string; readonly url: URL | null };
+
+/** Returns null for a direct connection. `url` is null if the variable does not hold a valid proxy URL. */
+export function findHttpProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null {
+  const firstSet = (...names: readonly string[]): string | undefined =>
+    names.flatMap((name) => [name, name.toUpperCase()]).find((name) => env[name]?.trim());
+  const variable = firstSet(`${target.protocol.slice(0, -1)}_proxy`, 'all_proxy');
+  if (variable === undefined) return null;
+  const exclusions = env[firstSet('no_proxy') ?? '']?.toLowerCase().split(/[\s,]+/) ?? [];
+  if (exclusions.some((entry) => entry !== '' && isExcluded(target, entry))) return null;
+  const value = env[variable]?.trim() ?? '';
+  // SOCKS is not supported. Such a variable is meant for other programs, and a direct connection may work.
+  if (/^socks/i.test(value) && value.includes('://')) return null;
+  const parsed = URL.parse(value.includes('://') ? value : `http://${value}`);
+  const url = parsed !== null && isUsable(parsed) ? parsed : null;
+  // Bypass a remote proxy for a loopback target, because the proxy would connect to its own machine instead of ours.
+  return isLoopback(target) && (url === null || !isLoopback(url)) ? null : { variable, url };
+}
+
+/** Aborting `signal` closes the connection to the proxy, which the request does not own until a tunnel is established. */
+export async function createProxyAgent(target: URL, proxy: URL, signal: AbortSignal): Promise<Agent> {
+  return target.protocol === 'https:'
+    ? new (await import('https-proxy-agent')).HttpsProxyAgent(proxy, { signal })
+    : new (await import('http-proxy-agent')).HttpProxyAgent(proxy, { signal });
+}
+
+const isUsable = ({ protocol, username, password }: URL): boolean =>
+  /^https?:$/.test(protocol) && isValidPercentEncoding(`${username}:${password}`);
+const isLoopback = ({ hostname }: URL): boolean => /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
+const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
+
+/** Matches a NO_PROXY entry: `*`, an address, a CIDR range or a domain (with its subdomains), optionally with a port. */
+function isExcluded(target: URL, entry: string): boolean {
+  const [, name = entry, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
+  if (port !== undefined && port !== (target.port || (target.protocol === 'https:' ? '443' : '80'))) return false;
+  if (name === '*') return true;
+  const host = withoutBrackets(target.hostname);
+  if (isIP(host) === 0) return `.${host}`.endsWith(`.${name.replace(/^\*?\./, '')}`);
+  const [family, bits] = isIP(host) === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const);
+  const [address = '', prefix = String(bits)] = withoutBrackets(name).split('/');
+  if (isIP(address) !== isIP(host) || !/^\d+$/.test(prefix) || Number(prefix) > bits) return false;
+  const range = new BlockList();
+  range.addSubnet(address, Number(prefix), family);
+  return range.check(host, family);
+}
+
+/** Whether the text is validly percent-encoded. Node decodes URL credentials on each request and throws otherwise. */
+export function isValidPercentEncoding(text: string): boolean {
+  try {
+    decodeURIComponent(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,105 @@
+/** Timers, timeouts and polling. Use these instead of a loop with its own deadline. */
+import { StackError } from './errors.ts';
+
+const tickMs = 100;
+
+/**
+ * Calls `done` after `ms` and returns a cancel function. It counts short ticks instead of elapsed time, so the countdown
+ * slows down while the process is starved of CPU, and responses that are waiting to be read do not time out.
+ */
+export function startCountdown(ms: number, done: () => void): () => void {
+  let left = ms;
+  let timer: NodeJS.Timeout;
+  const next = () => {
+    const tick = Math.min(left, tickMs);
+    left -= tick;
+    timer = setTimeout(left > 0 ? next : done, tick);
+  };
+  next();
+  return () => clearTimeout(timer);
+}
+
+/** Calls `run` after `ms` and returns a function that cancels the call. */
+export function setCancellableTimeout(ms: number, run: () => void): () => void {
+  const timer = setTimeout(run, ms);
+  return () => clearTimeout(timer);
+}
+
+export function whenAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}
+
+/** Waits for `ms`, or until the signal aborts. Unlike Node's `setTimeout` promise, it never rejects. */
+export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
+    const done = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', done);
+      resolve();
+    };
+    const timer = setTimeout(done, ms);
+    signal?.addEventListener('abort', done);
+  });
+}
+
+/** Settles like `work`. After `ms`, it settles with what `onTimeout` returns or throws. The work is not cancelled. */
+export async function withTimeout<T, Late = never>(
+  work: Promise<T>,
+  ms: number,
+  onTimeout: () => Late,
+): Promise<T | Late> {
+  const expired = Promise.withResolvers<void>();
+  const stop = startCountdown(ms, expired.resolve);
+  try {
+    return await Promise.race([work, expired.promise.then(onTimeout)]);
+  } finally {
+    stop();
+  }
+}
+
+type WaitOptions = { readonly intervalMs: number; readonly timeoutMs: number; readonly signal?: AbortSignal };
+
+/** Checks the condition at once and then at every interval. Returns false on timeout or abort. */
+export async function waitUntil(
+  isMet: () => boolean | Promise<boolean>,
+  { intervalMs, timeoutMs, signal }: WaitOptions,
+): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
+  while (!signal?.aborted) {
+    if (await isMet()) return true;
+    if (performance.now() >= deadline) break;
+    await pause(intervalMs, signal);
+  }
+  return false;
+}
+
+/**
+ * Polls until the result is not null, retrying after any StackError except `rejected`. `what` describes the condition.
+ * @throws StackError `timeout.condition`
+ */
+export async function pollUntil<T>(
+  request: () => Promise<T | null>,
+  { intervalMs, timeoutMs, what }: Omit<WaitOptions, 'signal'> & { readonly what: string },
+): Promise<T> {
+  let answer = null as T | null;
+  let cause: unknown;
+  const hasAnswer = async (): Promise<boolean> => {
+    try {
+      answer = await request();
+    } catch (error) {
+      if (!(error instanceof StackError) || error.kind === 'rejected') throw error;
+      cause = error;
+    }
+    return answer !== null;
+  };
+  await waitUntil(hasAnswer, { intervalMs, timeoutMs });
+  if (answer !== null) return answer;
+  throw new StackError('timeout.condition', `timed out after ${timeoutMs / 1_000} s waiting until ${what}`, { cause });
+}
+
+/** Retries once on failure, because a busy member can miss a timeout. @throws StackError from the second attempt */
+export const retryOnce = <T>(request: () => Promise<T>): Promise<T> => request().catch(request);

@@ -1,0 +1,176 @@
+import { basename, dirname, resolve } from 'node:path';
+import type { HealthCheckedApp } from '../base/app.ts';
+import type { SslMode } from '../base/ssl-modes.ts';
+import type { SystemName } from '../base/topology.ts';
+import { warnOnce } from '../base/warnings.ts';
+import { isMapping, parseUserYaml, type YamlDocument, type YamlPath } from './files/document.ts';
+import { projectSchema, systemSchemas } from './files/project-schema.ts';
+import { findSchemaProblems, formatYamlPath, validateYamlDocument } from './files/validate.ts';
+import type { StartAddress } from './start-address.ts';
+
+/** Configuration for what auto-discovery cannot determine: member addresses, and the system that each service runs. */
+export type ProjectFile = {
+  readonly path: string;
+  /** Whether the file is in the current folder. If so, it also applies to containers that have no project folder. */
+  readonly isInCurrentFolder?: boolean;
+  readonly stack: string;
+  /** Set if there is no file, and the members are to be discovered from this address. */
+  readonly startAddress?: StartAddress;
+  /** The engines that the stack runs on, in `--host` syntax. */
+  readonly hosts?: readonly string[];
+  /** The Kubernetes context and namespace that the stack runs in. */
+  readonly kubernetes?: { readonly context?: string; readonly namespace?: string };
+  /** The top-level `sslmode` and `sslrootcert`: the default for every member. */
+  readonly ssl?: SslSettings;
+  readonly systems: Readonly<Record<string, ConfiguredSystem>>;
+  readonly services: Readonly<Record<string, ConfiguredService>>;
+  /** Applications that should survive a drill. */
+  readonly apps: readonly HealthCheckedApp[];
+  readonly logins?: readonly DeclaredLogin[];
+  /** Prefixes a problem with the file name and line number of a service's entry. */
+  readonly describeService?: (name: string, problem: string) => string;
+  /** Returns an alert receiver's settings. Its variables are expanded only on this call. @throws StackError `usage` */
+  readonly notify?: (kind: string) => unknown;
+};
+/** How an application logs in to PostgreSQL. `hosts` may include ports. */
+export type DeclaredLogin = {
+  readonly hosts: readonly string[];
+  readonly role: string;
+  readonly password: string | null;
+  readonly database: string;
+  readonly wants: 'writes' | 'reads';
+};
+export type SslSettings = {
+  readonly sslmode?: SslMode;
+  /** An absolute path, or `system` for the operating system's CAs, as in libpq. */
+  readonly sslrootcert?: string;
+};
+/** Connection settings, with environment variables already expanded. */
+export type ConfiguredConnectionSettings = SslSettings & {
+  readonly port?: number;
+  readonly tls?: boolean;
+  readonly user?: string;
+  readonly password?: string;
+  readonly database?: string;
+  readonly postgres?: ConfiguredConnectionSettings;
+};
+/** A null `port` means the system's default port. */
+type ConfiguredAddress = { readonly host: string; readonly port: number | null; readonly tls: boolean };
+export type ListedMember = ConfiguredAddress & {
+  readonly name: string;
+  /** These two are set only for discovered members: the server's own identifier, and its PostgreSQL. */
+  readonly id?: string;
+  readonly postgres?: ConfiguredConnectionSettings & { readonly host?: string };
+};
+export type ConfiguredSystem = {
+  readonly members: readonly ListedMember[];
+  /** The store of the cluster's state; set only if it is known and is not one of the listed systems. */
+  readonly store?: { readonly kind: string; readonly addresses: readonly string[] };
+  readonly settings: ConfiguredConnectionSettings;
+};
+/** A null `system` means that the system is auto-discovered. */
+export type ConfiguredService = { readonly system: string | null; readonly settings: ConfiguredConnectionSettings };
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+/** @throws StackError `usage` with the line and the problem, but never a value that may be a secret */
+export function parseProjectFile(text: string, path: string, env: Env): ProjectFile {
+  const document = parseUserYaml(text, path, ([key]) => key !== 'app');
+  for (const duplicate of document.duplicates) warnOnce(`${duplicate}; the last one is used`);
+  const tree = withoutBlanks(document.value ?? {}, []);
+  if (!isMapping(tree)) return document.fail([], 'the file must be a mapping with keys such as "services"');
+
+  // Receivers matter only to --notify: a mistake or an unset variable there must not stop the monitoring.
+  const { notify, stack, ...rest } = tree;
+  for (const problem of findSchemaProblems(projectSchema, document, { notify })) warnOnce(problem);
+  const file = validateYamlDocument(projectSchema, document, { ...(expand(rest, [], env, document) as object), stack });
+
+  const resolvePaths = (settings: ConfiguredConnectionSettings): ConfiguredConnectionSettings => ({
+    ...settings,
+    ...(settings.sslrootcert && settings.sslrootcert !== 'system'
+      ? { sslrootcert: resolve(dirname(path), settings.sslrootcert) }
+      : {}),
+    ...(settings.postgres === undefined ? {} : { postgres: resolvePaths(settings.postgres) }),
+  });
+  const { sslmode, sslrootcert } = file;
+  const hosts = (file.hosts ?? []).filter((host) => host !== ''); // from an empty variable
+  const systems = (Object.keys(systemSchemas) as SystemName[]).flatMap((name) => {
+    const system = file[name];
+    if (system === undefined) return [];
+    const { members, ...settings } = system;
+    return [[name, { members: nameMembers(members), settings: resolvePaths(settings) }] as const];
+  });
+  const services = Object.entries(file.services ?? {}).map(
+    ([name, { system = null, ...settings }]) => [name, { system, settings: resolvePaths(settings) }] as const,
+  );
+  const logins = file.logins?.map(
+    ({ address, user: role, password, database, 'read-only': isReadOnly }): DeclaredLogin => ({
+      hosts: address.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port ?? 5_432}`),
+      ...{ role, password: password || null, database, wants: isReadOnly ? 'reads' : 'writes' },
+    }),
+  );
+  return {
+    path,
+    stack: file.stack ?? basename(path).replace(/\.ya?ml$/, ''),
+    ...(hosts.length === 0 ? {} : { hosts }),
+    ...(file.kubernetes && { kubernetes: file.kubernetes }),
+    ssl: resolvePaths({ ...(sslmode && { sslmode }), ...(sslrootcert && { sslrootcert }) }),
+    apps: file.app ?? [],
+    ...(logins && { logins }),
+    ...(isMapping(notify) ? { notify: (kind: string) => expand(notify[kind], ['notify', kind], env, document) } : {}),
+    systems: Object.fromEntries(systems),
+    services: Object.fromEntries(services),
+    describeService: (name, problem) => document.describe(['services', name], problem),
+  };
+}
+
+/** Combines two files of one stack. Where both have an entry, `over` wins. */
+export const mergeProjectFiles = (base: ProjectFile, over: ProjectFile): ProjectFile => ({
+  ...(base.logins && { logins: base.logins }),
+  ...over,
+  ssl: { ...base.ssl, ...over.ssl },
+  apps: over.apps.length > 0 ? over.apps : base.apps,
+  systems: { ...base.systems, ...over.systems },
+  services: { ...base.services, ...over.services },
+  notify: (kind) => over.notify?.(kind) ?? base.notify?.(kind),
+  describeService: (name, problem) => (name in over.services ? over : base).describeService?.(name, problem) ?? problem,
+});
+
+/** Removes the settings that have no value. Empty members and services are kept, so that validation rejects them. */
+function withoutBlanks(value: unknown, path: YamlPath): unknown {
+  if (!isMapping(value) || path[0] === 'app' || (path[0] !== 'services' && path[1] === 'members')) return value;
+  const isOptional = (key: string): boolean =>
+    path.length === 0 ? key in projectSchema.shape : path.length > 1 || path[0] !== 'services';
+  return Object.fromEntries(
+    Object.entries(value)
+      .filter(([key, entry]) => entry !== '' || !isOptional(key))
+      .map(([key, entry]) => [key, withoutBlanks(entry, [...path, key])]),
+  );
+}
+
+/** Replaces `$NAME`, `${NAME}` and `$$` in every text value. */
+function expand(value: unknown, path: YamlPath, env: Env, document: YamlDocument): unknown {
+  const inside = (entry: unknown, key: PropertyKey): unknown => expand(entry, [...path, key], env, document);
+  if (Array.isArray(value)) return value.map(inside);
+  if (isMapping(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, inside(item, key)]));
+  if (typeof value !== 'string') return value;
+  return value.replace(/\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi, (_, dollar?: string, braced?: string, bare?: string) => {
+    const replacement = dollar ?? env[braced ?? bare ?? ''];
+    if (replacement !== undefined) return replacement;
+    // The name of the variable is not shown: it may be the rest of a password.
+    const problem = `${formatYamlPath(path)} uses an unset variable; set it, or write $$ for a literal $`;
+    return document.fail(path, problem, 'usage.unset-variable');
+  });
+}
+
+/** Members in a list are named after their host, with the port if they share the host. */
+function nameMembers(
+  members: readonly ConfiguredAddress[] | Readonly<Record<string, ConfiguredAddress>>,
+): ConfiguredSystem['members'] {
+  if (!Array.isArray(members)) return Object.entries(members).map(([name, address]) => ({ name, ...address }));
+  const byHost = Map.groupBy(members, ({ host }: ConfiguredAddress) => host);
+  return members.map((address: ConfiguredAddress) => ({
+    name: byHost.get(address.host)?.length === 1 ? address.host : `${address.host}:${address.port ?? ''}`,
+    ...address,
+  }));
+}

@@ -1,0 +1,63 @@
+/** What a drill result shows, for the terminal, the screen and the reports. They decide only how it looks. */
+import { formatCount } from '../../base/format.ts';
+import type { AppDrillResult, DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import { formatAppRecovery } from '../app/judge.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../format-durations.ts';
+
+export const verdictLabelOf = (verdict: DrillVerdict): string => verdict.toUpperCase().replace('-', ' ');
+
+export const drillDurationMs = ({ startedAt, endedAt }: DrillReport): number =>
+  Date.parse(endedAt) - Date.parse(startedAt);
+
+/** Formats an ISO time as `2026-02-11 09:14:05.402 UTC`. */
+export const formatUtcTime = (iso: string): string => iso.replace('T', ' ').replace('Z', ' UTC');
+
+/** Formats the signed offset from the injection of the fault, in seconds. */
+export const formatFaultOffset = (ms: number, digits = 3): string =>
+  `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(digits)}`;
+
+export const describeWritable = ({ phases: { writableMs } }: SystemDrillResult): string =>
+  writableMs === null ? 'writes did not resume' : `writable after ${formatDrillDuration(writableMs)}`;
+
+/** A deliberate outage that lasts until the fault is healed exceeds the target but is not a failure. */
+export const hasMissedTarget = ({ failures, targetMs }: SystemDrillResult, ms: number | null): boolean =>
+  failures.length > 0 && ms !== null && ms > targetMs;
+
+/** One measured time. `predicted` and `target` are empty in the rows to which they do not apply. */
+export type TimeRow = {
+  readonly name: string;
+  readonly measured: string;
+  readonly predicted: string;
+  readonly target: string;
+  readonly isBad: boolean;
+};
+
+/** The prediction belongs to the row "writable", or to "downtime" if no downtime is predicted. */
+export function timeRowsOf(result: SystemDrillResult): { phases: TimeRow[]; splitBrain: TimeRow[] } {
+  const { phases, outageMs, twoPrimariesMs, predicted, targetMs } = result;
+  const row = (name: string, ms: number | null, rest: Partial<TimeRow> = {}): TimeRow => {
+    return { name, measured: formatDrillDuration(ms), predicted: '', target: '', isBad: false, ...rest };
+  };
+  const prediction = { predicted: formatPredictedRange(predicted) };
+  const target = { target: formatTimeLimit(targetMs), isBad: hasMissedTarget(result, phases.writableMs) };
+  return {
+    phases: [
+      row('detected', phases.detectedMs),
+      row('elected', phases.electedMs),
+      row('writable', phases.writableMs, predicted.maxMs === 0 ? target : { ...target, ...prediction }),
+      row('redundant', phases.redundantMs),
+      row('downtime (RTO)', outageMs, predicted.maxMs === 0 ? prediction : {}),
+    ],
+    splitBrain: twoPrimariesMs > 0 ? [row('split brain', twoPrimariesMs, { isBad: true })] : [],
+  };
+}
+
+/** An application's measurements, in the order of the columns. */
+export const appFiguresOf = (app: AppDrillResult) => ({
+  requests: formatCount(app.requests),
+  failed: formatCount(app.failed),
+  slowest: formatDrillDuration(app.slowestMs),
+  downtime: formatDrillDuration(app.outageMs),
+  recovered: formatAppRecovery(app),
+  appDelay: formatDrillDuration(app.ownMs),
+});

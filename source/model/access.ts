@@ -1,0 +1,50 @@
+import type { Member, Topology } from '../base/topology.ts';
+import type { ProjectFile } from '../config/project-file.ts';
+import type { Endpoint } from '../platform/platform.ts';
+
+export type Credentials = { readonly username: string | null; readonly password: string | null };
+
+/** A certificate from a member's own configuration, used as a client certificate. `files` are its paths on the member. */
+export type ClientCertificate = {
+  readonly cert: string;
+  readonly key: string;
+  readonly files: { readonly cert: string; readonly key: string };
+};
+
+/** Whether to use TLS, or the client certificate to use with it. */
+export type TlsSetting = boolean | ClientCertificate;
+
+/** Connection settings for one member. Holds secrets. Can be compared as JSON to detect changes. */
+export type MemberAccess = {
+  readonly member: Member;
+  /** The etcd client API, Patroni REST, Redis or Sentinel port; null if no route to it is known. */
+  readonly endpoint: Endpoint | null;
+  readonly credentials: Credentials;
+  /** The PostgreSQL server of a Patroni member. */
+  readonly postgres: {
+    readonly endpoint: Endpoint | null;
+    readonly credentials: Credentials;
+    readonly database: string;
+    /** The server is behind a pooler, which rejects startup options and may run each statement on another connection. */
+    readonly pooled?: true;
+    /** The client certificate, in case the server requests one. TLS support itself is negotiated with the server. */
+    readonly certificate?: ClientCertificate;
+  } | null;
+  /** Whether the endpoint requires TLS. */
+  readonly tls: TlsSetting;
+  /** The operator that manages the member, if the platform knows one. */
+  readonly manager?: string;
+  /** The URL path, for systems that are queried over HTTP at a configurable path. */
+  readonly path?: string;
+  /** System-specific settings that are in the member's configuration but not in its responses. */
+  readonly configured?: object;
+};
+
+export type DiscoveredStack = {
+  readonly topology: Topology;
+  readonly access: readonly MemberAccess[];
+  readonly logins?: ProjectFile['logins'];
+  readonly shipped?: true;
+  /** The delay before repeating discovery, because a member may still appear in a container that has just started. */
+  readonly rediscoverAfterMs?: number;
+};

@@ -1,0 +1,99 @@
+import type { Container } from '../base/topology.ts';
+
+/** An inspected container, the input of discovery. Holds secrets, so it is never printed or recorded. */
+export type ContainerDetails = {
+  readonly container: Omit<Container, 'role'>;
+  /** Inspecting the container failed during listing; the other fields are from an earlier inspect, or empty. */
+  readonly partial?: true;
+  /** Entrypoint and command as one argv. */
+  readonly argv: readonly string[];
+  /** The container's processes; present only if discovery needed to list them. */
+  readonly processes?: readonly ContainerProcess[];
+  readonly env: Readonly<Record<string, string>>;
+  /** Only the platform itself reads these. What they mean to others is in `origin`. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly origin: ContainerOrigin;
+  readonly hostname: string;
+  /** Process ID on the engine's machine; null if the container is not running. */
+  readonly pid: number | null;
+  /** The container has a TTY, so its output is one unframed stream. Absent if it has none or this is unknown. */
+  readonly tty?: true;
+  /** The container's last exit was an out-of-memory kill. */
+  readonly oomKilled?: true;
+  /** The engine's error from a failed start, such as a port in use or a missing file. */
+  readonly startError?: string;
+  /** When the container last exited, in epoch ms; present only if it has been started again since. */
+  readonly lastExitAt?: number;
+  /** Container ports, published or only exposed; TCP only. */
+  readonly ports: readonly Readonly<{ port: number; hostIp: string | null; hostPort: number | null }>[];
+  readonly networks: readonly {
+    readonly name: string;
+    readonly address: string | null;
+    /** The IPv6 address, if the container also has an IPv4 address. */
+    readonly ipv6?: string;
+    /** The MAC address; present only while the container is running. */
+    readonly mac?: string;
+    readonly aliases: readonly string[];
+  }[];
+  /** The container's mounts, sorted by destination; absent if the engine does not report them. */
+  readonly mounts?: readonly {
+    readonly destination: string;
+    /** The engine's mount type, such as `bind`, `volume` or `tmpfs`. */
+    readonly type: string;
+    /** The volume name. Anonymous volumes have a name of 64 hex digits. */
+    readonly name: string | null;
+  }[];
+};
+
+/** How a container was declared and created. */
+export type ContainerOrigin = {
+  /** The system that the user says it runs, which overrides recognition. */
+  readonly system?: string | undefined;
+  /** The operator that manages it, such as `CloudNativePG`. */
+  readonly manager?: string;
+  /** The name under which the stack's network resolves it, if that is neither its own name nor its service's. */
+  readonly dnsName?: string;
+  /** It belongs to the included stack. */
+  readonly isShipped?: boolean;
+  /** It is a console or a job, and not part of its stack. */
+  readonly isOneOff?: boolean;
+  /** An orchestrator replaces it with a new container of the same name, instead of starting it again. */
+  readonly isReplaceable?: boolean;
+  /** Its number among the replicas of its service. */
+  readonly replicaNumber?: string | undefined;
+  /** The folder of its stack's definition, and a hash of its own definition. */
+  readonly folder?: string | undefined;
+  readonly revision?: string | undefined;
+};
+
+/** A process in a container. `owner` is its UID:GID there. Arguments that contain spaces appear split in `argv`. */
+export type ContainerProcess = { readonly owner: string; readonly argv: readonly string[] };
+
+export type ContainerEventType =
+  | ('created' | 'started' | 'restarted' | 'paused' | 'resumed' | 'renamed' | 'removed')
+  /** `signalled` begins a shutdown, `exited` follows when the process is gone, and `stopped` ends a requested stop. */
+  | ('signalled' | 'out-of-memory' | 'exited' | 'stopped')
+  | ('health-starting' | 'healthy' | 'unhealthy' | 'network-connected' | 'network-disconnected')
+  /** An orchestrator's own remark about the container, in `text`. */
+  | ('notice' | 'warning')
+  /** Anything else that calls for a new inspection. */
+  | 'updated';
+
+export type ContainerEvent = {
+  readonly containerId: string;
+  readonly name: string;
+  readonly project: string | null;
+  readonly type: ContainerEventType;
+  /** The time on the platform's clock, in fractional epoch ms. */
+  readonly at: number;
+  /** These are set if the type has them and the platform reports them. */
+  readonly exitCode?: number;
+  readonly signal?: number;
+  readonly network?: string;
+  readonly text?: string;
+  /** These two describe a container that may no longer exist. */
+  readonly service?: string;
+  readonly isOneOff?: true;
+  /** The name of the orchestrator's task that the container runs. */
+  readonly task?: string;
+};

@@ -1,0 +1,61 @@
+import { StackError } from '../../base/errors.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
+import { requireZeroExitCode } from './compose/compose.ts';
+
+/** Queries and commands of the docker CLI that depend on Docker's labels and inspect fields. */
+
+/** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */
+export async function listProjectVolumes(cli: RunSubprocess, project: string): Promise<ReadonlyMap<string, string>> {
+  const runVolumeCommand = async (...args: readonly string[]): Promise<readonly string[]> => {
+    const { stdout } = requireZeroExitCode(await cli(['volume', ...args], { timeoutMs: 10_000 }), `volume ${args[0]}`);
+    return stdout.split('\n').flatMap((line) => line.trim() || []);
+  };
+  const names = await runVolumeCommand('ls', '--quiet', '--filter', projectLabelFilter(project));
+  // Podman's `volume ls` cannot print individual labels, so use `volume inspect`.
+  const format = '{{index .Labels "com.docker.compose.volume"}} {{.Name}}';
+  if (names.length === 0) return new Map();
+  const pairs = (await runVolumeCommand('inspect', '--format', format, ...names)).map((line) => line.split(' '));
+  return new Map(pairs.flatMap(([key = '', name = '']) => (key === '' || name === '' ? [] : [[key, name] as const])));
+}
+
+type EngineInfo = { readonly cgroup: string | null; readonly dataFolder: string | null };
+
+/** Reads `docker info` or `podman info`, whose fields differ. */
+export async function readEngineInfo(cli: RunSubprocess): Promise<EngineInfo> {
+  const result = await cli(['info', '--format', '{{json .}}']);
+  if (result.exitCode !== 0) throw new StackError('rejected', lastOutputLines(result, 1));
+  const info: {
+    CgroupVersion?: string;
+    DockerRootDir?: string;
+    host?: { cgroupVersion?: string };
+    store?: { graphRoot?: string };
+  } = JSON.parse(result.stdout);
+  const cgroup = info.CgroupVersion ?? info.host?.cgroupVersion?.replace(/^v/, '');
+  return { cgroup: cgroup || null, dataFolder: info.DockerRootDir || info.store?.graphRoot || null };
+}
+
+export const projectLabelFilter = (project: string): string => `label=com.docker.compose.project=${project}`;
+
+/** Returns the docker arguments that list a stack's services, containers, volumes or networks. */
+export function stackResourceListArgs(kind: string, stack: string): string[] {
+  return [kind, 'ls', '--quiet', '--filter', `label=com.docker.stack.namespace=${stack}`];
+}
+
+export const dataFolderQuery = ['info', '--format', '{{.DockerRootDir}}'] as const;
+export const imageIdQuery = ['image', 'inspect', '--format', '{{.Id}}'] as const;
+export const healthLogCommand = (container: string): string =>
+  `docker inspect --format "{{json .State.Health.Log}}" ${container}`;
+
+const inspectFields = {
+  ...{
+    arguments: 'Args',
+    environment: 'Config.Env',
+    networks: 'NetworkSettings.Networks',
+    memoryLimit: 'HostConfig.Memory',
+  },
+  ...{ state: 'State', paused: 'State.Paused', health: 'State.Health', outOfMemory: 'State.OOMKilled' },
+};
+
+/** Tells a user where to see a fact about a container, or about each one. */
+export const whereToInspect = (fact: keyof typeof inspectFields, container?: string): string =>
+  `docker inspect${container === undefined ? '' : ` ${container}`}: ${inspectFields[fact]}`;

@@ -1,0 +1,142 @@
+import { existsSync } from 'node:fs';
+import { StackError } from '../../base/errors.ts';
+import { recordRoundTrip } from '../../base/timeout-multiplier.ts';
+import {
+  createEngineSearchContext,
+  type EngineAddressCandidate,
+  engineAddressCandidates,
+  splitEngineAddresses,
+} from '../address.ts';
+import type { ContainerPlatform } from '../platform.ts';
+import { createDockerClient, dockerCliEnvironment } from './client.ts';
+import { createDockerEngine, type DockerEngine, formatEngineVersion } from './docker.ts';
+import { detectEngineMachine, type EngineInfoResponse } from './machine.ts';
+import { getBytes, getJson } from './request.ts';
+
+type Options = { readonly host: string | null; readonly env: Readonly<Record<string, string | undefined>> };
+
+/** Timeout for one candidate address before the next is tried. */
+const pingTimeoutMs = 3000;
+/** Podman's version call queries the package manager and has been seen to take 10 s, while its ping takes 2 ms. */
+const versionTimeoutMs = 20_000;
+
+/**
+ * Connects to the first of the `engineAddressCandidates` that responds, or to each of several hosts.
+ * @throws StackError `no-engine` listing the addresses tried, `not-permitted` with a fix, or `usage` for a bad address
+ */
+export async function connectEngines({ host, env }: Options): Promise<ContainerPlatform> {
+  const nodes = new Map<string, DockerEngine>();
+  const engine = await connectAll({ host, env }, async (named) => {
+    const single = await connectToFirstEngine(engineAddressCandidates(named, createEngineSearchContext(env)), env);
+    if (single.node !== undefined) nodes.set(single.address, single);
+    return single;
+  });
+  return nodes.size === 0
+    ? engine
+    : (await import('./swarm/swarm.ts')).createSwarmEngine(engine, () => [...nodes.values()]);
+}
+
+async function connectAll(
+  { host, env }: Options,
+  open: (named: string | null) => Promise<DockerEngine>,
+): Promise<DockerEngine> {
+  const several = splitEngineAddresses(host ?? '');
+  if (several.length === 1) return open(host);
+  const addresses = several.flatMap((named) =>
+    engineAddressCandidates(named, createEngineSearchContext(env)).map(({ address }) => address),
+  );
+  return (await import('../hosts/multi-host-engine.ts')).connectMultiHostEngine(addresses, open);
+}
+
+/** Connects to the first candidate that responds; throws like `connectPlatform`. */
+export async function connectToFirstEngine(
+  candidates: readonly EngineAddressCandidate[],
+  env: Options['env'] = {},
+): Promise<DockerEngine> {
+  const tried: FailedConnection[] = [];
+  for (const candidate of candidates) {
+    try {
+      return await connect(candidate, env);
+    } catch (error) {
+      tried.push({ candidate, error: error as StackError });
+    }
+  }
+  throw toConnectError(tried);
+}
+
+type FailedConnection = { readonly candidate: EngineAddressCandidate; readonly error: StackError };
+
+async function connect(candidate: EngineAddressCandidate, env: Options['env']): Promise<DockerEngine> {
+  const { address } = candidate;
+  if (address.startsWith('unix://') && !existsSync(address.slice('unix://'.length))) {
+    throw new StackError('no-engine', 'socket not found');
+  }
+  const tunnel = address.startsWith('ssh://')
+    ? (await import('./ssh/connection.ts')).getSshConnection(address, env)
+    : null;
+  const ssh = tunnel && { connection: tunnel, remoteHost: (await tunnel.open()).remoteHost };
+  const docker = createDockerClient(candidate, tunnel);
+  const requestedAt = performance.now();
+  const timeoutMs = await getBytes(docker, { operation: 'ping', path: '/_ping', timeoutMs: pingTimeoutMs }, 1024).then(
+    () => versionTimeoutMs,
+    (error: StackError) => {
+      if (error.kind === 'rejected') return pingTimeoutMs; // a socket proxy may allow only some API paths
+      if (ssh === null || error.kind !== 'closed') throw error;
+      const message =
+        'the ssh login succeeded, but either no engine is running on that host or its sshd forbids forwarding';
+      throw new StackError('no-engine.ssh-no-engine', message);
+    },
+  );
+  // The ping took two round trips: one to connect and one for the request.
+  const roundTripMs = (performance.now() - requestedAt) / 2;
+  const [versionResponse, info] = await Promise.all([
+    getJson(docker, { operation: 'version', path: '/version', timeoutMs }),
+    getJson(docker, { operation: 'info', path: '/info', timeoutMs }) as Promise<EngineInfoResponse>,
+  ]);
+  const version = formatEngineVersion(versionResponse);
+  const { NodeID, ControlAvailable } = info.Swarm ?? {};
+  const location = await detectEngineMachine(docker, address, info, ssh);
+  if (!location.local) recordRoundTrip(address, roundTripMs);
+  return createDockerEngine(docker, {
+    address,
+    ...location,
+    ...(NodeID ? { node: { id: NodeID, isManager: ControlAvailable === true, docker } } : {}),
+    // Podman 4.3 reports this only in its own `Rootless` field.
+    rootless: info.Rootless ?? info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
+    version: async () => version,
+    clientEnvironment: () => dockerCliEnvironment(candidate, tunnel),
+  });
+}
+
+function toConnectError(tried: readonly FailedConnection[]): StackError {
+  const denied = tried.find(({ error }) => error.kind === 'not-permitted');
+  if (denied !== undefined) return notPermitted(denied);
+  const [first] = tried;
+  if (first?.candidate.address.startsWith('ssh://')) {
+    const code = first.error.kind === 'no-engine' ? first.error.code : 'no-engine';
+    return new StackError(code, `${first.candidate.address}: ${reasonOf(first.error)}`);
+  }
+  const attempts = tried.map(({ candidate, error }) => {
+    const source = candidate.source === 'default' ? '' : ` from ${candidate.source}`;
+    return `${candidate.address}${source} (${reasonOf(error)})`;
+  });
+  const advice = `start ${tried.length === 1 ? 'the engine' : 'Docker or Podman'}, or select another engine with --host`;
+  const message = `cannot connect to a container engine at ${attempts.join(', ')}; ${advice}`;
+  return new StackError('no-engine', message, { cause: first?.error });
+}
+
+function notPermitted({ candidate: { address }, error }: FailedConnection): StackError {
+  const advice = address.includes('podman')
+    ? 'run as root, or start a rootless Podman with "systemctl --user start podman.socket"'
+    : 'add yourself to the docker group with "sudo usermod -aG docker $USER", then log in again';
+  return new StackError('not-permitted.socket', `permission denied on ${address}; ${advice}`, { cause: error });
+}
+
+/** Returns a short reason for the list of addresses tried. */
+function reasonOf(error: StackError): string {
+  const code = (error.cause as { code?: string } | undefined)?.code;
+  if (code === 'ECONNREFUSED') return 'connection refused';
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return 'unknown host';
+  if (error.kind === 'timeout') return 'no answer';
+  return error.kind === 'no-engine' ? (code ?? error.message) : error.message;
+}

@@ -1,0 +1,174 @@
+import type { Readable } from 'node:stream';
+import type Docker from 'dockerode';
+import { StackError } from '../../base/errors.ts';
+import { readFramedOutput } from '../demux.ts';
+import type { ContainerControl, NetworkAttachment } from '../platform.ts';
+import { type ContainerInspectResponse, isPodmanResponse } from './details.ts';
+import { getJson, isNotFoundError, postForStream, sendMutatingRequest, withEngineTimeout } from './request.ts';
+
+const timeoutMs = 10_000;
+/** The engine waits up to 10 s for a killed process to exit (moby daemon/kill.go). */
+const killTimeoutMs = 15_000;
+/** Seconds until SIGKILL if the container sets no stop timeout (moby container.DefaultStopTimeout). */
+const defaultGraceS = 10;
+const helperTimeoutMs = 30_000;
+const outputLimit = 1024 * 1024;
+
+/** Implements the operations that change containers, using the HTTP API common to Docker and Podman. */
+export function createContainerControl(docker: Docker): ContainerControl {
+  const pathOf = (id: string, rest: string) => `/containers/${encodeURIComponent(id)}${rest}`;
+  const get = <T>(operation: string, path: string) => getJson(docker, { operation, path, timeoutMs }) as Promise<T>;
+  const inspect = async (id: string) => get<ContainerInspectResponse>('inspect container', pathOf(id, '/json'));
+  const post = (operation: string, path: string, more: { query?: Query; body?: object; timeoutMs?: number } = {}) =>
+    sendMutatingRequest(docker, { method: 'POST', operation, path, timeoutMs, ...more }).catch((error: unknown) => {
+      throw asNotRunning(error, operation);
+    });
+
+  /** Stops or restarts a container. The timeout covers the full grace period plus the kill. */
+  async function withGrace(what: 'stop' | 'restart', id: string, graceS: number | undefined): Promise<void> {
+    const grace = graceS ?? (await inspect(id)).Config?.StopTimeout ?? defaultGraceS;
+    const query = graceS === undefined ? {} : { t: graceS };
+    await post(`${what} container`, pathOf(id, `/${what}`), { query, timeoutMs: grace * 1000 + killTimeoutMs });
+  }
+
+  return {
+    kill: async (id, signal = 'SIGKILL') =>
+      void (await post('kill container', pathOf(id, '/kill'), { query: { signal }, timeoutMs: killTimeoutMs })),
+    stop: (id, graceS) => withGrace('stop', id, graceS),
+    start: async (id) => void (await post('start container', pathOf(id, '/start'), { timeoutMs: killTimeoutMs })),
+    restart: (id, graceS) => withGrace('restart', id, graceS),
+    pause: async (id) => void (await post('pause container', pathOf(id, '/pause'))),
+    unpause: async (id) => void (await post('unpause container', pathOf(id, '/unpause'))),
+    networksOf: async (id) => toNetworkSettings(await inspect(id)),
+    disconnect: async (id, network) => {
+      const body = { Container: id, Force: false };
+      await post('disconnect from network', `/networks/${encodeURIComponent(network)}/disconnect`, { body });
+    },
+    connect: async (id, settings) => {
+      const body = { Container: id, EndpointConfig: toEndpoint(settings) };
+      await post('connect to network', `/networks/${encodeURIComponent(settings.network)}/connect`, { body });
+    },
+
+    runSidecar: async (id, { image, argv, project }) => {
+      const body = {
+        Image: image,
+        Entrypoint: [argv[0]],
+        Cmd: argv.slice(1),
+        User: '0',
+        Labels: { [helperContainerLabel]: project, [createdAtLabel]: String(Date.now()) },
+        Healthcheck: { Test: ['NONE'] },
+        HostConfig: {
+          NetworkMode: id === 'host' ? id : `container:${id}`,
+          CapDrop: ['ALL'],
+          CapAdd: ['NET_ADMIN', 'NET_RAW'],
+          AutoRemove: true, // removes the helper even if this process crashes
+          RestartPolicy: { Name: 'no' },
+          LogConfig: { Type: 'json-file' },
+        },
+      };
+      const { Id = '' } = (await post('create helper', '/containers/create', { body })) as { Id?: string };
+      try {
+        const query = { stream: true, stdout: true, stderr: true };
+        const attach = { method: 'POST', operation: 'attach to helper', path: pathOf(Id, '/attach'), query } as const;
+        const output = readOutput('run helper', await postForStream(docker, { ...attach, timeoutMs }), helperTimeoutMs);
+        const waitOptions = { query: { condition: 'next-exit' }, timeoutMs: helperTimeoutMs };
+        const ended = post('wait for helper', pathOf(Id, '/wait'), waitOptions);
+        ended.catch(() => {}); // awaited below, unless the start fails
+        output.catch(() => {});
+        await post('start helper', pathOf(Id, '/start'), { timeoutMs: killTimeoutMs });
+        const { StatusCode = -1 } = (await ended) as { StatusCode?: number };
+        return { exitCode: StatusCode, output: await output };
+      } finally {
+        await remove(docker, pathOf(Id, ''));
+        await removeOrphanedHelpers(docker, project);
+      }
+    },
+
+    command: async (id, argv, { user } = {}) => {
+      const streams = { AttachStdout: true, AttachStderr: true, Tty: false };
+      const create = { ...streams, Cmd: argv, ...(user === undefined ? {} : { User: user }) };
+      const operation = `run ${argv[0]} in container`;
+      const { Id = '' } = (await post(operation, pathOf(id, '/exec'), { body: create })) as { Id?: string };
+      const path = `/exec/${encodeURIComponent(Id)}`;
+      const start = { method: 'POST', operation, path: `${path}/start`, body: { Detach: false, Tty: false } } as const;
+      const stream = await postForStream(docker, { ...start, timeoutMs }).catch((error: unknown) => {
+        throw asNotRunning(error, operation);
+      });
+      const output = await readOutput(operation, stream, timeoutMs);
+      const { ExitCode } = await get<{ ExitCode?: number }>(operation, `${path}/json`);
+      return { exitCode: ExitCode ?? -1, output };
+    },
+  };
+}
+
+type Query = Readonly<Record<string, string | number | boolean>>;
+
+/** Label on every helper container; its value is the project name. */
+export const helperContainerLabel = 'paws-top.helper';
+/** Label with the helper's creation time, in epoch ms on this machine's clock. */
+const createdAtLabel = 'paws-top.made';
+/** A helper that has not started after this long was left by a process that died. */
+const orphanedAfterMs = 1_500;
+
+/** Returns a container's configured network attachments, excluding the `host` and `none` networks. */
+function toNetworkSettings(raw: ContainerInspectResponse): readonly NetworkAttachment[] {
+  const shortId = (raw.Id ?? '').slice(0, 12);
+  // Podman does not report whether an address is static, so the current address is always restored.
+  const podmanAddress = (address: string | undefined) => (isPodmanResponse(raw) && address) || null;
+  return Object.entries(raw.NetworkSettings?.Networks ?? {})
+    .filter(([network]) => network !== 'host' && network !== 'none')
+    .map(([network, endpoint]) => ({
+      network,
+      ipv4: endpoint?.IPAMConfig?.IPv4Address || podmanAddress(endpoint?.IPAddress),
+      ipv6: endpoint?.IPAMConfig?.IPv6Address || podmanAddress(endpoint?.GlobalIPv6Address),
+      aliases: [...new Set(endpoint?.Aliases)].filter((alias) => alias !== shortId),
+      links: endpoint?.Links ?? [],
+    }));
+}
+
+function toEndpoint({ ipv4, ipv6, aliases, links }: NetworkAttachment): object {
+  const addresses = {
+    ...(ipv4 === null ? {} : { IPv4Address: ipv4 }),
+    ...(ipv6 === null ? {} : { IPv6Address: ipv6 }),
+  };
+  return {
+    // Omit an empty IPAMConfig: it would request a static address, which the default network does not support.
+    ...(ipv4 === null && ipv6 === null ? {} : { IPAMConfig: addresses }),
+    ...(aliases.length === 0 ? {} : { Aliases: aliases }),
+    ...(links.length === 0 ? {} : { Links: links }),
+  };
+}
+
+/** Converts container state errors, which engines may return as HTTP 500 with a message, to `not-running`. */
+function asNotRunning(error: unknown, what: string): unknown {
+  const cause = error instanceof StackError ? (error.cause as { json?: { message?: string } } | undefined) : undefined;
+  const engineMessage = cause?.json?.message ?? '';
+  if (!/is not paused|is not running|already paused|container state improper/i.test(engineMessage)) return error;
+  return new StackError('not-running', `the container's state does not allow this (${what})`, { cause });
+}
+
+/** Collects stdout and stderr in arrival order. On timeout, destroys the stream and rejects. */
+function readOutput(what: string, stream: Readable, timeoutMs: number): Promise<string> {
+  return withEngineTimeout(what, timeoutMs, async (signal) => {
+    signal.addEventListener('abort', () => stream.destroy(), { once: true });
+    return readFramedOutput(stream, outputLimit);
+  });
+}
+
+/** Removes a container. It is not an error if the container is already removed or being removed. */
+async function remove(docker: Docker, path: string): Promise<void> {
+  const query = { force: true, v: true };
+  const call = { method: 'DELETE', operation: 'remove helper', path, query, timeoutMs } as const;
+  await sendMutatingRequest(docker, call).catch((error: unknown) => {
+    if (!isNotFoundError(error) && !(error instanceof StackError && error.kind === 'not-running')) throw error;
+  });
+}
+
+/** Removes orphaned helpers. The engine auto-removes a helper when it exits, but not one that never started. */
+async function removeOrphanedHelpers(docker: Docker, project: string): Promise<void> {
+  const filters = JSON.stringify({ label: [`${helperContainerLabel}=${project}`], status: ['created'] });
+  const list = { operation: 'list helpers', path: '/containers/json', query: { all: 1, filters }, timeoutMs };
+  const found = (await getJson(docker, list)) as { Id?: string; Labels?: Readonly<Record<string, string>> | null }[];
+  const orphaned = found.filter(({ Labels }) => Date.now() - Number(Labels?.[createdAtLabel]) > orphanedAfterMs);
+  for (const { Id = '' } of orphaned) await remove(docker, `/containers/${encodeURIComponent(Id)}`);
+}

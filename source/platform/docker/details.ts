@@ -1,0 +1,234 @@
+import type { ContainerHealth, ContainerState } from '../../base/topology.ts';
+import { systemLabel } from '../../base/topology.ts';
+import type { ContainerDetails, ContainerOrigin } from '../container.ts';
+import { buildContextHashLabel } from './compose/shipped.ts';
+
+/**
+ * The fields of an inspect response that are used. All are optional, because Docker and Podman omit fields that do
+ * not apply or set them to null (docs.docker.com/reference/api/engine, ContainerInspect).
+ */
+export type ContainerInspectResponse = Partial<{
+  Id: string;
+  Name: string | null;
+  Path: string | null;
+  Args: readonly string[] | null;
+  RestartCount: number | null;
+  HostnamePath: string;
+  State: Partial<{
+    Status: string;
+    Pid: number;
+    ExitCode: number;
+    OOMKilled: boolean;
+    Error: string;
+    StartedAt: string;
+    FinishedAt: string;
+    Health: RawHealth | null;
+    Healthcheck: RawHealth | null;
+  }> | null;
+  Image: string;
+  Config: Partial<{
+    Hostname: string;
+    Image: string;
+    Env: readonly string[] | null;
+    Labels: Readonly<Record<string, string>> | null;
+    StopTimeout: number | null;
+    Tty: boolean;
+    Healthcheck: { Interval?: number } | null;
+    ExposedPorts: Readonly<Record<string, unknown>> | null;
+  }> | null;
+  HostConfig: Partial<{
+    Memory: number;
+    PortBindings: RawPorts;
+    NetworkMode: string;
+    AutoRemove: boolean;
+    Tmpfs: Readonly<Record<string, string>> | null;
+  }> | null;
+  NetworkSettings: Partial<{ Ports: RawPorts; Networks: Readonly<Record<string, RawNetwork | null>> | null }> | null;
+  Mounts: readonly { Destination?: string; Type?: string; Name?: string }[] | null;
+}>;
+type RawHealth = {
+  readonly Status?: string;
+  readonly FailingStreak?: number;
+  readonly Log?: readonly { readonly Start?: string }[] | null;
+};
+type RawPorts = Readonly<Record<string, readonly { HostIp?: string; HostPort?: string }[] | null>> | null;
+type RawNetwork = Partial<{
+  IPAddress: string;
+  GlobalIPv6Address: string;
+  MacAddress: string;
+  Aliases: readonly string[] | null;
+  Links: readonly string[] | null;
+  IPAMConfig: { IPv4Address?: string; IPv6Address?: string } | null;
+}>;
+
+/** Converts an inspect response. Never throws on missing fields; a container without a name gets its short ID. */
+export function toContainerDetails(raw: ContainerInspectResponse): ContainerDetails {
+  const id = raw.Id ?? '';
+  const labels = raw.Config?.Labels ?? {};
+  const state = toState(raw.State?.Status ?? '');
+  const alive = state === 'running' || state === 'paused';
+  const lastExitAt = alive ? toTime(raw.State?.FinishedAt) : null;
+  // `--tmpfs` is listed only in HostConfig, and `--mount type=tmpfs` in Mounts.
+  const volatilePaths = [
+    ...(raw.HostConfig?.AutoRemove ? ['/'] : []),
+    ...Object.keys(raw.HostConfig?.Tmpfs ?? {}),
+    ...toMounts(raw.Mounts ?? []).flatMap(({ type, destination }) => (type === 'tmpfs' ? [destination] : [])),
+  ];
+  return {
+    container: {
+      id,
+      name: (raw.Name ?? '').replace(/^\//, '') || id.slice(0, 12),
+      service: serviceOf(labels),
+      project: projectFromLabels(labels),
+      image: raw.Config?.Image || (raw.Image ?? ''),
+      state,
+      // Health checks run only while the container is running.
+      health: state === 'running' && !isUnchecked(raw) ? toHealth(healthOf(raw)) : 'none',
+      restarts: raw.RestartCount ?? 0,
+      exitCode: state === 'exited' || state === 'dead' || state === 'restarting' ? (raw.State?.ExitCode ?? null) : null,
+      startedAt: alive ? toTime(raw.State?.StartedAt) : null,
+      finishedAt: alive ? null : toTime(raw.State?.FinishedAt),
+      memoryLimitBytes: raw.HostConfig?.Memory || null,
+      ...(raw.HostConfig?.NetworkMode ? { network: raw.HostConfig.NetworkMode } : {}),
+      ...(volatilePaths.length === 0 ? {} : { volatilePaths }),
+    },
+    argv: [raw.Path, ...(raw.Args ?? [])].filter((arg): arg is string => typeof arg === 'string' && arg !== ''),
+    env: toEnv(raw.Config?.Env ?? []),
+    labels,
+    origin: originFromLabels(labels),
+    hostname: raw.Config?.Hostname ?? '',
+    pid: raw.State?.Pid || null,
+    ...(raw.Config?.Tty ? { tty: true as const } : {}),
+    ...(raw.State?.OOMKilled ? { oomKilled: true as const } : {}),
+    ...(raw.State?.Error ? { startError: raw.State.Error } : {}),
+    ...(lastExitAt === null ? {} : { lastExitAt }),
+    ports: toPorts(raw),
+    networks: toNetworks(raw),
+    ...(raw.Mounts ? { mounts: toMounts(raw.Mounts) } : {}),
+  };
+}
+
+export type Labels = Readonly<Record<string, string>>;
+
+/** Returns the Compose project or Swarm stack that a container belongs to, or null. */
+export function projectFromLabels(labels: Labels): string | null {
+  const compose = isCreatedByCompose(labels) ? labels['com.docker.compose.project'] : undefined;
+  return compose || labels['io.podman.compose.project'] || labels['com.docker.stack.namespace'] || null;
+}
+
+export const originFromLabels = (labels: Labels): ContainerOrigin => ({
+  system: labels[systemLabel],
+  // Both labels are checked, since other stacks may use either one.
+  isShipped: labels[systemLabel] !== undefined && labels[buildContextHashLabel] !== undefined,
+  isOneOff: labels['com.docker.compose.oneoff']?.toLowerCase() === 'true',
+  isReplaceable: labels['com.docker.swarm.task.name'] !== undefined,
+  replicaNumber: labels['com.docker.compose.container-number'],
+  folder: labels['com.docker.compose.project.working_dir'],
+  revision: labels['com.docker.compose.config-hash'],
+});
+
+function serviceOf(labels: Labels): string | null {
+  const compose = isCreatedByCompose(labels) ? labels['com.docker.compose.service'] : undefined;
+  return compose || labels['io.podman.compose.service'] || null;
+}
+
+/** Tests the container-number label, because `docker run` copies the project and service labels from a Compose image. */
+const isCreatedByCompose = (labels: Labels): boolean => labels['com.docker.compose.container-number'] !== undefined;
+
+/** Keeps Docker's states and translates Podman's (libpod/define/containerstate.go). */
+function toState(status: string): ContainerState {
+  const name = status.toLowerCase();
+  const docker = ['created', 'running', 'paused', 'restarting', 'removing', 'exited'] as const;
+  const podman = { configured: 'created', initialized: 'created', stopping: 'running', stopped: 'exited' } as const;
+  return docker.find((state) => state === name) ?? podman[name as keyof typeof podman] ?? 'dead';
+}
+
+/** Detects Podman, whose response mimics Docker's except for the container's file paths (seen with 4.3 and 5.4). */
+export const isPodmanResponse = (raw: ContainerInspectResponse): boolean =>
+  raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
+
+const healthOf = (raw: ContainerInspectResponse): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
+
+/** If the first health check is overdue by this long, assume that health checks are not being run. */
+const overdueMs = 10_000;
+
+/** Podman runs health checks through systemd timers. Without systemd none run, and containers stay `starting` forever. */
+function isUnchecked(raw: ContainerInspectResponse): boolean {
+  const { Status, Log } = healthOf(raw);
+  if (!isPodmanResponse(raw) || Status !== 'starting') return false;
+  const startedAt = toTime(raw.State?.StartedAt) ?? 0;
+  const dueAt = startedAt + (raw.Config?.Healthcheck?.Interval ?? 0) / 1e6;
+  // Podman 4.3 keeps the results from before a restart.
+  return Date.now() > dueAt + overdueMs && (toTime(Log?.at(-1)?.Start) ?? 0) < startedAt;
+}
+
+/** After a pause, Docker reports `unhealthy` until the next check (moby container/health.go, CloseMonitorChannel). */
+function toHealth({ Status: status = '', FailingStreak: failed }: RawHealth): ContainerHealth {
+  if (status === 'unhealthy' && failed === 0) return 'starting';
+  return status === 'starting' || status === 'healthy' || status === 'unhealthy' ? status : 'none';
+}
+
+function toTime(text: string | undefined): number | null {
+  const time = Date.parse(text ?? '');
+  return time > 0 ? time : null; // 0001-01-01 means never
+}
+
+function toEnv(lines: readonly string[]): Record<string, string> {
+  const env: Record<string, string> = {};
+  for (const line of lines) {
+    const at = line.indexOf('=');
+    if (at > 0) env[line.slice(0, at)] = line.slice(at + 1);
+  }
+  return env;
+}
+
+/**
+ * Returns the published ports (the configured ones if the container is stopped), plus ports that are only exposed. A
+ * running container that was disconnected from its network publishes none, whatever is configured.
+ */
+function toPorts(raw: ContainerInspectResponse): ContainerDetails['ports'] {
+  const bound = new Map<number, { hostIp: string | null; hostPort: number | null }>();
+  const alive = raw.State?.Pid ? raw.NetworkSettings?.Ports : null;
+  for (const [key, bindings] of Object.entries(alive ?? raw.HostConfig?.PortBindings ?? {})) {
+    const port = tcpPort(key);
+    const usable = (bindings ?? []).filter((binding) => Number(binding.HostPort) > 0);
+    // Prefer IPv4: if both families are bound, IPv4 always works.
+    const chosen = usable.find((binding) => !(binding.HostIp ?? '').includes(':')) ?? usable[0];
+    if (port !== null) bound.set(port, { hostIp: chosen?.HostIp || null, hostPort: Number(chosen?.HostPort) || null });
+  }
+  for (const key of Object.keys(raw.Config?.ExposedPorts ?? {})) {
+    const port = tcpPort(key);
+    if (port !== null && !bound.has(port)) bound.set(port, { hostIp: null, hostPort: null });
+  }
+  return [...bound].map(([port, binding]) => ({ port, ...binding })).sort((a, b) => a.port - b.port);
+}
+
+function tcpPort(key: string): number | null {
+  const match = /^(\d+)(?:\/tcp)?$/.exec(key);
+  return match === null ? null : Number(match[1]);
+}
+
+/** Uses the current address, or else the static address that the container will get when it runs. */
+function toNetworks(raw: ContainerInspectResponse): ContainerDetails['networks'] {
+  const networks = Object.entries(raw.NetworkSettings?.Networks ?? {}).map(([name, network]) => ({
+    name,
+    address:
+      network?.IPAddress ||
+      network?.GlobalIPv6Address ||
+      network?.IPAMConfig?.IPv4Address ||
+      network?.IPAMConfig?.IPv6Address ||
+      null,
+    ...(network?.IPAddress && network.GlobalIPv6Address ? { ipv6: network.GlobalIPv6Address } : {}),
+    ...(network?.MacAddress ? { mac: network.MacAddress } : {}),
+    aliases: network?.Aliases ?? [],
+  }));
+  const onHost = raw.HostConfig?.NetworkMode === 'host' && networks.length === 0;
+  return onHost ? [{ name: 'host', address: null, aliases: [] }] : networks;
+}
+
+/** Sorted by destination, because the engine's order changes between responses. */
+function toMounts(raw: NonNullable<ContainerInspectResponse['Mounts']>): NonNullable<ContainerDetails['mounts']> {
+  return raw
+    .map(({ Destination = '', Type = '', Name }) => ({ destination: Destination, type: Type, name: Name ?? null }))
+    .toSorted((a, b) => (a.destination < b.destination ? -1 : 1));
+}

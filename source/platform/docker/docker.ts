@@ -1,0 +1,276 @@
+import type { Duplex } from 'node:stream';
+import type Docker from 'dockerode';
+import { type ProblemKind, StackError } from '../../base/errors.ts';
+import { recordRoundTrip } from '../../base/timeout-multiplier.ts';
+import type { ContainerDetails, ContainerEvent } from '../container.ts';
+import { demuxExecStream } from '../demux.ts';
+import { resolveContainerEndpoint } from '../endpoints.ts';
+import type { Capabilities, ClockSkew, ExecOptions, LogRange, LogStream, Platform } from '../platform.ts';
+import {
+  parseListeningPorts,
+  parsePeerAddresses,
+  parseTopResponse,
+  psArguments,
+  readProcessTree,
+  readTcpSocketTables,
+} from '../processes.ts';
+import { closeTunnels } from '../tunnel.ts';
+import { createContainerControl } from './control.ts';
+import { type ContainerInspectResponse, type Labels, toContainerDetails } from './details.ts';
+import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
+import { openContainerLog } from './logs.ts';
+import { getBytes, getJson, getStream, isNotFoundError, withEngineTimeout } from './request.ts';
+import { firstTarEntry, listFilesInTarFolder } from './tar.ts';
+import { createUsageSampler, hasCgroup2, unsupportedUsageSampler } from './usage.ts';
+
+const timeoutMs = 5000;
+const inspectTimeoutMs = 2000;
+/** An inspect call takes the engine about a millisecond; more concurrent calls would only be queued. */
+const maxConcurrentInspects = 16;
+const fileLimit = 1024 * 1024;
+/** Podman may keep its entire event history. */
+const eventsLimit = 16 * fileLimit;
+
+/** A single Docker or Podman engine. `node` is present in swarm mode. */
+export type DockerEngine = Platform & Capabilities & { readonly node?: SwarmNodeConnection };
+type SwarmNodeConnection = { readonly id: string; readonly isManager: boolean; readonly docker: Docker };
+
+type EngineConnectionInfo = Pick<
+  DockerEngine,
+  'address' | 'local' | 'machine' | 'node' | 'rootless' | 'version' | 'clientEnvironment'
+>;
+
+export function createDockerEngine(docker: Docker, connection: EngineConnectionInfo): DockerEngine {
+  const { address, local, rootless } = connection;
+  let known: ReadonlyMap<string, ContainerDetails> = new Map();
+  /** Caches whether each container has a TTY, which never changes. */
+  const terminals = new Map<string, boolean>();
+  const samplers: ReturnType<typeof createUsageSampler>[] = [];
+
+  async function inspect(id: string): Promise<ContainerDetails | null> {
+    const path = `/containers/${encodeURIComponent(id)}/json`;
+    const call = { operation: 'inspect container', path, timeoutMs: inspectTimeoutMs };
+    try {
+      return toContainerDetails((await getJson(docker, call)) as ContainerInspectResponse);
+    } catch (error) {
+      if (isNotFoundError(error)) return null;
+      throw error;
+    }
+  }
+
+  /**
+   * The engine may hang on a single container, or return 500 for one corrupted by an unclean shutdown ("RWLayer of
+   * container … is unexpectedly nil"). Such a container keeps its last known details, so listing does not fail.
+   */
+  async function inspectListed(summary: Summary): Promise<ContainerDetails | null> {
+    try {
+      return await inspect(summary.Id ?? '');
+    } catch (error) {
+      if (!(error instanceof StackError) || connectionErrorKinds.has(error.kind)) throw error;
+      const before = known.get(summary.Id ?? '');
+      const now = fromSummary(summary);
+      if (before === undefined) return { ...now, partial: true };
+      return { ...before, partial: true, container: { ...before.container, state: now.container.state } };
+    }
+  }
+
+  async function list(): Promise<readonly ContainerDetails[]> {
+    const call = { operation: 'list containers', path: '/containers/json', query: { all: 1 }, timeoutMs };
+    const summaries = await getJson(docker, call);
+    if (!Array.isArray(summaries)) throw new StackError('garbage', 'the engine sent an invalid container list');
+    const waiting = (summaries as Summary[]).values();
+    const found: ContainerDetails[] = [];
+    const worker = async () => {
+      for (const summary of waiting) {
+        const details = await inspectListed(summary);
+        if (details !== null) found.push(details);
+      }
+    };
+    await Promise.all(Array.from({ length: maxConcurrentInspects }, worker));
+    known = new Map(found.map((details) => [details.container.id, details]));
+    return found;
+  }
+
+  const filters = JSON.stringify({ type: ['container', 'network'], event: watchedEventActions });
+  const nameOf = (id: string) => known.get(id)?.container.name ?? '';
+
+  async function pastEvents(since: number, until: number): Promise<readonly ContainerEvent[]> {
+    const query = { filters, since: toApiTimestamp(since), until: toApiTimestamp(until) };
+    const body = await getBytes(docker, { operation: 'read events', path: '/events', query, timeoutMs }, eventsLimit);
+    const isNew = createHealthEventDeduplicator();
+    return body
+      .toString()
+      .split('\n')
+      .map((line) => parseEngineEvent(line, nameOf))
+      .filter((event) => event !== null && isNew(event)) as ContainerEvent[];
+  }
+
+  async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<ContainerEvent> {
+    const operation = 'watch events';
+    try {
+      const stream = await getStream(docker, { operation, path: '/events', query: { filters }, timeoutMs }, signal);
+      opened();
+      const isNew = createHealthEventDeduplicator();
+      for await (const line of readStreamLines(stream)) {
+        const event = parseEngineEvent(line, nameOf);
+        if (event !== null && isNew(event)) yield event;
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      throw error instanceof StackError ? error : new StackError('closed', streamLostMessage, { cause: error });
+    }
+    if (!signal.aborted) throw new StackError('closed', streamLostMessage);
+  }
+
+  async function logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream> {
+    let tty = terminals.get(id);
+    if (tty === undefined) {
+      tty = (await inspect(id))?.tty === true;
+      terminals.set(id, tty);
+    }
+    return openContainerLog(docker, { id, tty }, range, signal);
+  }
+
+  function exec(id: string, argv: readonly string[], options: ExecOptions = {}): Promise<Duplex> {
+    const { env = {}, onStderr, onExit } = options;
+    const operation = `run ${argv[0]} in container`;
+    return withEngineTimeout(operation, timeoutMs, async (abortSignal) => {
+      const Env = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+      const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: onStderr !== undefined, Tty: false };
+      const process = await docker.getContainer(id).exec({ Cmd: [...argv], Env, ...streams, abortSignal });
+      const connection = await process.start({ hijack: true, stdin: true, Tty: false });
+      const path = `/exec/${encodeURIComponent(process.id)}/json`;
+      const ended = async () => {
+        const { ExitCode } = (await getJson(docker, { operation, path, timeoutMs })) as { ExitCode?: number | null };
+        onExit?.(ExitCode ?? -1);
+      };
+      return demuxExecStream(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
+    });
+  }
+
+  async function readFile(id: string, path: string): Promise<string> {
+    let wanted = path;
+    for (let links = 0; links < 4; links++) {
+      const call = { operation: 'read file', path: `/containers/${id}/archive`, query: { path: wanted }, timeoutMs };
+      const entry = firstTarEntry(await getBytes(docker, call, fileLimit + 8 * 512));
+      if (entry === null) throw new StackError('rejected.not-a-file', `${path} in the container is not a file`);
+      if (entry.kind === 'file') {
+        if (entry.size > fileLimit) throw tooLargeError(path);
+        return entry.content.toString();
+      }
+      wanted = new URL(entry.target, `file://${wanted}`).pathname;
+    }
+    throw new StackError('rejected.symlink-loop', `too many levels of symbolic links at ${path} in the container`);
+  }
+
+  async function listFolder(id: string, path: string): Promise<readonly string[]> {
+    // With a trailing slash, the engine follows the path if it is a symbolic link.
+    const query = { path: path.replace(/\/*$/, '/') };
+    const call = { operation: 'list folder', path: `/containers/${id}/archive`, query, timeoutMs };
+    const archive = await getBytes(docker, call, fileLimit);
+    if (archive.length >= fileLimit) throw tooLargeError(path);
+    return listFilesInTarFolder(archive);
+  }
+
+  const control = createContainerControl(docker);
+  const remoteCommand = local ? null : control.command;
+  const engine: DockerEngine = {
+    ...connection,
+    skew: async () =>
+      local
+        ? { ms: 0, halfTripMs: 0 }
+        : measureClockSkew(async () => toTime(await getJson(docker, { operation: 'info', path: '/info', timeoutMs }))),
+    ping: async () => {
+      const requestedAt = performance.now();
+      await getBytes(docker, { operation: 'ping', path: '/_ping', timeoutMs: 1500 }, 1024);
+      if (!local) recordRoundTrip(address, performance.now() - requestedAt);
+    },
+    list,
+    hasVolumes: async (project) => {
+      const query = { filters: JSON.stringify({ label: [`com.docker.compose.project=${project}`] }) };
+      const response = await getJson(docker, { operation: 'list volumes', path: '/volumes', query, timeoutMs });
+      return ((response as { Volumes?: readonly unknown[] | null }).Volumes ?? []).length > 0;
+    },
+    inspect,
+    events,
+    pastEvents,
+    endpoint: (details, port) => resolveContainerEndpoint(engine, details, port),
+    exec,
+    processes: async ({ id, pid }) => {
+      // With a rootless engine, user IDs on the host differ from those in the container.
+      const fromProc = local && !rootless && pid !== null ? await readProcessTree(pid) : null;
+      if (fromProc !== null) return fromProc;
+      const path = `/containers/${encodeURIComponent(id)}/top`;
+      const query = { ps_args: psArguments };
+      return parseTopResponse(await getJson(docker, { operation: 'list processes', path, query, timeoutMs }));
+    },
+    listeningPorts: async (container) => parseListeningPorts(await readTcpSocketTables(container, remoteCommand)),
+    peers: async (container) => parsePeerAddresses(await readTcpSocketTables(container, remoteCommand)),
+    readFile,
+    listFolder,
+    logs,
+    usage: () => {
+      if (local && rootless && !hasCgroup2()) return unsupportedUsageSampler;
+      const sampler = createUsageSampler(docker, local);
+      samplers.push(sampler);
+      return sampler;
+    },
+    control,
+    close: () => {
+      for (const sampler of samplers) sampler.close();
+      closeTunnels(engine);
+      (docker.modem as { agent?: { destroy(): void } }).agent?.destroy();
+    },
+  };
+  return engine;
+}
+/** Error kinds that concern the whole engine connection, not just the request for one container. */
+const connectionErrorKinds = new Set<ProblemKind>(['closed', 'no-engine', 'not-permitted']);
+const streamLostMessage = "lost the connection to the engine's event stream";
+const tooLargeError = (path: string): StackError =>
+  new StackError('rejected.file-too-large', `${path} in the container is larger than 1 MiB`);
+
+/** Formats epoch ms as the engine API expects: `1795492703.274`. */
+const toApiTimestamp = (ms: number): string => (ms / 1_000).toFixed(3);
+
+type Summary = { Id?: string; Names?: string[] | null; Image?: string; State?: string; Labels?: Labels };
+
+/** Builds partial details from a container's entry in the list response. */
+function fromSummary({ Id = '', Names, Image = '', State = '', Labels }: Summary): ContainerDetails {
+  const Config = { Image, Labels: Labels ?? {} };
+  return toContainerDetails({ Id, Name: Names?.[0] ?? '', State: { Status: State }, Config });
+}
+
+/** Parses the engine's time (`2026-11-23T18:31:04.123456789Z`) from GET /info into epoch ms. */
+function toTime(response: unknown): number {
+  const at = Date.parse(String((response as { SystemTime?: unknown } | null)?.SystemTime));
+  if (Number.isNaN(at)) throw new StackError('garbage', 'the engine did not report its system time');
+  return at;
+}
+
+/** Formats the response of GET /version as `Docker 20.10.24` or `Podman 5.2.1`. */
+export function formatEngineVersion(response: unknown): string {
+  const { Version, Components } = (response ?? {}) as { Version?: unknown; Components?: { Name?: string }[] | null };
+  if (typeof Version !== 'string') throw new StackError('garbage', 'the server is not a container engine');
+  const podman = Components?.some(({ Name }) => Name?.startsWith('Podman')) ?? false;
+  return `${podman ? 'Podman' : 'Docker'} ${Version.split('+', 1)[0]}`;
+}
+
+const sampleCount = 3;
+
+/** Measures clock skew at the midpoint of the fastest of three requests. `time` fetches the remote clock in epoch ms. */
+async function measureClockSkew(time: () => Promise<number>): Promise<ClockSkew> {
+  let best: ClockSkew = { ms: 0, halfTripMs: Number.POSITIVE_INFINITY };
+  for (let attempt = 0; attempt < sampleCount; attempt++) {
+    const sentAt = Date.now();
+    const startedAt = performance.now();
+    const remoteTime = await time();
+    const halfTripMs = (performance.now() - startedAt) / 2;
+    if (halfTripMs < best.halfTripMs) best = { ms: remoteTime - (sentAt + halfTripMs), halfTripMs };
+  }
+  return best;
+}
+
+/** Returns the swarm node of a single engine, if it is one. */
+export const swarmNodeOf = (platform: Platform & Pick<DockerEngine, 'node'>): SwarmNodeConnection | undefined =>
+  platform.node;

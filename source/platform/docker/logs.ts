@@ -1,0 +1,28 @@
+import type { IncomingMessage } from 'node:http';
+import type Docker from 'dockerode';
+import { StackError } from '../../base/errors.ts';
+import type { LogRange, LogStream } from '../platform.ts';
+import { getStream } from './request.ts';
+
+const timeoutMs = 5000;
+
+/** Opens a container's stdout and stderr log with timestamps. The timeout applies only until the stream starts. */
+export async function openContainerLog(
+  docker: Docker,
+  { id, tty }: { readonly id: string; readonly tty: boolean },
+  range: LogRange,
+  signal: AbortSignal,
+): Promise<LogStream> {
+  const path = `/containers/${encodeURIComponent(id)}/logs`;
+  const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
+  const call = { operation: 'read logs', path, query, timeoutMs };
+  const stream = (await getStream(docker, call, signal).catch(rethrowLogError)) as IncomingMessage;
+  // Framing is inferred from the TTY: the content type shows it only if both sides use API 1.42 or newer.
+  return { stream, framed: !tty, timestampsEachPart: stream.headers['libpod-api-version'] !== undefined };
+}
+
+function rethrowLogError(error: StackError): never {
+  if ((error.cause as { statusCode?: number } | undefined)?.statusCode !== 501) throw error;
+  const message = "the container's logging driver does not support reading logs";
+  throw new StackError('rejected.logs-unreadable', message, { cause: error.cause });
+}

@@ -1,0 +1,110 @@
+import { lookup } from 'node:dns/promises';
+import { existsSync } from 'node:fs';
+import { homedir, hostname, networkInterfaces } from 'node:os';
+import type Docker from 'dockerode';
+import { sanitizeLine } from '../../base/format.ts';
+import { isContainerInterface, parseEngineHostname, readTextOrNull } from '../address.ts';
+import type { Endpoint, PlatformMachine } from '../platform.ts';
+import { getJson, isNotFoundError } from './request.ts';
+import type { SshConnection } from './ssh/connection.ts';
+import type { RemoteHostInfo } from './ssh/remote-host.ts';
+
+export type EngineInfoResponse = {
+  readonly Name?: string;
+  readonly OperatingSystem?: string;
+  readonly SecurityOptions?: readonly string[] | null;
+  readonly Rootless?: boolean;
+  readonly Swarm?: { readonly NodeID?: string; readonly ControlAvailable?: boolean };
+};
+
+type EngineLocation = { readonly local: boolean; readonly machine: PlatformMachine };
+
+/** Determines whether the engine is local by querying it, since a local socket or loopback port may be forwarded. */
+export async function detectEngineMachine(
+  docker: Docker,
+  address: string,
+  info: EngineInfoResponse,
+  ssh: { readonly connection: SshConnection; readonly remoteHost: RemoteHostInfo } | null,
+): Promise<EngineLocation> {
+  const host = parseEngineHostname(address);
+  const name = sanitizeLine(info.Name ?? '').trim() || (host ?? address);
+  if (ssh !== null) {
+    const resolveEndpoint = async (remote: Endpoint): Promise<Endpoint> => {
+      const port = await ssh.connection.forward(resolveWildcard(remote.host, '127.0.0.1'), remote.port);
+      return { via: 'ssh', host: '127.0.0.1', port, remote };
+    };
+    const { addresses, port: controlPort } = ssh.remoteHost;
+    return { local: false, machine: { name, addresses, controlPort, resolveEndpoint } };
+  }
+  const controlPort = host === null ? null : Number(new URL(address).port || 443);
+  if (host !== null && !isLoopback(host)) {
+    const addresses = (await lookup(host, { all: true })).map((found) => found.address);
+    const resolveEndpoint = createPublishedPortResolver(host);
+    return { local: false, machine: { name, addresses: [host, ...addresses], controlPort, resolveEndpoint } };
+  }
+  const hasSameHostname = process.platform === 'linux' && info.Name === hostname();
+  if (hasSameHostname && defaultSocketPattern.test(address)) return { local: true, machine: thisMachine() };
+  const shares = hasSameHostname ? await detectSharedNamespace(docker) : 'nothing';
+  if (shares === 'processes') return { local: true, machine: thisMachine() };
+  const resolveEndpoint =
+    shares === 'network' || isDesktop(address, info) ? createPublishedPortResolver('127.0.0.1') : async () => null;
+  return { local: false, machine: { name, addresses: [], controlPort, resolveEndpoint } };
+}
+
+export const thisMachine = (): PlatformMachine => ({
+  name: hostname(),
+  // Computed on each access, because a laptop can change networks while paws-top is running.
+  get addresses() {
+    return Object.entries(networkInterfaces())
+      .filter(([name]) => !isContainerInterface(name))
+      .flatMap(([, addresses = []]) => addresses.filter(({ internal }) => !internal).map(({ address }) => address));
+  },
+  controlPort: null,
+  resolveEndpoint: async (endpoint) => ({ ...endpoint, host: resolveWildcard(endpoint.host, '127.0.0.1') }),
+});
+
+/** Returns a resolver for the ports published on `host`. It returns null for a port bound to a remote loopback address. */
+export const createPublishedPortResolver =
+  (host: string): PlatformMachine['resolveEndpoint'] =>
+  async (endpoint) =>
+    endpoint.via !== 'published' || (isLoopback(endpoint.host) && !isLoopback(host))
+      ? null
+      : { ...endpoint, host: resolveWildcard(endpoint.host, host) };
+
+export const isWildcardAddress = (address: string): boolean => ['', '0.0.0.0', '::'].includes(address);
+const isLoopback = (host: string): boolean => host === 'localhost' || host.startsWith('127.') || host === '::1';
+const resolveWildcard = (bound: string, host: string): string => (isWildcardAddress(bound) ? host : bound);
+
+const defaultSocketPattern = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|podman\/podman)\.sock$/;
+
+/**
+ * Checks what the engine shares with this machine, since host names such as `debian` are not unique. It shares processes
+ * if a container's ID appears in the local /proc/PID/mountinfo, and only the network (as in a pod) if just its bridges
+ * exist here. An engine without running containers counts as local.
+ */
+async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'network' | 'nothing'> {
+  const query = (path: string) => getJson(docker, { operation: 'inspect containers', path, timeoutMs: 15_000 });
+  type Running = { Id: string; NetworkSettings?: { Networks?: Record<string, { NetworkID?: string }> | null } };
+  const running = (await query('/containers/json')) as readonly Running[];
+  if (running.length === 0) return 'processes';
+  for (const { Id } of running.slice(-3)) {
+    const found = (await query(`/containers/${Id}/json`).catch((error: unknown) => {
+      if (!isNotFoundError(error)) throw error;
+    })) as { State?: { Pid?: number } } | undefined;
+    if (readTextOrNull(`/proc/${found?.State?.Pid}/mountinfo`)?.includes(Id)) return 'processes';
+  }
+  const interfaceTable = readTextOrNull('/proc/net/dev') ?? '';
+  const networks = running.flatMap(({ NetworkSettings }) => Object.values(NetworkSettings?.Networks ?? {}));
+  const hasBridge = networks.some(({ NetworkID = '' }) => interfaceTable.includes(`br-${NetworkID.slice(0, 12)}:`));
+  return hasBridge ? 'network' : 'nothing';
+}
+
+/** Detects an engine in a desktop VM. Its published ports are on the loopback address, except from within a container. */
+function isDesktop(address: string, { Name = '', OperatingSystem = '' }: EngineInfoResponse): boolean {
+  if (existsSync('/.dockerenv')) return false;
+  if (/\/podman\/(machine\/|[^/]+-api\.sock$)/.test(address)) return true;
+  const isInstalled = defaultSocketPattern.test(address) || address.startsWith('npipe:');
+  if (isInstalled && process.platform !== 'linux') return true;
+  const isOurs = isInstalled || address.startsWith(`unix://${homedir()}/`) || address.endsWith(':2375');
+  return isOurs && (/Desktop|OrbStack/.test(OperatingSystem) || /^(co)?lima/.test(Name));
+}

@@ -1,0 +1,58 @@
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { type ProblemKind, StackError } from '../../../base/errors.ts';
+import { plural } from '../../../base/format.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
+import type { SetupAction } from './setup-plan.ts';
+
+export type SetupActionOptions = {
+  readonly run: RunSubprocess;
+  readonly log: (line: string) => void;
+  readonly onDetail?: ((text: string) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+};
+
+/** On failure, throws an error of this `kind` with the last output lines, unless the action has `mayFail`. */
+export async function runSetupAction(
+  { run, log, onDetail, signal }: SetupActionOptions,
+  action: SetupAction,
+  kind: ProblemKind,
+): Promise<void> {
+  if ('write' in action) {
+    log(`writing ${action.write}`);
+    await mkdir(dirname(action.write), { recursive: true });
+    await writeFile(action.write, action.text, { mode: 0o644 });
+    return;
+  }
+  const progress = createAptProgressParser();
+  const onLine = (line: string) => {
+    const step = progress(line);
+    if (step !== null) onDetail?.(step);
+  };
+  const result = await run(action.run, { signal, env: { ...action.env }, onLine });
+  if (result.exitCode === 0) return;
+  const failed = `\`${action.run.join(' ')}\` failed`;
+  if (!action.mayFail) throw new StackError(`${kind}.setup-failed`, `${failed}:\n${lastOutputLines(result, 10)}`);
+  log(`${failed} (${lastOutputLines(result, 1)}); continuing`);
+}
+
+/** Returns a parser that turns a line of apt-get output into progress text; it returns null for irrelevant lines. */
+function createAptProgressParser(): (line: string) => string | null {
+  let total = 0;
+  let steps = 0;
+  const withPercent = (text: string): string =>
+    total === 0 ? text : `${text} (${Math.min(99, Math.floor((100 * steps) / (2 * total)))} %)`;
+  return (line) => {
+    const counted = /^(\d+) upgraded, (\d+) newly installed/.exec(line);
+    if (counted !== null) {
+      total = Number(counted[1]) + Number(counted[2]);
+      steps = 0;
+      return total === 0 ? null : withPercent(`fetching ${plural(total, 'package')}`);
+    }
+    const worked = /^(Unpacking|Setting up) (\S+)/.exec(line);
+    if (worked === null) return null;
+    const [, what = '', name = ''] = worked;
+    steps += 1;
+    return withPercent(`${what.toLowerCase()} ${name.replace(/(:\w+)?\.*$/, '')}`);
+  };
+}

@@ -1,0 +1,81 @@
+import { PassThrough } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ContainerEvent, ContainerEventType } from '../../container.ts';
+import type { ContainerPlatform } from '../../platform.ts';
+import { type SwarmSlot, slotName } from './slots.ts';
+import type { SwarmView } from './view.ts';
+
+const pollMs = 1_000;
+const maxPollMs = 5_000;
+
+/** Merges the engines' events with task changes. Docker has no task events, so the manager is polled. */
+export async function* watchSwarmEvents(
+  engine: ContainerPlatform,
+  view: SwarmView,
+  stopped: AbortSignal,
+  opened: () => void,
+): AsyncGenerator<ContainerEvent> {
+  const ended = new AbortController();
+  const signal = AbortSignal.any([stopped, ended.signal]);
+  const all = new PassThrough({ objectMode: true, signal });
+
+  async function listen(): Promise<void> {
+    for await (const event of engine.events(signal, opened)) {
+      if (event.type === 'removed') view.forget(event.containerId);
+      all.write(toSlotEvent(event));
+    }
+  }
+
+  async function poll(): Promise<void> {
+    const [{ ms: aheadMs }] = await Promise.all([engine.skew(), view.list()]);
+    let [before, tookMs] = [view.slots(), 0];
+    for (;;) {
+      // Poll less often if the swarm is large or has no services.
+      const delayMs = before.length === 0 ? maxPollMs : Math.min(maxPollMs, Math.max(pollMs, 10 * tookMs));
+      await sleep(delayMs, undefined, { signal });
+      const startedAt = performance.now();
+      await view.refresh();
+      tookMs = performance.now() - startedAt;
+      for (const event of slotChangeEvents(before, view.slots(), Date.now() + aheadMs)) all.write(event);
+      before = view.slots();
+    }
+  }
+
+  Promise.all([listen(), poll()]).catch((error: Error) => all.destroy(error));
+  try {
+    yield* all;
+  } catch (error) {
+    if (!stopped.aborted) throw error;
+  } finally {
+    ended.abort();
+  }
+}
+
+/** Renames an event after its slot. `created` and `removed` become `updated`: they occur long before or after a task runs. */
+export function toSlotEvent(event: ContainerEvent): ContainerEvent {
+  const { task, type } = event;
+  if (task === undefined) return { ...event, name: event.name.replace(/(\.\w+)\.[a-z\d]{25}(@.*)?$/, '$1') };
+  return { ...event, name: slotName(task), type: type === 'created' || type === 'removed' ? 'updated' : type };
+}
+
+/** Converts slot changes to the events that a node's engine would emit. `updated` only triggers a new inspect. */
+export function slotChangeEvents(
+  before: readonly SwarmSlot[],
+  after: readonly SwarmSlot[],
+  at: number,
+): ContainerEvent[] {
+  const byId = (slots: readonly SwarmSlot[]) => new Map(slots.map((slot) => [slot.details.container.id, slot]));
+  const [old, current] = [byId(before), byId(after)];
+  const createEvent = ({ details: { container } }: SwarmSlot, type: ContainerEventType): ContainerEvent => {
+    const { id: containerId, name, project, exitCode } = container;
+    return { containerId, name, project, type, at, ...(type === 'exited' && exitCode !== null && { exitCode }) };
+  };
+  const changed = [...current].flatMap(([id, slot]) => {
+    const [was, is] = [old.get(id)?.details, slot.details];
+    if (JSON.stringify(was) === JSON.stringify(is)) return [];
+    const { state } = is.container;
+    if (slot.isOnConnectedNode || state === was?.container.state) return createEvent(slot, 'updated');
+    return createEvent(slot, state === 'running' ? 'started' : state === 'exited' ? 'exited' : 'updated');
+  });
+  return [...changed, ...[...old].flatMap(([id, slot]) => (current.has(id) ? [] : createEvent(slot, 'removed')))];
+}

@@ -1,0 +1,122 @@
+import type { ContainerNotice } from '../../../base/topology.ts';
+import type { ContainerDetails } from '../../container.ts';
+import type { SwarmNode, SwarmState, SwarmTask } from './manager.ts';
+import {
+  listTaskNetworks,
+  nodeName,
+  type ResolvedSwarmTask,
+  serviceNameLabel,
+  taskName,
+  taskNameLabel,
+  taskToContainerDetails,
+} from './task.ts';
+
+/** One replica of a service, represented by its newest task. Its name (`shop_db.1`) stays when tasks are replaced. */
+export type SwarmSlot = {
+  readonly details: ContainerDetails;
+  /** undefined until a manager has reported the task. */
+  readonly task: SwarmTask | undefined;
+  /** True if paws-top is connected to the engine of the slot's node. */
+  readonly isOnConnectedNode: boolean;
+  /** True if Swarm is running the task or has a replacement ready. */
+  readonly isScheduled: boolean;
+};
+
+type SlotTask = {
+  readonly details: ContainerDetails;
+  readonly resolved: ResolvedSwarmTask | undefined;
+  readonly isOnConnectedNode: boolean;
+};
+
+export const isSwarmTask = ({ labels }: ContainerDetails): boolean => labels[taskNameLabel] !== undefined;
+export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
+
+/** Merges the connected engines' task containers with the manager's state, which is stale if `managerProblem` is set. */
+export function buildSwarmSlots(
+  containers: readonly ContainerDetails[],
+  state: SwarmState,
+  managerProblem: string | null,
+): SwarmSlot[] {
+  const services = new Map(state.services.map((service) => [service.ID, service]));
+  const nodes = new Map(state.nodes.map((node) => [node.ID, node]));
+  const tasks = new Map<string, SlotTask>();
+  for (const task of state.tasks) {
+    const service = services.get(task.ServiceID);
+    const image = task.Spec.ContainerSpec?.Image;
+    if (service === undefined || image === undefined || task.DesiredState === 'remove') continue;
+    const resolved = { task, service, node: nodes.get(task.NodeID ?? ''), image: state.images[image] ?? {} };
+    tasks.set(taskName(resolved), { details: taskToContainerDetails(resolved), resolved, isOnConnectedNode: false });
+  }
+  for (const details of containers) {
+    const name = details.labels[taskNameLabel] ?? '';
+    tasks.set(name, { details, resolved: tasks.get(name)?.resolved, isOnConnectedNode: true });
+  }
+  const slots = Map.groupBy(tasks.values(), ({ details }) => slotName(details.labels[taskNameLabel] ?? ''));
+  const newestFirst = (a: SlotTask, b: SlotTask) => createdAtOf(b) - createdAtOf(a);
+  return [...slots].map(([name, all]) => buildSlot(name, all.toSorted(newestFirst), managerProblem));
+}
+
+const createdAtOf = ({ resolved, details: { container } }: SlotTask): number =>
+  resolved === undefined ? (container.startedAt ?? container.finishedAt ?? 0) : Date.parse(resolved.task.CreatedAt);
+
+function buildSlot(name: string, newestFirst: readonly SlotTask[], managerProblem: string | null): SwarmSlot {
+  // Swarm creates a replacement immediately but starts it later; until then, show how the previous task ended.
+  const shown = (newestFirst.find(({ details }) => details.container.state !== 'created') ??
+    newestFirst[0]) as SlotTask;
+  const { details, resolved, isOnConnectedNode } = shown;
+  const { container, labels } = details;
+  const serviceName = labels[serviceNameLabel] ?? name;
+  const prefix = `${container.project}_`;
+  const host = container.host ?? (resolved?.node && nodeName(resolved.node));
+  const waiting = newestFirst.filter(
+    (task) => task.details.container.state === 'created' && createdAtOf(task) >= createdAtOf(shown),
+  );
+  const notice: ContainerNotice | null =
+    managerProblem === null
+      ? schedulingNotice(waiting, resolved?.node)
+      : { level: 'unknown', text: `cannot list the tasks on other Swarm nodes: ${managerProblem}` };
+  return {
+    task: resolved?.task,
+    isOnConnectedNode,
+    isScheduled:
+      managerProblem !== null ||
+      newestFirst.some((task) => /^(ready|running)$/.test(task.resolved?.task.DesiredState ?? '')),
+    details: {
+      ...details,
+      networks:
+        resolved === undefined
+          ? details.networks
+          : addAliases(details.networks, listTaskNetworks(resolved), container.state),
+      container: {
+        ...container,
+        name,
+        service: serviceName.startsWith(prefix) ? serviceName.slice(prefix.length) : serviceName,
+        image: (container.image.startsWith('sha256:') && resolved?.image.RepoTags?.[0]) || container.image,
+        ...(host === undefined ? {} : { host }),
+        ...(notice === null ? {} : { notice }),
+      },
+    },
+  };
+}
+
+type Networks = ContainerDetails['networks'];
+
+/** Adds the manager's aliases. Drops the address of an exited task, since it may have been reassigned. */
+const addAliases = (own: Networks, managerNetworks: Networks, state: string): Networks =>
+  own.map((network) => ({
+    ...network,
+    address: state === 'exited' ? null : network.address,
+    aliases: managerNetworks.find(({ name }) => name === network.name)?.aliases ?? network.aliases,
+  }));
+
+/** Explains why no task can start. `last` is the node that the previous task ran on. */
+function schedulingNotice(waiting: readonly SlotTask[], last: SwarmNode | undefined): ContainerNotice | null {
+  const why = waiting.map(({ resolved }) => resolved?.task.Status.Err).find(Boolean);
+  if (why === undefined) return null;
+  const gone = last?.Spec.Availability === 'drain' ? 'drained' : last?.Status.State === 'down' ? 'down' : null;
+  const text =
+    last !== undefined && gone !== null && why.startsWith('no suitable node')
+      ? `node ${nodeName(last)} is ${gone}, and Swarm has no other suitable node`
+      : `Swarm cannot start a task: ${why}`;
+  return { level: 'degraded', text };
+}

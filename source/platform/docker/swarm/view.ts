@@ -1,0 +1,94 @@
+import { StackError } from '../../../base/errors.ts';
+import type { ContainerDetails } from '../../container.ts';
+import type { ContainerPlatform } from '../../platform.ts';
+import { emptySwarmState, type SwarmManagerClient } from './manager.ts';
+import { buildSwarmSlots, isSwarmTask, type SwarmSlot } from './slots.ts';
+
+/** The slots of a swarm, based on the latest responses of the manager and the connected engines. */
+export type SwarmView = Pick<ContainerPlatform, 'list' | 'inspect'> & {
+  slots(): readonly SwarmSlot[];
+  /** Looks up a slot by name or container ID. */
+  slot(reference: string): SwarmSlot | undefined;
+  /** Like `slot`, but first lists the containers if the data is missing or stale. */
+  find(reference: string): Promise<SwarmSlot | undefined>;
+  /** Whether a container belongs to a task, including one that has been replaced. */
+  hadTask(id: string): boolean;
+  forget(id: string): void;
+  /** Queries the manager. If it does not respond, the slots get a notice. */
+  refresh(): Promise<void>;
+};
+
+const maxAgeMs = 1_500;
+
+/** Creates the view. `isConnected` returns whether `engine` includes the given node's engine. */
+export function createSwarmView(
+  engine: ContainerPlatform,
+  manager: SwarmManagerClient,
+  isConnected: (nodeId: string | undefined) => boolean,
+): SwarmView {
+  let containers: Map<string, ContainerDetails> | null = null;
+  let state = emptySwarmState;
+  let managerProblem: string | null = null;
+  let merged: readonly SwarmSlot[] | null = null;
+  let pendingRefresh: Promise<void> | null = null;
+  let refreshedAt = Number.NEGATIVE_INFINITY;
+
+  const slots = (): readonly SwarmSlot[] => {
+    merged ??= buildSwarmSlots([...(containers?.values() ?? [])], state, managerProblem);
+    return merged;
+  };
+  const slot: SwarmView['slot'] = (reference) =>
+    slots().find(({ details: { container } }) => container.id === reference || container.name === reference);
+
+  async function fetchState(): Promise<void> {
+    try {
+      state = await manager.state(state);
+      managerProblem = null;
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error;
+      managerProblem =
+        error.kind === 'precondition' ? error.message : 'the managers did not answer and may have lost quorum';
+    } finally {
+      [merged, pendingRefresh, refreshedAt] = [null, null, performance.now()];
+    }
+  }
+
+  function refresh(): Promise<void> {
+    pendingRefresh ??= fetchState();
+    return pendingRefresh;
+  }
+
+  async function list(): Promise<readonly ContainerDetails[]> {
+    const [all] = await Promise.all([engine.list(), refresh()]);
+    containers = new Map(all.filter(isSwarmTask).map((details) => [details.container.id, details]));
+    merged = null;
+    return [...all.filter((details) => !isSwarmTask(details)), ...slots().map(({ details }) => details)];
+  }
+
+  async function find(reference: string): Promise<SwarmSlot | undefined> {
+    // Skip the refresh if the manager is hanging, so that it does not delay requests to a node.
+    const needsRefresh =
+      managerProblem === null && performance.now() - refreshedAt > maxAgeMs && pendingRefresh === null;
+    if (containers === null || needsRefresh) await list();
+    return slot(reference);
+  }
+
+  /** Returns null for a replaced task, even though Swarm keeps its container for a while. */
+  async function inspect(reference: string): Promise<ContainerDetails | null> {
+    const known = await find(reference);
+    if (known !== undefined && !known.isOnConnectedNode && !isConnected(known.task?.NodeID)) return known.details;
+    const id = known?.details.container.id ?? reference;
+    const found = await engine.inspect(id);
+    if (found !== null && !isSwarmTask(found)) return found;
+    if (found === null) containers?.delete(id);
+    else containers?.set(found.container.id, found);
+    merged = null;
+    return slot(found?.container.id ?? id)?.details ?? null;
+  }
+
+  function forget(id: string): void {
+    if (containers?.delete(id)) merged = null;
+  }
+
+  return { forget, slots, slot, find, refresh, list, inspect, hadTask: (id) => containers?.has(id) ?? false };
+}

@@ -1,0 +1,48 @@
+import type { ContainerDetails } from './container.ts';
+import type { ContainerPlatform, Endpoint, Platform } from './platform.ts';
+import { ensureExecTunnel } from './tunnel.ts';
+
+/** Returns the endpoint for a container's port: its published port, else its IP address, else a tunnel; null if none. */
+export async function resolveContainerEndpoint(
+  engine: ContainerPlatform,
+  details: ContainerDetails,
+  port: number,
+): Promise<Endpoint | null> {
+  const own = engine.hosts?.of(details.container.id) ?? engine;
+  return (
+    (await publishedEndpoint(own, details, port)) ??
+    (await addressEndpoint(own, details, port)) ??
+    tunnelled(engine, details, port)
+  );
+}
+
+export async function publishedEndpoint(
+  engine: Platform,
+  { container, ports }: ContainerDetails,
+  port: number,
+): Promise<Endpoint | null> {
+  const binding = ports.find((entry) => entry.port === port);
+  if (binding?.hostPort == null) return null;
+  const { machine } = engine.hosts?.of(container.id) ?? engine;
+  return machine.resolveEndpoint({ via: 'published', host: binding.hostIp ?? '', port: binding.hostPort });
+}
+
+async function addressEndpoint(
+  { machine, rootless }: Platform,
+  { networks }: ContainerDetails,
+  port: number,
+): Promise<Endpoint | null> {
+  if (networks.some(({ name }) => name === 'host'))
+    return machine.resolveEndpoint({ via: 'address', host: '127.0.0.1', port });
+  const address = networks.find((network) => network.address !== null)?.address;
+  return address == null || rootless === true ? null : machine.resolveEndpoint({ via: 'address', host: address, port });
+}
+
+async function tunnelled(
+  engine: ContainerPlatform,
+  { container, pid }: ContainerDetails,
+  port: number,
+): Promise<Endpoint | null> {
+  if (pid === null) return null;
+  return { via: 'exec', host: '127.0.0.1', port: await ensureExecTunnel(engine, container.id, port) };
+}

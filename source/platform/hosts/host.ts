@@ -1,0 +1,101 @@
+import { type Problem, StackError, toProblem } from '../../base/errors.ts';
+import { parseEngineHostname } from '../address.ts';
+import type { ContainerDetails } from '../container.ts';
+import type { ContainerPlatform, HostStatus } from '../platform.ts';
+
+/** One engine of a multi-host stack, reachable or not. `cache` holds its last known name and containers. */
+export type EngineHost = {
+  readonly address: string;
+  readonly cache: HostCache;
+  status(): HostStatus;
+  /** The most recent engine connection; null if the host was never connected. */
+  lastEngine(): ContainerPlatform | null;
+  /** Returns the engine, reconnecting if necessary. @throws StackError `no-engine` naming the host */
+  engine(): Promise<ContainerPlatform>;
+  /** Runs a request, but returns null instead of throwing if the host is down (immediately if already known to be down). */
+  tryRequest<T>(request: (engine: ContainerPlatform) => Promise<T>): Promise<T | null>;
+  connectionLostSignal(): AbortSignal;
+  close(): void;
+};
+
+type HostCache = { name: string | null; readonly containers: Map<string, ContainerDetails> };
+
+/** Kept by address until the process exits, so that a new connection still knows an unreachable host's containers. */
+const hostCaches = new Map<string, HostCache>();
+
+/** Creates a host. `nameFor` derives a name that is unique among the hosts from the host's own name. */
+export function createEngineHost(
+  address: string,
+  connect: () => Promise<ContainerPlatform>,
+  nameFor: (own: string) => string,
+): EngineHost {
+  const cache = hostCaches.get(address) ?? { name: null, containers: new Map() };
+  hostCaches.set(address, cache);
+  let last: ContainerPlatform | null = null;
+  let connecting: Promise<ContainerPlatform> | null = null;
+  let connectionLost = new AbortController();
+  let problem: Problem | null = { kind: 'timeout', message: 'no answer yet', cause: null, tookMs: null };
+  let since = Date.now();
+  let closed = false;
+  const name = (): string => cache.name ?? parseEngineHostname(address) ?? address;
+
+  function markDown(error: unknown): void {
+    if (!(error instanceof StackError)) throw error;
+    if (problem === null) since = Date.now();
+    problem = toProblem(error);
+    connectionLost.abort();
+  }
+
+  async function reconnect(): Promise<ContainerPlatform> {
+    try {
+      const found = await connect();
+      last?.close();
+      if (closed) found.close();
+      [last, problem, since, connectionLost] = [found, null, Date.now(), new AbortController()];
+      cache.name ??= nameFor(found.machine.name);
+      return found;
+    } catch (cause) {
+      markDown(cause);
+      throw new StackError('no-engine.host-down', `host ${name()} did not answer`, { cause });
+    } finally {
+      connecting = null;
+    }
+  }
+
+  async function engine(): Promise<ContainerPlatform> {
+    if (problem === null && last !== null) return last;
+    connecting ??= reconnect();
+    return connecting;
+  }
+
+  return {
+    address,
+    cache,
+    status: () => ({ name: name(), since, problem }),
+    lastEngine: () => last,
+    engine,
+    async tryRequest(request) {
+      const usedEngine = last;
+      if (problem !== null || usedEngine === null) {
+        // Reconnect in the background for the next request.
+        if (!closed) engine().catch(ignoreStackError);
+        return null;
+      }
+      return request(usedEngine).catch((error: unknown) => {
+        if (usedEngine === last) markDown(error);
+        return null;
+      });
+    },
+    connectionLostSignal: () => connectionLost.signal,
+    close() {
+      closed = true;
+      last?.close();
+    },
+  };
+}
+
+/** Swallows a StackError, since the host's `status` already reports why it is down. Rethrows other errors. */
+export function ignoreStackError(error: unknown): null {
+  if (error instanceof StackError) return null;
+  throw error;
+}

@@ -1,0 +1,175 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
+import { withHostSuffix } from '../../base/topology.ts';
+import { joinEngineAddresses, parseEngineHostname } from '../address.ts';
+import type { ContainerDetails } from '../container.ts';
+import { remoteSampleIntervalMs } from '../docker/usage.ts';
+import { resolveContainerEndpoint } from '../endpoints.ts';
+import type { ContainerControl, ContainerPlatform, UsageSampler } from '../platform.ts';
+import { allHostsLostError, fetchPastHostEvents, mergeHostEvents } from './events.ts';
+import { createEngineHost, type EngineHost, ignoreStackError } from './host.ts';
+
+/** How long to wait for the other hosts after the first has connected. Slower hosts join when they respond. */
+const stragglerMs = 3_000;
+
+/**
+ * Combines several engines into one. Containers are named `NAME@HOST`, and each call is routed to the owning engine.
+ * @throws StackError `no-engine` if no engine responds
+ */
+export async function connectMultiHostEngine(
+  addresses: readonly string[],
+  connect: (address: string) => Promise<ContainerPlatform>,
+): Promise<ContainerPlatform> {
+  const isUnused = (name: string): boolean => hosts.every(({ cache }) => cache.name !== name);
+  const hosts: readonly EngineHost[] = addresses.map((address, index) => {
+    const uniqueName = (own: string): string =>
+      [own.replace(/^([^\d.][^.]*)\..*/, '$1'), parseEngineHostname(address) ?? own].find(isUnused) ??
+      `${own}-${index + 1}`;
+    return createEngineHost(address, () => connect(address), uniqueName);
+  });
+  const connected = hosts.map((host) => host.engine());
+  await Promise.race([
+    Promise.all(connected.map((engine) => engine.catch(ignoreStackError))),
+    Promise.any(connected).then(
+      () => sleep(stragglerMs * timeoutMultiplier(), undefined, { ref: false }),
+      () => {}, // reported below
+    ),
+  ]);
+  if (hosts.every((host) => host.lastEngine() === null)) throw allHostsLostError(hosts);
+  return createMultiHostEngine(hosts);
+}
+
+function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform {
+  const hostOf = (id: string): EngineHost | undefined => hosts.find(({ cache }) => cache.containers.has(id));
+
+  /** Runs a request on all hosts and returns the results of those that respond. */
+  async function onAll<T>(request: (engine: ContainerPlatform, host: EngineHost) => Promise<T>): Promise<readonly T[]> {
+    const answers = await Promise.all(hosts.map((host) => host.tryRequest((engine) => request(engine, host))));
+    if (answers.every((answer) => answer === null)) throw allHostsLostError(hosts);
+    return answers.filter((answer) => answer !== null);
+  }
+
+  async function inspectOn(host: EngineHost, id: string): Promise<ContainerDetails | null> {
+    const found = await (await host.engine()).inspect(id);
+    if (found === null) host.cache.containers.delete(id);
+    return found && cacheContainer(host, found);
+  }
+
+  /** Returns null only if the container is confirmed gone. On an unreachable host, it may still have a fault to undo. */
+  async function inspect(id: string): Promise<ContainerDetails | null> {
+    const known = hostOf(id);
+    if (known !== undefined) return reachableOwner(id).then(() => inspectOn(known, id));
+    try {
+      return await Promise.any(hosts.map(async (host) => (await inspectOn(host, id)) ?? Promise.reject(null)));
+    } catch (error) {
+      const failure: unknown = (error as AggregateError).errors.find((reason) => reason !== null);
+      if (failure !== undefined) throw failure;
+      return null;
+    }
+  }
+
+  async function owner(id: string): Promise<ContainerPlatform> {
+    const host = hostOf(id) ?? hostOf((await inspect(id))?.container.id ?? '');
+    if (host !== undefined) return host.engine();
+    throw new StackError('rejected.not-found', 'container not found on any host', { cause: { statusCode: 404 } });
+  }
+
+  /** Like `owner`, but fails immediately if the host is known to be down, so that discovery is not delayed. */
+  async function reachableOwner(id: string): Promise<ContainerPlatform> {
+    const host = hostOf(id);
+    if ((await host?.tryRequest(async () => true)) === null) {
+      throw new StackError('no-engine.host-down', `host ${host?.status().name} did not answer`);
+    }
+    return owner(id);
+  }
+
+  const name = hosts.map((host) => host.status().name).join(',');
+  const platform: ContainerPlatform = {
+    address: joinEngineAddresses(hosts.map(({ address }) => address)),
+    local: false,
+    machine: { name, addresses: [], controlPort: null, resolveEndpoint: async () => null },
+    hosts: {
+      statuses: () => hosts.map((host) => host.status()),
+      of: (id) => hostOf(id)?.lastEngine() ?? null,
+      all: () => Promise.all(hosts.map((host) => host.engine())),
+      at: async (address) => (await hosts.find((host) => host.address === address)?.engine()) ?? null,
+    },
+    clientEnvironment: async () => {
+      const message = 'this operation requires a single host; pass only one --host';
+      throw new StackError('precondition.multiple-hosts', message);
+    },
+    version: async () => [...new Set(await onAll((engine) => engine.version()))].join(', '),
+    skew: async () => ({ ms: 0, halfTripMs: 0 }),
+    ping: async () => void (await onAll((engine) => engine.ping())),
+    async list() {
+      await onAll(async (engine, host) => {
+        const found = await engine.list();
+        host.cache.containers.clear();
+        for (const details of found) cacheContainer(host, details);
+      });
+      // Deduplicate: the same engine may be configured under two addresses.
+      return hosts.flatMap((host) =>
+        [...host.cache.containers].flatMap(([id, details]) => (hostOf(id) === host ? details : [])),
+      );
+    },
+    inspect,
+    events: (signal, opened) => mergeHostEvents(hosts, signal, opened),
+    pastEvents: (since, until) => fetchPastHostEvents(hosts, since, until),
+    endpoint: (details, port) => resolveContainerEndpoint(platform, details, port),
+    exec: async (id, ...rest) => (await reachableOwner(id)).exec(id, ...rest),
+    processes: async (container) => (await reachableOwner(container.id)).processes(container),
+    listeningPorts: async (container) => (await reachableOwner(container.id)).listeningPorts(container),
+    peers: async (container) => (await reachableOwner(container.id)).peers(container),
+    readFile: async (id, path) => (await reachableOwner(id)).readFile(id, path),
+    listFolder: async (id, path) => (await reachableOwner(id)).listFolder(id, path),
+    logs: async (id, ...rest) => (await owner(id)).logs(id, ...rest),
+    usage: () => usageOn(hosts),
+    control: createRoutedControl(owner),
+    close() {
+      for (const host of hosts) host.close();
+    },
+  };
+  return platform;
+}
+
+function cacheContainer(host: EngineHost, { container, ...rest }: ContainerDetails): ContainerDetails {
+  const { name } = host.status();
+  const details = { ...rest, container: { ...container, name: withHostSuffix(container.name, name), host: name } };
+  host.cache.containers.set(container.id, details);
+  return details;
+}
+
+function usageOn(hosts: readonly EngineHost[]): UsageSampler {
+  const samplers = new WeakMap<ContainerPlatform, UsageSampler>();
+  return {
+    intervalMs: remoteSampleIntervalMs,
+    async sample(containers) {
+      const each = hosts.map((host) =>
+        host.tryRequest((engine) => {
+          const sampler = samplers.get(engine) ?? engine.usage();
+          samplers.set(engine, sampler);
+          return sampler.sample(containers.filter(({ id }) => host.cache.containers.has(id)));
+        }),
+      );
+      return new Map((await Promise.all(each)).flatMap((usages) => [...(usages ?? [])]));
+    },
+  };
+}
+
+function createRoutedControl(owner: (id: string) => Promise<ContainerPlatform>): ContainerControl {
+  const controlOf = async (id: string) => (await owner(id)).control;
+  return {
+    kill: async (id, ...rest) => (await controlOf(id)).kill(id, ...rest),
+    stop: async (id, ...rest) => (await controlOf(id)).stop(id, ...rest),
+    start: async (id) => (await controlOf(id)).start(id),
+    restart: async (id, ...rest) => (await controlOf(id)).restart(id, ...rest),
+    pause: async (id) => (await controlOf(id)).pause(id),
+    unpause: async (id) => (await controlOf(id)).unpause(id),
+    networksOf: async (id) => (await controlOf(id)).networksOf(id),
+    disconnect: async (id, ...rest) => (await controlOf(id)).disconnect(id, ...rest),
+    connect: async (id, ...rest) => (await controlOf(id)).connect(id, ...rest),
+    runSidecar: async (id, ...rest) => (await controlOf(id)).runSidecar(id, ...rest),
+    command: async (id, ...rest) => (await controlOf(id)).command(id, ...rest),
+  };
+}

@@ -1,0 +1,227 @@
+import type { Duplex, Readable } from 'node:stream';
+import { type Problem, StackError } from '../base/errors.ts';
+import type { SslMode } from '../base/ssl-modes.ts';
+import type { ConnectionRoute } from '../base/topology.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
+import type { ProjectFile } from '../config/project-file.ts';
+import type { ContainerDetails, ContainerEvent, ContainerProcess } from './container.ts';
+import type { Orchestrator } from './orchestrator.ts';
+
+/** The address for reaching a member's port from this machine. For `exec` and `port-forward`, it is a local tunnel. */
+export type Endpoint = {
+  readonly via: ConnectionRoute;
+  readonly host: string;
+  readonly port: number;
+  /** For `ssh`: the target endpoint on the remote machine. */
+  readonly remote?: Endpoint;
+  /** For `port-forward`: the port that it leads to. */
+  readonly containerPort?: number;
+  /** If absent, TLS is used when the member supports it, without verification. */
+  readonly ssl?: SslPolicy;
+};
+
+export type SslPolicy = {
+  readonly mode: SslMode;
+  /** The trusted CAs as PEM texts, or `system`. If absent, certificates are not verified; if empty, all are rejected. */
+  readonly ca?: readonly string[];
+  /** With `verify-full`, the certificate must be valid for one of these names. */
+  readonly hostNames: readonly string[];
+  /** The mode requires TLS, but nothing indicates that the member supports it. */
+  readonly isTlsAssumed?: true;
+};
+
+export type ContainerRef = { readonly id: string; readonly pid: number | null };
+
+export type UsageSampler = {
+  /** The minimum interval between samples, if sampling is expensive. */
+  readonly intervalMs?: number;
+  /** Samples these containers; rates are relative to the previous sample. Never throws: failures are Error values. */
+  sample(containers: readonly ContainerRef[]): Promise<ReadonlyMap<string, ResourceUsageSample | Error>>;
+};
+
+/** A container's attachment to one network, with the settings needed to restore it. */
+export type NetworkAttachment = {
+  readonly network: string;
+  /** Static addresses; null if assigned by the engine. */
+  readonly ipv4: string | null;
+  readonly ipv6: string | null;
+  /** Excludes the container's short ID, which the engine adds automatically. */
+  readonly aliases: readonly string[];
+  readonly links: readonly string[];
+};
+
+/**
+ * Operations that change a container. Each resolves when the engine has finished.
+ * @throws StackError `not-running` if the container is in the wrong state (409), `rejected` if it does not exist
+ */
+export type ContainerControl = {
+  /** Sends `signal` (default SIGKILL). Disables the restart policy until the next start (moby daemon/kill.go). */
+  kill(id: string, signal?: string): Promise<void>;
+  /** `graceS` is the number of seconds until SIGKILL; it defaults to the container's stop timeout. */
+  stop(id: string, graceS?: number): Promise<void>;
+  /** Succeeds if the container is already running. */
+  start(id: string): Promise<void>;
+  restart(id: string, graceS?: number): Promise<void>;
+  pause(id: string): Promise<void>;
+  unpause(id: string): Promise<void>;
+  /** Returns the container's configured network attachments, even while it is stopped. */
+  networksOf(id: string): Promise<readonly NetworkAttachment[]>;
+  disconnect(id: string, network: string): Promise<void>;
+  connect(id: string, settings: NetworkAttachment): Promise<void>;
+  /**
+   * Runs a command in a temporary helper container in the network namespace of container `id` (`host` means the
+   * machine's), with only the NET_ADMIN and NET_RAW capabilities. The helper is always removed afterwards.
+   */
+  runSidecar(
+    id: string,
+    helper: { readonly image: string; readonly argv: readonly string[]; readonly project: string },
+  ): Promise<CommandOutput>;
+  /** Runs a command in a container and waits for it to exit. `user` (`0` or `UID:GID`) overrides the image's user. */
+  command(id: string, argv: readonly string[], options?: { readonly user?: string }): Promise<CommandOutput>;
+};
+export type CommandOutput = { readonly exitCode: number; readonly output: string };
+
+/** Selects log lines. `since` and `until` are inclusive, in `SECONDS.NANOSECONDS` since the epoch. */
+export type LogRange = {
+  /** Keep streaming until the container exits. */
+  readonly follow?: boolean;
+  readonly since?: string;
+  readonly until?: string;
+  /** The number of lines from the end (default: all). Applied before `since`. */
+  readonly tail?: number;
+};
+
+export type LogStream = {
+  /** Each line or partial line is prefixed with an RFC 3339 timestamp with nanoseconds, and a space. */
+  readonly stream: Readable;
+  /** True if the stream has frames that separate stdout from stderr; false if the container has a TTY. */
+  readonly framed: boolean;
+  /** True if each part of a long line has its own timestamp (Podman) instead of repeating the first. */
+  readonly timestampsEachPart: boolean;
+};
+
+export type ExecOptions = {
+  /** Added to the container's environment. Pass secrets here, because any user can read a command line. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Receives the process's stderr, which is discarded if this is not set. */
+  readonly onStderr?: (text: Buffer) => void;
+  /** Called with the exit code before the stream ends. */
+  readonly onExit?: (exitCode: number) => void;
+};
+
+/** A program to run on the user's terminal. Secrets appear only in `env`. */
+export type TerminalCommand = { readonly argv: readonly string[]; readonly env: Readonly<Record<string, string>> };
+
+/** How far a remote clock is ahead of the local one, and the margin of error (half the round trip), both in ms. */
+export type ClockSkew = { readonly ms: number; readonly halfTripMs: number };
+
+/** A host's status: why it is unreachable (null if it is up), and since when it has been in this state, in epoch ms. */
+export type HostStatus = { readonly name: string; readonly since: number; readonly problem: Problem | null };
+
+/** The platforms of the hosts behind a composed platform. */
+export type PlatformHosts = {
+  statuses(): readonly HostStatus[];
+  /** Returns the engine that owns a listed container, even if that engine is currently unreachable. */
+  of(containerId: string): Platform | null;
+  /** @throws StackError if any engine does not respond */
+  all(): Promise<readonly Platform[]>;
+  at(address: string): Promise<Platform | null>;
+};
+
+/**
+ * Where members run: Docker or Podman, a swarm, several hosts, Kubernetes, or static addresses. Every call has a timeout
+ * and throws StackError; none retries. A platform without containers lists none.
+ */
+export type Platform = Partial<Capabilities> & {
+  /** Identifies the platform in state paths and the journal, such as `unix:///var/run/docker.sock`. */
+  readonly address: string;
+  /** Whether the containers' processes and cgroups are on this machine. */
+  readonly local: boolean;
+  readonly machine: PlatformMachine;
+  /** Present if the platform is composed of one for each host. */
+  readonly hosts?: PlatformHosts;
+  /** Present if the platform schedules and replaces containers by itself. Faults are then injected through it. */
+  readonly orchestrator?: Orchestrator;
+  /** What the platform cannot do, although it has the capability that would contain it. */
+  readonly lacks?: readonly UserCapability[];
+  /** Present if the members are declared by address instead of discovered. */
+  readonly membersFile?: ProjectFile;
+  /** With a rootless engine, container addresses are in a separate network namespace and unreachable from here. */
+  readonly rootless?: boolean;
+  /** Returns the product and version, such as `Docker 20.10.24`. */
+  version(): Promise<string>;
+  /** Measures the skew of the clock that timestamps events and containers; 0 on this machine. */
+  skew(): Promise<ClockSkew>;
+  /** A cheap liveness check that detects a platform that hangs without closing its socket. */
+  ping(): Promise<void>;
+  /** Lists all containers, running or not. */
+  list(): Promise<readonly ContainerDetails[]>;
+  /** Returns null if the container no longer exists. */
+  inspect(id: string): Promise<ContainerDetails | null>;
+  /**
+   * Streams container events from now on. `opened` is called once the stream is open, and again whenever events may
+   * have been missed. Throws when the stream is lost.
+   */
+  events(signal: AbortSignal, opened: () => void): AsyncIterable<ContainerEvent>;
+  /** Returns the events between two times (epoch ms). Docker keeps only the last 256, including health checks. */
+  pastEvents(since: number, until: number): Promise<readonly ContainerEvent[]>;
+  /** Finds a route from this machine to a container's port; null if there is none. HTTP may have a cheaper route. */
+  endpoint(details: ContainerDetails, port: number, protocol?: 'http'): Promise<Endpoint | null>;
+  /** Runs a program in a container on this process's terminal, and returns its exit code. If absent, the engine's CLI does. */
+  terminal?(id: string, command: TerminalCommand, signal: AbortSignal): Promise<number>;
+  /** Returns why an operation or a fault cannot be applied to a container, or not be undone; null if it can. */
+  refusal?(containerId: string, operation: string): string | null;
+  /** Whether a stack has any volume here. Absent on a platform of several hosts. */
+  hasVolumes?(project: string): Promise<boolean>;
+  close(): void;
+};
+
+/** What only some platforms can do. The keys, drills and checks that need a missing one are hidden. */
+export type Capabilities = {
+  readonly control: ContainerControl;
+  /** Starts a process in the container and returns its stdio as one stream. */
+  exec(id: string, argv: readonly string[], options?: ExecOptions): Promise<Duplex>;
+  /** Reads a text file of at most 1 MiB from the container. */
+  readFile(id: string, path: string): Promise<string>;
+  /** Lists a folder of a running or stopped container. @throws StackError `rejected` if it is missing or too large */
+  listFolder(id: string, path: string): Promise<readonly string[]>;
+  processes(container: ContainerRef): Promise<readonly ContainerProcess[]>;
+  /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
+  listeningPorts(container: ContainerRef): Promise<readonly number[]>;
+  /** Returns the peer address of each TCP connection, such as `172.28.2.1:5432`; empty if they cannot be read. */
+  peers(container: ContainerRef): Promise<readonly string[]>;
+  /** Streams a running or stopped container's log until `signal` aborts. @throws StackError `rejected` if unreadable */
+  logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream>;
+  usage(): UsageSampler;
+  /** Returns the variables that point the docker and podman CLIs here, for Compose and for consoles. */
+  clientEnvironment(): Promise<Readonly<Record<string, string>>>;
+};
+
+export type ContainerPlatform = Platform & Capabilities;
+
+/** The capabilities that decide which keys and drills are offered. */
+export const userCapabilities = ['control', 'exec', 'logs', 'clientEnvironment'] as const;
+/** `lifecycle` is the part of `control` that stops, starts and pauses single containers. */
+export type UserCapability = (typeof userCapabilities)[number] | 'lifecycle';
+
+/** @throws StackError `precondition` if the platform lacks the capability */
+export function requireCapability<P extends object, Name extends keyof P & keyof Capabilities>(
+  platform: P,
+  name: Name,
+): NonNullable<P[Name]> {
+  const capability = platform[name];
+  if (capability != null) return capability;
+  const message = 'this operation requires a container engine, but the members are known only by address';
+  throw new StackError('precondition.engine-required', message);
+}
+
+export type PlatformMachine = {
+  /** The machine's host name, which the user types to confirm a destructive action on it. Never empty. */
+  readonly name: string;
+  /** The machine's addresses on its network, as far as they can be determined from here. */
+  readonly addresses: readonly string[];
+  /** The TCP port through which paws-top connects to the machine; faults must never block it. */
+  readonly controlPort: number | null;
+  /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */
+  resolveEndpoint(endpoint: Endpoint): Promise<Endpoint | null>;
+};

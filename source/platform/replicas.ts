@@ -1,0 +1,13 @@
+import { createReplicaNamer } from '../base/replicas.ts';
+import type { ContainerDetails } from './container.ts';
+
+/** Sets `replica` on the containers of scaled services. The list may span several projects. */
+export function assignReplicaNames(all: readonly ContainerDetails[]): readonly ContainerDetails[] {
+  const longRunning = all.flatMap(({ container, origin }) => (origin.isOneOff ? [] : [container]));
+  const projects = Map.groupBy(longRunning, ({ project }) => project);
+  const namers = new Map([...projects].map(([project, containers]) => [project, createReplicaNamer(containers)]));
+  return all.map((details) => {
+    const named = namers.get(details.container.project)?.(details.container);
+    return named?.replica === undefined ? details : { ...details, container: { ...details.container, ...named } };
+  });
+}

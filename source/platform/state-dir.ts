@@ -1,0 +1,86 @@
+import { createHash } from 'node:crypto';
+import { existsSync, realpathSync } from 'node:fs';
+import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { StackError } from '../base/errors.ts';
+import { isKubernetesAddress, parseMembersFileAddress, splitEngineAddresses } from './address.ts';
+
+/** Returns a project's persistent state directory: `$XDG_STATE_HOME/paws-top/<project>` (XDG base directories). */
+export function projectStateDir(env: NodeJS.ProcessEnv, project: string): string {
+  const base = env.XDG_STATE_HOME || join(env.HOME || homedir(), '.local', 'state');
+  return join(base, 'paws-top', project);
+}
+
+/** The directory for the state of one stack: a project on the engine that this process was started for. */
+export const stackStateDir = (env: NodeJS.ProcessEnv, project: string, address = selectedEngine(env)): string =>
+  join(projectStateDir(env, project), 'engines', engineDirName(address));
+
+/** Set at startup to the selected engine's address, so that its state can be found even while the engine is down. */
+export const selectedEngineEnvVar = 'PAWS_TOP_ENGINE';
+const selectedEngine = (env: NodeJS.ProcessEnv): string => env[selectedEngineEnvVar] || 'unix:///var/run/docker.sock';
+
+/** Whether two engine addresses are the same; the second defaults to the engine that this process was started for. */
+export const isSameEngine = (env: NodeJS.ProcessEnv, address: string, other = selectedEngine(env)): boolean =>
+  engineDirName(address) === engineDirName(other);
+
+/** Converts an engine address to a file name. Symbolic links to a socket and the order of hosts do not affect it. */
+export function engineDirName(address: string): string {
+  const canonical = splitEngineAddresses(address).map(withRealPath).toSorted().join(',');
+  const label = canonical
+    .replace(/^\w+:\/*/, '')
+    .replaceAll(/[^\w@-]+/g, '_')
+    .slice(-40);
+  return `${label}-${createHash('sha256').update(canonical).digest('hex').slice(0, 8)}`;
+}
+
+function withRealPath(address: string): string {
+  // Contexts that lead to the same cluster share its locks and its journal.
+  if (isKubernetesAddress(address)) return address.replace(/\?.*/, '');
+  const path = parseMembersFileAddress(address) ?? /^unix:\/\/(.+)/.exec(address)?.[1];
+  if (path === undefined) return address;
+  // Resolve the parent folder too: a stopped engine's socket may be missing while its folder (/var/run) is a link.
+  const real = (name: string): string =>
+    existsSync(name) || name === dirname(name) ? realpathSync(name) : join(real(dirname(name)), basename(name));
+  return `file:${real(path)}`;
+}
+
+const fullDisk = ['ENOSPC', 'EDQUOT'];
+const unwritable = ['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR'];
+
+/** Creates a state directory and runs `write`. @throws StackError `precondition` naming the directory if it cannot be written */
+export async function writeInStateDir<T>(folder: string, write: () => Promise<T>): Promise<T> {
+  try {
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    return await write();
+  } catch (cause) {
+    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
+    if (![...fullDisk, ...unwritable].includes(code)) throw cause;
+    const hint = fullDisk.includes(code)
+      ? 'free some space there, or set XDG_STATE_HOME to a directory on another disk'
+      : 'set XDG_STATE_HOME or HOME to a directory that you can write to';
+    const message = `cannot write to the state directory ${folder}: ${hint}`;
+    throw new StackError('precondition.state-dir-unwritable', message, { cause });
+  }
+}
+
+/** Atomically writes a file that only its owner can read, and syncs it to disk before returning. */
+export async function writePrivateFile(path: string, text: string): Promise<void> {
+  const folder = dirname(path);
+  const partial = `${path}.${process.pid}.new`;
+  await writeInStateDir(folder, async () => {
+    const file = await open(partial, 'w', 0o600);
+    try {
+      await file.writeFile(text);
+      await file.sync();
+    } catch (error) {
+      await rm(partial, { force: true });
+      throw error;
+    } finally {
+      await file.close();
+    }
+    await rename(partial, path);
+    const directory = await open(folder, 'r');
+    await directory.sync().finally(() => directory.close());
+  });
+}

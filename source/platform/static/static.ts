@@ -1,0 +1,47 @@
+import { basename } from 'node:path';
+import { StackError } from '../../base/errors.ts';
+import { type ProjectFile, parseProjectFile } from '../../config/project-file.ts';
+import { restoreStartAddress } from '../../config/start-address.ts';
+import { readText } from '../../config/text-file.ts';
+import { toMembersFileAddress } from '../address.ts';
+import type { Platform } from '../platform.ts';
+
+/** Opens the platform of members listed by address, which has no containers and no capabilities. @throws StackError `usage` */
+export async function openMembersFile(path: string, env: Readonly<NodeJS.ProcessEnv>): Promise<Platform> {
+  const membersFile = parseProjectFile(await readText(path), path, env);
+  if (membersFile.hosts !== undefined) {
+    const hint = 'name the file .paws-top.yaml and run paws-top in its folder without --config';
+    throw new StackError('usage.hosts-in-config', `${path}: "hosts" cannot be used with --config; ${hint}`);
+  }
+  return createStaticPlatform(toMembersFileAddress(path), membersFile);
+}
+
+/** Opens a static platform whose members are discovered from one address. Its `stack` is a label for messages and prompts. */
+export function openStartAddress(address: string, env: Readonly<NodeJS.ProcessEnv>): Platform {
+  const startAddress = restoreStartAddress(address, env);
+  const { servers, query, path } = startAddress;
+  const stack = servers[0]?.host ?? query.service ?? query.host ?? basename(path);
+  return createStaticPlatform(address, { path: address, stack, startAddress, systems: {}, services: {}, apps: [] });
+}
+
+function createStaticPlatform(address: string, membersFile: ProjectFile): Platform {
+  return {
+    address,
+    local: false,
+    lacks: ['lifecycle'],
+    machine: { name: membersFile.stack, addresses: [], controlPort: null, resolveEndpoint: async () => null },
+    membersFile,
+    version: async () => 'no container engine',
+    skew: async () => ({ ms: 0, halfTripMs: 0 }),
+    ping: async () => {},
+    list: async () => [],
+    inspect: async () => null,
+    async *events(signal, opened) {
+      opened();
+      await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
+    },
+    pastEvents: async () => [],
+    endpoint: async () => null,
+    close: () => {},
+  };
+}

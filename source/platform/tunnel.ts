@@ -1,0 +1,126 @@
+import type { Server, Socket } from 'node:net';
+import type { Duplex, Readable } from 'node:stream';
+import { PassThrough, pipeline } from 'node:stream';
+import { isNotFoundError } from './docker/request.ts';
+import type { ContainerPlatform, Platform } from './platform.ts';
+
+/** A private listener on 127.0.0.1 that forwards each connection through an exec to a port inside the container. */
+type Tunnel = { readonly port: number } & TunnelListener;
+type TunnelListener = { readonly server: Server; readonly sockets: Set<Socket> };
+
+/** How long an unused exec stream is kept: long enough for the next poll to use it. */
+const spareMs = 1_200;
+
+const tunnels = new WeakMap<Platform, Map<string, Promise<Tunnel>>>();
+
+/** Returns a local port that forwards to `port` in the container. The port is reused until the engine is closed. */
+export async function ensureExecTunnel(
+  engine: ContainerPlatform,
+  containerId: string,
+  port: number,
+  dial = () => engine.exec(containerId, portForwardCommand(port)),
+): Promise<number> {
+  const open = tunnels.get(engine) ?? new Map<string, Promise<Tunnel>>();
+  tunnels.set(engine, open);
+  const key = `${containerId}:${port}`;
+  const known = open.get(key);
+  if (known !== undefined) return (await known).port;
+  const forget = () => {
+    if (open.get(key) === tunnel) open.delete(key);
+  };
+  const tunnel = listen(dial, forget);
+  open.set(key, tunnel);
+  tunnel.catch(forget);
+  return (await tunnel).port;
+}
+
+export function closeTunnels(engine: Platform): void {
+  for (const tunnel of tunnels.get(engine)?.values() ?? []) void tunnel.then(close, () => {});
+  tunnels.delete(engine);
+}
+
+function close({ server, sockets }: TunnelListener): void {
+  server.close();
+  for (const socket of sockets) socket.destroy();
+}
+
+/** Starts the listener. If the container no longer exists, it calls `forget` and closes. */
+async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
+  const { openPrivateListener } = await import('./listeners/private-listener.ts');
+  const sockets = new Set<Socket>();
+  // Give each new exec stream to the oldest waiting socket, not to the one that requested it. Otherwise, on an engine
+  // slower than the clients' timeout, no client would ever connect, and their retries would keep the engine slow.
+  const waiting = new Map<Socket, Readable>();
+  const spare = new Set<Duplex>();
+  let dialling = 0;
+
+  function offer(stream: Duplex): void {
+    const [first] = waiting;
+    if (first !== undefined) {
+      waiting.delete(first[0]);
+      connectBoth(...first, stream);
+      return;
+    }
+    if (!server.listening) stream.destroy();
+    spare.add(stream.on('error', () => spare.delete(stream)));
+    setTimeout(() => spare.delete(stream) && stream.destroy(), spareMs).unref();
+  }
+
+  function fail(error: unknown): void {
+    for (const socket of [...waiting.keys()].slice(dialling)) {
+      waiting.delete(socket);
+      socket.destroy(); // the caller sees a closed connection
+    }
+    if (!isNotFoundError(error)) return;
+    forget();
+    close({ server, sockets });
+  }
+
+  const { server, port } = await openPrivateListener((socket) => {
+    sockets.add(socket);
+    // Read from the socket now; otherwise a client disconnect would go unnoticed.
+    waiting.set(socket, socket.pipe(new PassThrough()));
+    socket.on('close', () => sockets.delete(socket) && waiting.delete(socket));
+    const [ready] = spare;
+    if (ready !== undefined && spare.delete(ready)) offer(ready);
+    if (dialling >= waiting.size) return;
+    dialling++;
+    dial()
+      .finally(() => dialling--)
+      .then(offer, fail);
+  });
+  server.on('close', () => {
+    for (const stream of spare) stream.destroy();
+  });
+  return { port, server, sockets };
+}
+
+function connectBoth(socket: Socket, sent: Readable, stream: Duplex): void {
+  const end = () => {
+    socket.destroy();
+    stream.destroy();
+  };
+  // `pipeline` would throw on a stream that has just been destroyed.
+  if (socket.destroyed || stream.destroyed) {
+    end();
+    return;
+  }
+  pipeline(sent, stream, end);
+  pipeline(stream, socket, end);
+}
+
+/**
+ * Returns a command that forwards stdio to a port using bash, socat or netcat, whichever the container has. With bash,
+ * the main process reads from the server, so the exec ends when the server closes; a background helper kills it when
+ * stdin ends. The helper must not hold stdout or stderr open, or the engine waits 2 s for it.
+ */
+export function portForwardCommand(port: number, address = '127.0.0.1'): string[] {
+  const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;
+  const script = [
+    `if command -v bash >/dev/null; then exec bash -c '${viaBash}'; fi`,
+    `if command -v socat >/dev/null; then exec socat - TCP:${address}:${port}; fi`,
+    `if command -v nc >/dev/null; then exec nc ${address} ${port}; fi`,
+    `exec busybox nc ${address} ${port}`,
+  ];
+  return ['sh', '-c', script.join('\n')];
+}

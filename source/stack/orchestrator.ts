@@ -1,0 +1,116 @@
+/** The verdicts that need both what the members report and how their orchestrator places and exposes them. */
+import { formatList, sanitizeLine } from '../base/format.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { MemberRowBase, Reason, Report } from '../model/report.ts';
+import type { Snapshot } from '../model/snapshot.ts';
+import type { LeaderRoute, OrchestratorStatus } from '../platform/orchestrator.ts';
+import { systemNames } from '../systems/by-system.ts';
+import type { System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+import { clustersIn } from './clusters.ts';
+
+type Cluster = {
+  /** Empty unless the system has several clusters. */
+  readonly name: string;
+  readonly title: string;
+  readonly members: readonly MemberRowBase[];
+  readonly leader: MemberRowBase | undefined;
+  /** Null unless the cluster is healthy, because its other reasons then matter more. */
+  readonly canLose: number | null;
+  readonly isSharded: boolean;
+};
+
+function clustersOf(report: Report): readonly Cluster[] {
+  return systemNames.flatMap((name) => {
+    const { title, leader, canLose }: System = systems[name];
+    return clustersIn(report, name).map(({ name: cluster, report: part }) => {
+      const rows: readonly (MemberRowBase & { readonly replicated?: boolean })[] = part.members;
+      // A standalone Redis server is listed with the replicated ones, but does not count towards their tolerance.
+      const members = rows.some(({ replicated }) => replicated) ? rows.filter(({ replicated }) => replicated) : rows;
+      const tolerance = part.verdict === 'ok' ? (canLose?.(part) ?? null) : null;
+      return {
+        name: cluster,
+        title,
+        members,
+        leader: members.find((member) => member.name === leader?.(part) && member.reading === 'ok'),
+        canLose: tolerance,
+        isSharded: 'masters' in part,
+      };
+    });
+  });
+}
+
+export function orchestratorReasons(
+  { engine: { orchestrator, state }, containers }: Snapshot,
+  report: Report,
+): readonly Reason[] {
+  if (orchestrator === undefined || state !== 'connected') return [];
+  const clusters = clustersOf(report);
+  const hosts = new Map(containers.map(({ name, host }) => [name, host]));
+  return [
+    ...orchestrator.problems.map(({ code, level, text }) => createReason(code, level, null, sanitizeLine(text))),
+    ...orchestrator.leaderRoutes.flatMap((route) =>
+      (route.kind === 'service' ? serviceReasons : labelReasons)(route, clusters),
+    ),
+    ...clusters.flatMap((cluster) => placementReasons(cluster, hosts, orchestrator)),
+  ];
+}
+
+function serviceReasons({ name, among, targets }: LeaderRoute, clusters: readonly Cluster[]): readonly Reason[] {
+  const [cluster, other] = clusters.filter(({ leader }) => leader !== undefined && among.includes(leader.container));
+  // Without one known leader, there is nothing to compare the Service with.
+  if (cluster?.leader === undefined || other !== undefined) return [];
+  const { leader, members } = cluster;
+  const wrong = members.flatMap((member) =>
+    member !== leader && targets.includes(member.container) ? member.name : [],
+  );
+  const hasLeader = targets.includes(leader.container);
+  if (hasLeader && wrong.length === 0) return [];
+  if (targets.length === 0) {
+    const text = `Service ${name} points at no pod, but ${leader.name} is the leader; check its selector and the pod's labels and readiness`;
+    return [createReason('containers.service-empty', 'down', null, text)];
+  }
+  const text = `Service ${name} ${hasLeader ? 'also points' : 'points'} at ${formatList(wrong.length > 0 ? wrong : targets)}, but ${leader.name} is the leader`;
+  return [createReason('containers.service-not-leader', hasLeader ? 'degraded' : 'down', null, text)];
+}
+
+const labelReasons = ({ name, targets }: LeaderRoute, clusters: readonly Cluster[]): readonly Reason[] =>
+  clusters.flatMap(({ members, leader }) => {
+    const labelled = members.flatMap((member) => (targets.includes(member.container) ? member.name : []));
+    if (leader === undefined || labelled.length < 2) return [];
+    const text = `${formatList(labelled)} are labelled ${name}, but only ${leader.name} is the leader`;
+    return createReason('containers.two-primary-labels', 'degraded', null, sanitizeLine(text));
+  });
+
+/** Reports a node or a zone whose loss exceeds a cluster's tolerance, if there are enough of them to spread it. */
+function placementReasons(
+  { name: cluster, title, members, canLose, isSharded }: Cluster,
+  hosts: ReadonlyMap<string, string | undefined>,
+  { hostCount, zoneCount, zones }: OrchestratorStatus,
+): readonly Reason[] {
+  if (!canLose) return [];
+  // The tolerance of shards is the worst case, and members of different shards may well fail together.
+  const maxShare = isSharded ? members.length - 1 : canLose;
+  const hostOf = ({ container }: MemberRowBase) => hosts.get(container);
+  const domains = [
+    { code: 'containers.same-node', preposition: 'on', count: hostCount ?? Number.POSITIVE_INFINITY, of: hostOf },
+    {
+      code: 'containers.same-zone',
+      preposition: 'in zone',
+      count: zoneCount ?? 0,
+      of: (member: MemberRowBase) => zones[hostOf(member) ?? ''],
+    },
+  ] as const;
+  for (const { code, preposition, count, of } of domains) {
+    const [place, own = []] =
+      [...Map.groupBy(members, of)].find(([name, { length }]) => name !== undefined && length > maxShare) ?? [];
+    // If the members cannot be spread far enough, it is still a fault to keep all of them in one of several places.
+    const isAvoidable = count * canLose >= members.length || (count > 1 && own.length === members.length);
+    if (place === undefined || !isAvoidable) continue;
+    const share = own.length === members.length ? `all ${own.length}` : `${own.length} of ${members.length}`;
+    const text = `${share} ${title} members are ${preposition} ${place}, but only ${canLose} may fail; spread them with topologySpreadConstraints`;
+    const reason = createReason(code, 'degraded', null, sanitizeLine(text));
+    return [cluster === '' ? reason : { ...reason, cluster, text: `${sanitizeLine(cluster)}: ${reason.text}` }];
+  }
+  return [];
+}

@@ -1,0 +1,106 @@
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
+import { StackError } from '../../../base/errors.ts';
+import { writeFileAtomically } from '../../kit/atomic-file.ts';
+import type { ActionDependencies } from '../../kit/types.ts';
+import { createDumpScanner, type DumpSummary } from '../backup/dump-summary.ts';
+import { execInPostgresContainer, lastErrorLine, type PostgresExecTarget } from '../backup/exec.ts';
+import type { PostgresSystemName } from '../servers.ts';
+
+/** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
+const idleTimeoutMs = 60_000;
+const leaderCheckTimeoutMs = 5_000;
+const noFile = 'no backup was saved';
+
+export const pgDumpallArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
+
+/**
+ * A shell script that runs its arguments and kills them and their children when stdin closes, that is, when paws-top
+ * disconnects. The engine would otherwise leave the process running with its locks held. `kill 0` is safe because each
+ * exec gets its own process group (runc, setns_init_linux.go).
+ */
+const killOnDisconnectScript = `exec 3<&0
+"$@" < /dev/null &
+work=$!
+(cat <&3; kill 0) > /dev/null 2>&1 &
+watch=$!
+exec 3<&-
+wait $work
+code=$?
+kill $watch
+exit $code`;
+
+type DumpLeaderOptions = {
+  readonly system: PostgresSystemName;
+  readonly dependencies: ActionDependencies;
+  readonly leader: PostgresExecTarget;
+  readonly path: string;
+  readonly signal: AbortSignal;
+  readonly onBytes?: (bytes: number) => void;
+};
+
+/**
+ * Runs pg_dumpall on the leader and writes the output to a file atomically, compressed if the name ends in `.gz`.
+ * @throws StackError that gives the cause and states that no file was kept
+ */
+export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<DumpSummary> {
+  const { dependencies, leader, path, signal, onBytes } = options;
+  return writeFileAtomically(path, async (file) => {
+    const process = await execInPostgresContainer(dependencies, leader, killOnDisconnectScript, pgDumpallArgv);
+    const dump = createDumpScanner();
+    const idleTimeout = new AbortController();
+    const timer = setTimeout(() => idleTimeout.abort(), idleTimeoutMs);
+    let bytes = 0;
+    async function* counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+      for await (const chunk of chunks) {
+        timer.refresh();
+        dump.push(chunk);
+        bytes += chunk.length;
+        onBytes?.(bytes);
+        yield chunk;
+      }
+    }
+    try {
+      const end = { signal: AbortSignal.any([signal, idleTimeout.signal]) };
+      if (path.endsWith('.gz')) await pipeline(process.stdio, counted, createGzip(), file, end);
+      else await pipeline(process.stdio, counted, file, end);
+    } catch (error) {
+      if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted; ${noFile}`, { cause: error });
+      if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // a file system error
+      const reason = idleTimeout.signal.aborted ? `sent no data for ${idleTimeoutMs / 1_000} s` : 'was disconnected';
+      throw await incompleteDumpError(options, reason, error);
+    } finally {
+      clearTimeout(timer);
+      process.stdio.destroy();
+    }
+    const summary = dump.summary();
+    if (process.exitCode() !== 0)
+      throw await incompleteDumpError(options, `failed: ${lastErrorLine(process.stderrTail())}`);
+    if (!summary.complete) throw await incompleteDumpError(options, 'exited before the dump was complete');
+    const currentLeader = await fetchCurrentLeader(options);
+    if (currentLeader !== leader.member) throw leaderChangedError(leader, currentLeader);
+    return summary;
+  });
+}
+
+/** Returns the leader according to the next snapshot, or null if there is no leader. */
+async function fetchCurrentLeader({ system, dependencies }: DumpLeaderOptions): Promise<string | null> {
+  const since = Date.now();
+  const waitOptions = { timeoutMs: leaderCheckTimeoutMs, what: 'the leader has been polled again' };
+  const state = await dependencies
+    .waitUntil(({ snapshot }) => snapshot.at >= since, waitOptions)
+    .catch(() => dependencies.stackState());
+  return state?.report[system]?.leader ?? null;
+}
+
+async function incompleteDumpError(options: DumpLeaderOptions, reason: string, cause?: unknown): Promise<StackError> {
+  const { leader } = options;
+  const currentLeader = await fetchCurrentLeader(options);
+  if (currentLeader !== leader.member) return leaderChangedError(leader, currentLeader);
+  return new StackError('closed.dump-failed', `pg_dumpall on ${leader.member} ${reason}; ${noFile}`, { cause });
+}
+
+function leaderChangedError({ member }: PostgresExecTarget, to: string | null): StackError {
+  const change = to === null ? `${member} is no longer the leader` : `the leader changed from ${member} to ${to}`;
+  return new StackError('precondition.leader-changed', `${change}; ${noFile}; run the backup again`);
+}

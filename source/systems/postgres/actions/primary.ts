@@ -1,0 +1,56 @@
+import { StackError } from '../../../base/errors.ts';
+import type { SystemName } from '../../../base/topology.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ActionDependencies } from '../../kit/types.ts';
+import type { PostgresExecTarget } from '../backup/exec.ts';
+import { libpqEnv } from '../console.ts';
+import type { PostgresSystem } from '../servers.ts';
+
+const leaderTimeoutMs = 10_000;
+
+/** @throws StackError `precondition` if the stack lacks the system, or if there is no primary with a container */
+export async function findPostgresPrimary(
+  { name, title, leaderRole }: PostgresSystem,
+  dependencies: ActionDependencies,
+): Promise<PostgresExecTarget> {
+  let cluster = dependencies.stackState()?.report[name] ?? null;
+  if (cluster?.leader === null) {
+    // This may be the first poll, or an election may be in progress.
+    const waitOptions = { timeoutMs: leaderTimeoutMs, what: `${title} has a ${leaderRole}` };
+    const state = await dependencies
+      .waitUntil(({ report }) => report[name]?.leader != null, waitOptions)
+      .catch(() => null);
+    cluster = state?.report[name] ?? cluster;
+  }
+  if (cluster === null)
+    throw new StackError(
+      'precondition.no-patroni',
+      `cannot find the primary: "${dependencies.project}" has no ${title}`,
+    );
+  if (cluster.leader === null)
+    throw new StackError('precondition.no-leader', `${title} has no ${leaderRole}; try again once there is one`);
+  const [access, containers] = await Promise.all([dependencies.access(), dependencies.containers()]);
+  const { leader } = cluster;
+  const found = postgresExecTargets(name, access, containers).find(({ member }) => member === leader);
+  if (found === undefined)
+    throw new StackError('precondition.no-container', `the ${leaderRole} ${leader} has no container`);
+  return found;
+}
+
+/** Returns a target for every member of a system that has a container, whatever its role. */
+export function postgresExecTargets(
+  system: SystemName,
+  access: readonly MemberAccess[],
+  containers: readonly ContainerDetails[],
+): readonly PostgresExecTarget[] {
+  return access.flatMap((memberAccess) => {
+    const details = containers.find(({ container }) => container.name === memberAccess.member.container);
+    if (memberAccess.member.system !== system || details === undefined) return [];
+    const { PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME } = details.env;
+    const env = libpqEnv(memberAccess, details);
+    const roles = [env.PGUSER, PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME];
+    const member = memberAccess.member.name;
+    return [{ member, containerId: details.container.id, env, roles: roles.filter((role) => role !== undefined) }];
+  });
+}

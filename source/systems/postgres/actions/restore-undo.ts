@@ -1,0 +1,66 @@
+import { StackError, toProblem } from '../../../base/errors.ts';
+import { formatList } from '../../../base/format.ts';
+import type { SystemName } from '../../../base/topology.ts';
+import type { SystemUndo } from '../../kit/types.ts';
+import type { RunUndo } from '../../system.ts';
+import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
+import { incompleteRestoreSetting } from '../backup/restore-names.ts';
+import { type PsqlTarget, queryJsonWithPsql } from '../backup/restore-psql.ts';
+import { postgresExecTargets } from './primary.ts';
+
+/** `systemId` identifies the cluster later, even if the leader has changed. */
+export const restoreUndoStep = (system: SystemName, runId: string, systemId: string): SystemUndo => ({
+  op: 'system',
+  system,
+  action: 'restore',
+  name: 'temporary databases of a restore',
+  data: { runId, systemId },
+});
+
+/** Lists the databases that an in-place restore has emptied but not finished loading. @throws StackError */
+export const listPartlyRestoredDatabases = (server: PsqlTarget, runId: string): Promise<readonly string[]> =>
+  queryJsonWithPsql(
+    server,
+    `select coalesce(json_agg(datname order by datname), '[]') from pg_db_role_setting join pg_database as db on db.oid = setdatabase
+      where '${incompleteRestoreSetting}=${runId}' = any (setconfig) and datname <> 'template1'`,
+  );
+
+export const incompleteRestoreMessage = (databases: readonly string[]): string =>
+  `the old data is gone and the restore of ${formatList(databases)} is incomplete; ` +
+  'each incomplete database except postgres is closed to clients (CONNECTION LIMIT 0); run restore again';
+
+const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
+  from pg_control_system()`;
+
+/** Removes the leftovers of an interrupted restore. Throws while an in-place restore has left databases incomplete. */
+export const cleanUpInterruptedRestore: RunUndo = async ({ system, data }, { engine, access }) => {
+  const runId = String(data.runId);
+  if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition.damaged-journal', 'invalid journal entry');
+  const members = postgresExecTargets(system, access, await engine.list());
+  if (members.length === 0) {
+    const hint = 'start the stack and run heal again, or remove its data with down --volumes';
+    throw new StackError('unreachable.no-container', `no PostgreSQL container was found; ${hint}`);
+  }
+  const answers = await Promise.allSettled(
+    members.map(async (leader) => ({
+      server: { engine, leader },
+      ...(await queryJsonWithPsql<{ systemId: string; isPrimary: boolean }>({ engine, leader }, identityQuery)),
+    })),
+  );
+  const answered = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+  const cluster = answered.filter(({ systemId }) => systemId === data.systemId);
+  const [primary, second] = cluster.filter(({ isPrimary }) => isPrimary);
+  if (primary === undefined || second !== undefined) {
+    const failed = answers.find((answer) => answer.status === 'rejected');
+    if (failed === undefined && cluster.length === 0) return null; // the cluster was reinitialised
+    const detail = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
+    throw new StackError('unreachable.no-leader', `found no primary, or more than one${detail}; run heal again later`);
+  }
+  const reached = await removeRestoreLeftovers(primary.server, runId);
+  const incomplete = await listPartlyRestoredDatabases(primary.server, runId);
+  if (incomplete.length > 0) throw new StackError('precondition.partial-restore', incompleteRestoreMessage(incomplete));
+  if (reached === null) return null;
+  return reached === 'swapped'
+    ? 'the restore had completed; the replaced databases were removed'
+    : 'the restore had not completed; the old data is unchanged and the partial copy was removed';
+};

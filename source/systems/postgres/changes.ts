@@ -1,0 +1,57 @@
+import type { ChangeEvent, Fact } from '../../base/events.ts';
+import { maxOrNull } from '../../base/members.ts';
+import type { MemberRowBase } from '../../model/report.ts';
+import { createChangeEvent, eventFactFields, formatTransition } from '../kit/changes.ts';
+import type { FactInterpretation } from '../system.ts';
+import type { PostgresSystemName } from './servers.ts';
+
+type ServerRow = MemberRowBase & { readonly state: string | null; readonly timeline: number | null };
+type ClusterReport = {
+  readonly leader: string | null;
+  readonly writable: boolean | null;
+  readonly timeline: number | null;
+  readonly members: readonly ServerRow[];
+};
+
+/** Lists the changes of a cluster's primary and of its writability between two reports. */
+export function primaryChanges(system: PostgresSystemName, old: ClusterReport, now: ClusterReport): ChangeEvent[] {
+  const changes: ChangeEvent[] = [];
+  const add = (code: string, level: ChangeEvent['level'], text: string, more: Partial<ChangeEvent>) =>
+    changes.push({ source: system, subject: null, level, code: `${system}.${code}`, text, ...more });
+  const { leader, writable } = now;
+  if (old.leader !== leader && leader === null)
+    add('leader-lost', 'bad', 'no leader', eventFactFields(`${system}.leader`, null));
+  else if (old.leader !== leader) {
+    // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
+    const oldTimeline = old.timeline ?? maxOrNull(old.members.map((row) => row.timeline));
+    const timeline = now.timeline === null ? [] : [{ topic: `${system}.timeline`, value: `${now.timeline}` }];
+    const text = `${leader} became leader · timeline ${formatTransition(oldTimeline, now.timeline)}`;
+    const facts = eventFactFields(`${system}.leader`, leader, ...timeline);
+    add('leader-changed', 'info', text, { subject: leader, ...facts });
+  }
+  if (writable !== null && writable !== old.writable) {
+    const writes = eventFactFields(`${system}.writable`, writable ? 'yes' : 'no');
+    if (writable) add('writable', 'good', `${leader ?? 'the primary'} is writable`, { subject: leader, ...writes });
+    else add('not-writable', 'bad', 'not writable', writes);
+  }
+  return changes;
+}
+
+export function streamingChanges(
+  system: PostgresSystemName,
+  was: ServerRow,
+  { name, state, reading }: ServerRow,
+  leader: string | null,
+): readonly ChangeEvent[] {
+  if (was.state === state) return [];
+  if (state === 'streaming') return [createChangeEvent(`${system}.streaming`, 'good', `${name} is streaming`, name)];
+  if (was.state !== 'streaming' || reading !== 'ok' || name === leader) return [];
+  return [
+    createChangeEvent(`${system}.not-streaming`, 'warning', `${name} is not streaming (${state ?? 'unknown'})`, name),
+  ];
+}
+
+export function interpretPrimaryFact({ topic, value }: Fact): FactInterpretation {
+  if (topic.endsWith('.writable')) return { acceptsWrites: value === 'yes' };
+  return { elected: topic.endsWith('.leader') && value !== null };
+}

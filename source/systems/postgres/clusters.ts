@@ -1,0 +1,36 @@
+import { findMemberByAddress } from '../../base/members.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import { joinHostPort } from '../find/ports.ts';
+import { type Cluster, dropOtherClustersHeartbeat, firstSortedName, mergeOverlappingGroups } from '../kit/clusters.ts';
+
+export type PostgresMember = NonNullable<Snapshot['postgres']>[number];
+
+/** Returns the member that a standby is set up to stream from; null if that is unknown or not monitored. */
+export function upstreamOf<M extends PostgresMember>(standby: PostgresMember, members: readonly M[]): M | null {
+  const { upstream } = standby.reading.value ?? {};
+  const others = members.filter(({ name }) => name !== standby.name);
+  return upstream == null ? null : findMemberByAddress(others, joinHostPort(upstream.host, upstream.port));
+}
+
+/**
+ * Groups the servers that are copies of each other. A server that has never answered belongs to the cluster that
+ * streams from it, or else to the first.
+ */
+export function splitPostgresClusters(snapshot: Snapshot): readonly Cluster[] {
+  const members = snapshot.postgres ?? [];
+  const answered = members.filter(({ reading }) => reading.value !== null);
+  const copies = [...Map.groupBy(answered, ({ reading }) => reading.value?.systemId).values()].flatMap((group) => {
+    // A promotion starts a new timeline. Several primaries on the first one come from an image that includes its data.
+    const originals = group.filter(({ reading: { value } }) => value?.inRecovery === false && value.timeline === 1);
+    return originals.length > 1 ? group.map(({ name }) => [name]) : [group.map(({ name }) => name)];
+  });
+  const streams = answered.map((member) => [member.name, upstreamOf(member, members)?.name ?? member.name]);
+  const sets = mergeOverlappingGroups([...copies, ...streams]);
+  if (sets.length < 2) return [{ name: firstSortedName(sets.flat()), snapshot }];
+  const placed = new Set(sets.flat());
+  return sets.map((names, index) => {
+    const postgres = members.filter(({ name }) => names.includes(name) || (index === 0 && !placed.has(name)));
+    const own = { ...snapshot, postgres, ...dropOtherClustersHeartbeat(snapshot, 'postgres', postgres) };
+    return { name: firstSortedName(names), snapshot: own };
+  });
+}

@@ -1,0 +1,229 @@
+import { findMemberByAddress } from '../../base/members.ts';
+import type { Credentials, MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Endpoint } from '../../platform/platform.ts';
+import { noCredentials } from '../find/discovery-types.ts';
+import {
+  buildConnectionString,
+  type ConnectionStringInput,
+  type ConnectionStringsBuilder,
+  connectionsOfSystem,
+  containerOfMember,
+  formatHostPort,
+  localAddressesOf,
+  type MemberAddress,
+  networkAddressesOf,
+  type PasswordFormatter,
+  type ProxyRoute,
+  passwordLiteral,
+  percentEncode,
+  toStringLiteral,
+} from '../kit/connection-strings.ts';
+import type { ClientName, ConnectionString } from '../kit/console-types.ts';
+import type { PostgresSystemName } from './servers.ts';
+
+export const createConnectionStrings =
+  (system: PostgresSystemName): ConnectionStringsBuilder =>
+  (memberConnections, report) => {
+    const members = connectionsOfSystem(system, memberConnections);
+    const containers = members.flatMap((member) => containerOfMember(member, memberConnections) ?? []);
+    const endpoint = ({ postgres }: MemberAccess) => postgres?.endpoint ?? null;
+    const known = { user: databaseUser(members, containers), leader: report?.[system]?.leader ?? null };
+    const here = { ...known, addresses: localAddressesOf(members, endpoint) };
+    const inside = { ...known, addresses: networkAddressesOf(members, memberConnections, 5_432, endpoint) };
+    const proxies = proxiesOf(members, memberConnections);
+    const note = 'HAProxy follows the leader, so this works for clients that take only one host.';
+    return {
+      local: [
+        ...hostConnectionStrings(here),
+        ...proxies.here.map((address) => singleHostConnection(`through ${address.name}: writes`, here, address, note)),
+      ],
+      inNetwork: [
+        ...networkConnectionStrings(inside),
+        ...proxies.inside.map((address) =>
+          singleHostConnection(`inside the network: ${address.name}`, inside, address, note),
+        ),
+      ],
+    };
+  };
+
+/** Returns the application user of the included stack (created by compose/patroni/post-bootstrap), or else the superuser. */
+function databaseUser(members: readonly MemberAccess[], containers: readonly ContainerDetails[]): DatabaseUser {
+  const password = containers.map(({ env }) => env.PAWS_APP_PASSWORD).find((value) => value !== undefined);
+  if (password !== undefined) return { username: 'paws', password, database: 'paws' };
+  const known = members.map(({ postgres }) => postgres).find((postgres) => postgres?.credentials.password != null);
+  return { ...(known?.credentials ?? noCredentials), database: known?.database ?? 'postgres' };
+}
+
+type DatabaseUser = Credentials & { readonly database: string };
+
+type PostgresTarget = {
+  readonly addresses: readonly MemberAddress[];
+  readonly user: DatabaseUser;
+  /** Name of the leader; null if there is none or it is unknown. */
+  readonly leader: string | null;
+};
+
+/**
+ * A paused host accepts connections but never responds, so without a per-host timeout a client never tries the next
+ * one. In seconds; libpq's minimum is 2 (PostgreSQL manual, libpq-connect).
+ */
+const connectTimeoutSeconds = 3;
+
+/** libpq asks each host whether it is writable, so a multi-host URI follows the leader after a failover. */
+const libpqUri = ({ addresses, user }: PostgresTarget, password: PasswordFormatter, parameters: string): string => {
+  const userInfo =
+    user.username === null ? '' : `${percentEncode(user.username)}${secretPart(password(user.password))}@`;
+  return `postgresql://${userInfo}${addresses.map(formatHostPort).join(',')}/${percentEncode(user.database)}?${parameters}`;
+};
+const secretPart = (password: string): string => (password === '' ? '' : `:${password}`);
+
+const multiHostClients: readonly ClientName[] = ['psql', 'psycopg', 'pgx'];
+const anyClient: readonly ClientName[] = [...multiHostClients, 'node-postgres'];
+const readWriteParameters = `target_session_attrs=read-write&connect_timeout=${connectTimeoutSeconds}`;
+
+function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionString[] {
+  const { addresses, leader } = postgres;
+  if (addresses.length === 0) return [];
+  const readParameters = `target_session_attrs=prefer-standby&connect_timeout=${connectTimeoutSeconds}`;
+  const leaderNote = 'This URL does not follow a failover.';
+  return [
+    buildConnectionString(
+      'psql, libpq: writes',
+      multiHostClients,
+      (password) => libpqUri(postgres, password, readWriteParameters),
+      'Each new connection goes to the current leader. node-postgres rejects this URL.',
+    ),
+    buildConnectionString(
+      'psql, libpq: reads',
+      multiHostClients,
+      (password) => libpqUri(postgres, password, readParameters),
+      'Connects to a replica, or to the leader if there is none; requires libpq 14 or later. A replica may lag behind.',
+    ),
+    buildConnectionString('JDBC: writes', ['JDBC'], (password) => jdbcUrl(postgres, password)),
+    buildConnectionString(
+      'SQLAlchemy: writes',
+      ['SQLAlchemy 2'],
+      (password) => sqlalchemyUrl(postgres, password),
+      'Uses psycopg 3.',
+    ),
+    buildConnectionString(
+      'node-postgres: writes',
+      ['node-postgres'],
+      (password) => nodeSnippet(postgres, password),
+      'Add ssl to the options if the server requires TLS.',
+    ),
+    ...addresses
+      .filter(({ name }) => name === leader)
+      .map((address) => singleHostConnection(`current leader, ${address.name}`, postgres, address, leaderNote)),
+  ];
+}
+
+function singleHostConnection(title: string, postgres: PostgresTarget, address: MemberAddress, note: string) {
+  const uri = (password: PasswordFormatter) =>
+    libpqUri({ ...postgres, addresses: [address] }, password, `connect_timeout=${connectTimeoutSeconds}`);
+  return buildConnectionString(title, anyClient, uri, note);
+}
+
+/** See jdbc.postgresql.org/documentation/use, "Connection Fail-over". */
+function jdbcUrl({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
+  const parameters = [
+    ...(user.username === null ? [] : [`user=${percentEncode(user.username)}`]),
+    ...(user.password === null ? [] : [`password=${password(user.password)}`]),
+    'targetServerType=primary',
+    `connectTimeout=${connectTimeoutSeconds}`,
+    'hostRecheckSeconds=2',
+  ];
+  return `jdbc:postgresql://${addresses.map(formatHostPort).join(',')}/${percentEncode(user.database)}?${parameters.join('&')}`;
+}
+
+/** SQLAlchemy accepts multiple hosts only in the query string. Separate host and port lists also work with IPv6 addresses. */
+function sqlalchemyUrl({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
+  const hosts = `host=${addresses.map(({ host }) => host).join(',')}&port=${addresses.map(({ port }) => port).join(',')}`;
+  const login = `${percentEncode(user.username ?? '')}${secretPart(password(user.password))}`;
+  return `postgresql+psycopg://${login}@/${percentEncode(user.database)}?${hosts}&${readWriteParameters}`;
+}
+
+function nodeSnippet({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
+  const options = [
+    ...(user.username === null ? [] : [`user: ${toStringLiteral(user.username)}`]),
+    ...(user.password === null ? [] : [`password: ${passwordLiteral(password, user.password)}`]),
+    `database: ${toStringLiteral(user.database)}`,
+  ];
+  return nodePostgresSnippet({ addresses, options, timeoutMs: connectTimeoutSeconds * 1_000 });
+}
+
+function networkConnectionStrings(postgres: PostgresTarget): readonly ConnectionString[] {
+  if (postgres.addresses.length === 0) return [];
+  const uri = (password: PasswordFormatter) => libpqUri(postgres, password, readWriteParameters);
+  return [buildConnectionString('inside the network: libpq', multiHostClients, uri)];
+}
+
+/** Returns the HAProxy addresses that route to these members' leader, as seen from this machine and inside the network. */
+function proxiesOf(members: readonly MemberAccess[], memberConnections: ConnectionStringInput) {
+  const servers = members.map(({ member }) => member);
+  const isMember = ([name, address]: readonly [string, string]): boolean =>
+    findMemberByAddress(servers, address) !== null || servers.some((member) => member.name === name);
+  const found = connectionsOfSystem('haproxy', memberConnections).flatMap((proxy) => {
+    const routes = Object.values((proxy.configured ?? {}) as Readonly<Record<string, ProxyRoute>>);
+    const port = routes.find(({ role, servers }) => role === 'writes' && Object.entries(servers).some(isMember))?.port;
+    return port == null ? [] : [{ proxy, port }];
+  });
+  return {
+    here: found.flatMap(({ proxy, port }) =>
+      localAddressesOf([proxy], () => endpointForPort(proxy, port, memberConnections)),
+    ),
+    inside: found.flatMap(({ proxy, port }) => networkAddressesOf([proxy], memberConnections, port, () => null)),
+  };
+}
+
+/** Returns the endpoint of another port, by the same route as the member's monitored port; null if it is not published. */
+function endpointForPort(
+  member: MemberAccess,
+  port: number,
+  memberConnections: ConnectionStringInput,
+): Endpoint | null {
+  const { endpoint } = member;
+  if (endpoint?.via !== 'published') return endpoint && { ...endpoint, port };
+  const container = containerOfMember(member, memberConnections);
+  const published = container?.ports.find((binding) => binding.port === port)?.hostPort;
+  return published == null ? null : { ...endpoint, port: published };
+}
+
+type SnippetOptions = {
+  readonly addresses: readonly MemberAddress[];
+  /** JavaScript source of the options that all hosts share. */
+  readonly options: readonly string[];
+  readonly timeoutMs: number;
+};
+
+/**
+ * Generates JavaScript that follows the leader with node-postgres, which accepts one host and has no
+ * `target_session_attrs` (pg-connection-string uses the WHATWG URL class, which rejects a list of hosts).
+ *
+ * The snippet tests every connection, because a demoted leader accepts connections but refuses writes. Without `error`
+ * listeners on the pool and on each client, a broken connection crashes the process (node-postgres.com/apis/pool).
+ */
+const nodePostgresSnippet = ({ addresses, options, timeoutMs }: SnippetOptions): string => `\
+// Import pg, then call connect() in place of pool.connect(), and release the client as usual.
+const hosts = [${addresses.map(({ host, port }) => `{ host: ${toStringLiteral(host)}, port: ${port} }`).join(', ')}];
+const options = { ${[...options, `connectionTimeoutMillis: ${timeoutMs}`].join(', ')} };
+let pools = hosts.map((host) => new pg.Pool({ ...host, ...options }));
+for (const pool of pools) pool.on("error", () => {}).on("connect", (client) => client.on("error", () => {}));
+async function connect() {
+  const errors = [];
+  for (const pool of pools) {
+    let client;
+    try {
+      client = await pool.connect();
+      const { rows } = await client.query({ text: "show transaction_read_only", query_timeout: ${timeoutMs} });
+      if (rows[0].transaction_read_only !== "off") throw new Error("the server is read-only");
+      pools = [pool, ...pools.filter((other) => other !== pool)];
+      return client;
+    } catch (error) {
+      client?.release(true);
+      errors.push(error);
+    }
+  }
+  throw new AggregateError(errors, "no PostgreSQL server accepts writes");
+}`;

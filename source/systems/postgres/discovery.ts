@@ -1,0 +1,62 @@
+import type { Credentials } from '../../model/access.ts';
+import { extractCommands } from '../find/command.ts';
+import type { MemberConfig } from '../find/config.ts';
+import type { DiscoveryRules } from '../find/discovery-types.ts';
+import { parsePlainPort } from '../find/ports.ts';
+
+const imageKeywords = ['postgres', 'postgresql', 'postgis', 'timescaledb', 'pgvector'];
+/** The data directories of the official, Bitnami and Red Hat images. */
+const dataDirectories = /^\/(?:var\/lib\/(?:postgresql|pgsql)|bitnami\/postgresql)(?:\/|$)/;
+
+export const postgresDiscovery: DiscoveryRules = {
+  isPostgresServer: true,
+  speaksPostgres: true,
+  matchesCommand: ({ program, args }) =>
+    (['postgres', 'postmaster', 'run-postgresql'].includes(program) && !followsHostName(args)) ||
+    (/^pg_ctl(?:cluster)?$/.test(program) && args.includes('start')),
+  imageKeywords,
+  // The image alone proves nothing, because migrations and backups run in it too.
+  matchesClues: ({ imageKeywords: keywords, argv, mounts = [] }) =>
+    imageKeywords.some((keyword) => keywords.includes(keyword)) &&
+    (hasDefaultCommand(argv) ||
+      (mounts.some((mount) => dataDirectories.test(mount.destination) && !isAnonymous(mount)) && !isSetupJob(argv))),
+  readConfigFile: async () => null,
+  names: () => [],
+  port: 5_432,
+  listenConfig: (config) => ({ port: portOf(config), tls: false, credentials: superuserOf(config) }),
+};
+
+/** The official image's entrypoint passes arguments that begin with a dash to postgres (docker-entrypoint.sh, _main). */
+function hasDefaultCommand(argv: readonly string[]): boolean {
+  const [first = '-'] = argv[0]?.endsWith('docker-entrypoint.sh') ? argv.slice(1) : argv;
+  return first.startsWith('-');
+}
+
+/** In `wait-for.sh postgres npm start`, `postgres` names a host. The server itself takes only options. */
+const followsHostName = (args: readonly string[]): boolean => /^[a-z./]/i.test(args[0] ?? '') || args.includes('--');
+
+/** A job that prepares the data volume for a server. */
+const isSetupJob = (argv: readonly string[]): boolean =>
+  /^(?:chown|chmod|cp|mkdir|rm)$|^(?:init|setup)(?:db)?\b/.test(extractCommands(argv, {}).at(-1)?.program ?? '');
+
+/** The image declares a volume, so each of its containers has one. */
+const isAnonymous = ({ name }: { readonly name: string | null }): boolean => /^[0-9a-f]{64}$/.test(name ?? '');
+
+function portOf({ args, env }: MemberConfig): number | null {
+  const option = [...args.join(' ').matchAll(/(?:^| )(?:-p ?|-c ?port=|--port=)(\d+)/g)].at(-1)?.[1];
+  return parsePlainPort(option ?? env.POSTGRESQL_PORT_NUMBER ?? env.PGPORT);
+}
+
+/**
+ * The variables are those of the official, Bitnami and Red Hat images (their READMEs). The last two give the role
+ * `postgres` a password of its own. PGPASSWORD is ignored, because on a standby it belongs to the replication role.
+ */
+function superuserOf({ env }: MemberConfig): Credentials {
+  const own = env.POSTGRESQL_POSTGRES_PASSWORD || env.POSTGRES_POSTGRES_PASSWORD || env.POSTGRESQL_ADMIN_PASSWORD;
+  if (own) return { username: 'postgres', password: own };
+  const isTrusted = env.POSTGRES_HOST_AUTH_METHOD === 'trust';
+  return {
+    username: env.POSTGRES_USER || env.POSTGRESQL_USERNAME || env.POSTGRESQL_USER || (isTrusted ? 'postgres' : null),
+    password: env.POSTGRES_PASSWORD || env.POSTGRESQL_PASSWORD || null,
+  };
+}

@@ -1,0 +1,23 @@
+import type { DoctorCheck } from '../../kit/check.ts';
+import type { PostgresSystemName } from '../servers.ts';
+
+/** The doctor's facts and checks for every system of PostgreSQL servers. */
+export { readPostgresFacts } from './facts.ts';
+export { createSlotCheck } from './slots.ts';
+export { createStreamCheck } from './streams.ts';
+
+export const createArchiveCheck = (system: PostgresSystemName): DoctorCheck => ({
+  id: `${system}.archive`,
+  area: system,
+  what: 'WAL is archived',
+  why: 'Segments that cannot be archived are kept until the disk is full, and they delay a shutdown of the leader.',
+  fix: 'Check the log of the leader for the error from archive_command, then fix or remove the command.',
+  source:
+    'postgresql.org/docs/current/monitoring-stats.html (pg_stat_archiver); https://github.com/patroni/patroni/issues/1905',
+  find: (facts) =>
+    facts[system].flatMap(({ member, postgres }) => {
+      if (postgres?.archiveFailing !== true) return [];
+      const text = 'the last attempt to archive a WAL segment failed';
+      return [{ level: 'bad', subject: member, text, how: 'select * from pg_stat_archiver' }];
+    }),
+});

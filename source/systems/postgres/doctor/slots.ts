@@ -1,0 +1,78 @@
+import { formatBytes, formatDuration } from '../../../base/format.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import type { PostgresSystemName } from '../servers.ts';
+import type { PostgresFacts } from './facts.ts';
+
+const walSegmentBytes = 16 * 2 ** 20;
+/** A slot that retains this much WAL counts as abandoned. A slot in use retains only one or two segments. */
+const abandonedSlotBytes = 4 * walSegmentBytes;
+/** The threshold for a member's slot is higher, because even a few minutes of downtime make the slot retain WAL. */
+const memberSlotBytes = 16 * walSegmentBytes;
+
+type Slot = PostgresFacts['slots'][number];
+type ExaminedServer = {
+  readonly member: string;
+  readonly postgres: PostgresFacts | null;
+  /** Returns the member that a slot is kept for. */
+  readonly ownerOf?: (slot: string) => string | null;
+  /** Returns advice for a slot that SQL alone cannot drop. */
+  readonly howToDrop?: (slot: string) => string | null;
+};
+
+/** The check reports each slot once, on the primary if possible, because a slot may be kept on the standbys too. */
+export const createSlotCheck = (
+  system: PostgresSystemName,
+  serversIn: (facts: DoctorFacts) => readonly ExaminedServer[],
+): DoctorCheck => ({
+  id: `${system}.slots`,
+  area: system,
+  what: 'no unused replication slot retains WAL',
+  why: 'WAL retained for an unused slot fills the disk; if it exceeds max_slot_wal_keep_size, the WAL is removed and the consumer must be synchronised from scratch.',
+  fix: 'Start the consumer of the slot, or drop the slot.',
+  source: 'postgresql.org/docs/current/view-pg-replication-slots.html (wal_status); max_slot_wal_keep_size',
+  find(facts) {
+    const reported = new Set<string>();
+    return serversIn(facts)
+      .toSorted((a, b) => rank(a) - rank(b))
+      .flatMap((server) => {
+        const slots = (server.postgres?.slots ?? []).filter(({ name }) => !reported.has(name));
+        for (const { name } of slots) reported.add(name);
+        return slots.flatMap((slot) => slotProblemsOf(slot, server, facts));
+      });
+  },
+});
+
+const rank = ({ postgres }: ExaminedServer): number => (postgres?.inRecovery === false ? 0 : 1);
+
+function slotProblemsOf(
+  slot: Slot,
+  { member, postgres, ownerOf, howToDrop }: ExaminedServer,
+  { stackState }: DoctorFacts,
+): readonly CheckProblem[] {
+  const how = 'select * from pg_replication_slots';
+  const { name, walStatus } = slot;
+  const owner = ownerOf?.(name) ?? null;
+  const drop =
+    howToDrop?.(name) ??
+    `If the slot is no longer needed, drop it on the leader:\nselect pg_drop_replication_slot('${name}')`;
+  const fix = owner === null ? drop : `Start ${owner}; reinitialise it if it does not stream.`;
+  if (walStatus === 'lost' || walStatus === 'unreserved') {
+    const text = `slot ${name} needs WAL that has been removed or is about to be`;
+    const resyncFix = owner === null ? `Its consumer must start over from a new snapshot. ${fix}` : fix;
+    return [{ level: 'bad', subject: member, text, how, fix: resyncFix }];
+  }
+  const others = (postgres?.slots ?? []).flatMap(({ active, heldBytes }) => (active ? [heldBytes ?? 0] : []));
+  const limit = postgres?.slotLimitBytes ?? null;
+  const defaultThreshold = owner === null ? abandonedSlotBytes : memberSlotBytes;
+  const threshold = Math.min(defaultThreshold, (limit ?? Number.POSITIVE_INFINITY) / 2);
+  const bytesHeld = slot.heldBytes ?? 0;
+  if (slot.active || bytesHeld <= Math.max(threshold, ...others)) return [];
+  const now = stackState?.snapshot.at ?? null;
+  const since = slot.since === null || now === null ? '' : ` for ${formatDuration(Math.max(0, now - slot.since))}`;
+  const consumer =
+    owner === null ? `slot ${name}, which has been unused${since}` : `${owner}, which has been disconnected${since}`;
+  const limitNote = limit === null ? 'it can grow until the disk is full' : `the limit is ${formatBytes(limit)}`;
+  const text = `${formatBytes(bytesHeld)} of WAL is retained for ${consumer}; ${limitNote}`;
+  return [{ level: 'warning', subject: member, text, how, fix }];
+}

@@ -1,0 +1,155 @@
+import { sanitizeLine } from '../../../base/format.ts';
+import type { StackState } from '../../../model/view.ts';
+import {
+  type DrillSupport,
+  expectNewLeader,
+  expectNoDowntime,
+  faultObservationMs,
+  holdForDuration,
+  holdUntilRecovered,
+  optionalNameToList,
+} from '../../kit/drills/drill-support.ts';
+import { makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
+import {
+  healingPredictionStep,
+  type PredictionInput,
+  predictDegradedNetworkDowntime,
+  predictionStep,
+  predictNoDowntime,
+  sumPredictionSteps,
+} from '../../kit/drills/prediction-steps.ts';
+import type { DowntimePrediction, Drill, DrillExpectation } from '../../kit/drills/types.ts';
+import { wouldCommitsWait } from '../rules.ts';
+import type { PostgresServerStatus } from '../types.ts';
+
+/** Without an automatic failover, a fault that stops writes is held this long, and the recovery from it is measured. */
+const outageHoldMs = 3_000;
+
+/**
+ * The drills exceed the tolerance, which is 0 without an automatic failover. Neither a freeze nor a partition is
+ * offered, because nothing would fence the old primary after a failover.
+ */
+export const postgresDrills: DrillSupport = {
+  roles: {
+    primary: {
+      membersIn: ({ postgres }) => optionalNameToList(postgres?.leader),
+      missingMessage: 'PostgreSQL has no primary: start it, or promote a standby',
+    },
+    standby: {
+      membersIn: ({ postgres }) =>
+        optionalNameToList(postgres?.members.find(({ state }) => state === 'streaming')?.name),
+      missingMessage: 'PostgreSQL has no streaming standby',
+    },
+  },
+  drills: [
+    {
+      id: 'postgres-primary-kill',
+      label: 'kill primary',
+      does: 'Kills the container of the PostgreSQL primary (SIGKILL).',
+      breaks: [{ fault: { kind: 'kill' }, target: 'postgres.primary' }],
+      expects: { postgres: expectNewLeader },
+      ...holdUntilRecovered,
+      beyondTolerance: true,
+    },
+    {
+      id: 'postgres-primary-stop',
+      label: 'stop primary',
+      does: 'Stops the container of the PostgreSQL primary gracefully.',
+      breaks: [{ fault: { kind: 'stop' }, target: 'postgres.primary' }],
+      expects: { postgres: expectNewLeader },
+      ...holdUntilRecovered,
+      beyondTolerance: true,
+    },
+    {
+      id: 'postgres-standby-kill',
+      label: 'kill standby',
+      does: 'Kills a PostgreSQL standby; writes continue unless commits wait for it.',
+      breaks: [{ fault: { kind: 'kill' }, target: 'postgres.standby' }],
+      expects: { postgres: expectNoDowntime },
+      ...holdForDuration(faultObservationMs),
+      beyondTolerance: true,
+    },
+  ],
+  blockers({ snapshot, report }) {
+    const unchecked = snapshot.postgres?.map(({ reading }) => reading.value?.manager?.unchecked).find(Boolean);
+    const text = `cannot tell whether ${report.postgres?.manager} would promote a standby: ${sanitizeLine(unchecked ?? '')}`;
+    return report.postgres?.hasAutomaticFailover === null ? [text] : [];
+  },
+  // /run/postgresql holds only the socket and its lock file.
+  mayHoldData: (path) => /postgres|pg|data/i.test(path) && !/^(?:\/var)?\/run\b/.test(path),
+  adapt,
+  predict,
+};
+
+const primaryStatusOf = ({ snapshot, report }: StackState): PostgresServerStatus | null =>
+  snapshot.postgres?.find(({ name }) => name === report.postgres?.leader)?.reading.value ?? null;
+
+function adapt(drill: Drill, state: StackState): Drill {
+  const [expected, cluster, primary] = [drill.expects.postgres, state.report.postgres, primaryStatusOf(state)];
+  if (expected === undefined || cluster === undefined || primary === null) return drill;
+  const expecting = (changes: Partial<DrillExpectation>): Drill => ({
+    ...drill,
+    expects: { ...drill.expects, postgres: { ...expected, ...changes } },
+  });
+  const isBuiltIn = postgresDrills.drills.some(({ id }) => id === drill.id);
+  const targets = drill.breaks.map(({ target }) => target);
+  const isDurable = primary.synchronousCommit !== 'off';
+  if (cluster.hasAutomaticFailover && (!isBuiltIn || targets.includes('postgres.primary'))) {
+    const isSynchronous = isDurable && primary.synchronousCommit !== 'local' && primary.synchronousStandbyNames !== '';
+    const adapted = expecting(isSynchronous ? {} : { loss: 'as-configured' });
+    const failover = `${cluster.manager} promotes a standby. The old primary must rejoin by itself when it starts, or both accept writes.`;
+    return isBuiltIn ? withEnding({ ...adapted, beyondTolerance: false }, failover) : adapted;
+  }
+  const loss = isDurable ? expected.loss : 'as-configured';
+  const standby = postgresDrills.roles.standby?.membersIn(state.report) ?? [];
+  if (!isBuiltIn || (targets.includes('postgres.standby') && !wouldCommitsWait(primary, cluster, standby)))
+    return expecting({ loss });
+  const adapted = {
+    ...expecting({ loss, change: 'same-leader', outage: 'until-healed' }),
+    hold: { ms: outageHoldMs },
+  };
+  return targets.includes('postgres.primary')
+    ? withEnding(adapted, 'There is no automatic failover, so its restart is measured.')
+    : adapted;
+}
+
+const withEnding = (drill: Drill, sentence: string): Drill =>
+  drill.does.endsWith(sentence) ? drill : { ...drill, does: `${drill.does} ${sentence}` };
+
+function predict(input: PredictionInput): DowntimePrediction {
+  const { faultedMembers, stackState } = input;
+  const [cluster, primary] = [stackState.report.postgres, primaryStatusOf(stackState)];
+  const own = faultedMembers.filter(({ system }) => system === 'postgres');
+  const lost = own.filter(({ fault }) => makesMemberUnavailable(fault));
+  const names = lost.map(({ name }) => name);
+  // A primary that is only partitioned from its standbys still serves its clients.
+  if (lost.some(({ name, fault }) => name === cluster?.leader && fault.kind !== 'partition')) {
+    const failover = stackState.snapshot.postgres
+      ?.filter(({ name }) => !names.includes(name))
+      .map(({ reading }) => reading.value?.manager?.failover)
+      .find(Boolean);
+    if (failover) return sumPredictionSteps(failover.steps);
+    const recovery = predictionStep(
+      0,
+      5_000,
+      'then PostgreSQL replays its WAL since the last checkpoint, assumed to take up to 5 s',
+    );
+    return sumPredictionSteps([
+      predictionStep(0, 0, 'there is no automatic failover'),
+      healingPredictionStep(input),
+      recovery,
+    ]);
+  }
+  if (cluster !== undefined && primary !== null && wouldCommitsWait(primary, cluster, names)) {
+    const reconnect = predictionStep(0, 5_000, 'then the standby reconnects within 5 s (wal_retrieve_retry_interval)');
+    return sumPredictionSteps([
+      predictionStep(0, 0, 'commits wait for the sync standby'),
+      healingPredictionStep(input),
+      reconnect,
+    ]);
+  }
+  return (
+    predictDegradedNetworkDowntime(own, 'responses') ??
+    predictNoDowntime('the primary stays, and no commit waits for a lost standby')
+  );
+}

@@ -1,0 +1,27 @@
+/**
+ * All that other systems may use of PostgreSQL. This file is loaded for the first frame, so everything that queries a
+ * server is behind a function that loads it.
+ */
+export { interpretPrimaryFact, primaryChanges, streamingChanges } from './changes.ts';
+export { findPostgresClientProblems } from './client-problems.ts';
+export type { PostgresFacts } from './doctor/facts.ts';
+export type { Login } from './inspection/logins.ts';
+export { postgresPrimariesIn, postgresServersIn, postgresSystemNames } from './servers.ts';
+export { parseSyncStandbyNames } from './sync-standby-names.ts';
+export type { ManagerStatus, PostgresManager, PostgresProbeResult } from './types.ts';
+
+export const loadPostgresClient = () => import('./client.ts');
+export const loadPostgresQueries = () => import('./query-once.ts');
+export const loadPostgresProbe = () => import('./probes/probe.ts');
+export const loadPostgresSessions = () => import('./clients/queries.ts');
+export const loadPostgresOperations = () => import('./actions/operations.ts');
+export const loadPostgresConsole = () => import('./console.ts');
+export const loadPostgresInspection = () => import('./inspection/inspection.ts');
+export const loadPostgresLogins = () => import('./inspection/logins.ts');
+export const loadPostgresClientProbe = () => import('./inspection/client-probe.ts');
+export const loadPostgresDoctor = () => import('./doctor/shared.ts');
+export const loadPostgresCrash = () => import('./drills/crash.ts');
+export const loadConnectionStrings = () => import('./connection-string.ts');
+export const loadLibpq = () => import('./libpq.ts');
+
+export { postgresUndoSteps, postgresWriteSupport } from './writes.ts';

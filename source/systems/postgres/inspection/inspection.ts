@@ -1,0 +1,219 @@
+import { plural } from '../../../base/format.ts';
+import type { Snapshot } from '../../../model/snapshot.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
+import {
+  type EntryPoint,
+  type FailoverObstacle,
+  type Gauge,
+  type InspectionContext,
+  type LogRules,
+  type ProbeOutcome,
+  probeFailed,
+  probeTimeoutMs,
+  type SystemFindings,
+  type SystemInspection,
+} from '../../kit/inspection.ts';
+import { withPostgresClient } from '../query-once.ts';
+import { type PostgresSystemName, postgresServersIn } from '../servers.ts';
+import { findCandidateObstacle } from './candidates.ts';
+import { type CatalogLogin, type LeaderFacts, readLeaderFacts } from './catalogs.ts';
+import { knownPostgresErrors, outcomeOfReadOnly, probeAsClient } from './client-probe.ts';
+import { findHbaRejection, type RemoteClient } from './hba.ts';
+import {
+  applicationLoginsTo,
+  distinctLogins,
+  formatLogin,
+  type Login,
+  maxLogins,
+  postgresPortsOf,
+  sourceAddressOf,
+} from './logins.ts';
+import { readPostgresSettings } from './settings.ts';
+
+/** PostgreSQL stops assigning transaction IDs shortly before this age (manual, "Preventing Transaction ID Wraparound"). */
+const maxTransactionIdAge = 2 ** 31 - 3_000_000;
+/** The default of vacuum_failsafe_age, at which PostgreSQL itself treats the age as an emergency. */
+const failsafeAge = 1_600_000_000;
+
+/** What differs between the systems of PostgreSQL servers. */
+type InspectedSystem = {
+  readonly system: PostgresSystemName;
+  /** The application names of the standbys, if they differ from those of other replication clients. */
+  readonly standbyNames?: (snapshot: Snapshot) => readonly string[];
+  /** Returns the healthy members that may be promoted in place of a primary. */
+  readonly candidates: (primary: string, context: InspectionContext) => readonly string[];
+};
+
+// PostgreSQL puts two spaces after a line's level.
+export const postgresLogRules = {
+  alsoProblems: /LOG: {2}(?:archive command failed|could not (?!receive data from client|send data to client))/,
+  noise: new RegExp(
+    [
+      // Errors and warnings about statements, unless the server itself is the cause.
+      '(?:ERROR|WARNING): {2}(?!could not (?:write|extend|read|open|fsync|access|start WAL)|out of (?:shared )?memory|requested WAL|replication slot|database .* (?:must be vacuumed|is not accepting)|invalid page)',
+      'FATAL: {2}(?:terminating connection|the database system is|connection to client lost)',
+      // pg_isready logs in as the user of the operating system unless it is given another.
+      'FATAL: {2}(?:role|database) "root" does not exist',
+      // Health checks, such as HAProxy's, reset their connections.
+      'could not accept SSL connection',
+      '^\\s',
+    ].join('|'),
+  ),
+  machinery: /\b(?:replication|WAL|primary server|archive command|No space left)\b|could not (?:write|extend|fsync)/i,
+} satisfies LogRules;
+
+export const createPostgresInspection = (inspected: InspectedSystem) =>
+  ({
+    async inspect(context) {
+      const { clustersOf, snapshot, members } = context;
+      const leaders = await Promise.all(
+        clustersOf(inspected.system).flatMap((cluster) => {
+          const leader = members.find(({ access }) => access.member.name === cluster.leader);
+          const names = cluster.members.map(({ name }) => name);
+          return leader === undefined || cluster.writable !== true
+            ? []
+            : inspectLeader(inspected, leader, names, context);
+        }),
+      );
+      const connections = postgresServersIn(snapshot, [inspected.system]).flatMap(
+        ({ name: member, reading: { status, value } }): Gauge[] =>
+          status !== 'ok' || value === null
+            ? []
+            : [{ member, name: 'connections', unit: 'count', used: value.connections, limit: value.maxConnections }],
+      );
+      return {
+        entryPoints: leaders.flatMap(({ entryPoints = [] }) => entryPoints),
+        gauges: [...connections, ...leaders.flatMap(({ gauges = [] }) => gauges)],
+        obstacles: leaders.flatMap(({ obstacles = [] }) => obstacles),
+      };
+    },
+    inventory(snapshot, leader) {
+      const { status, value } =
+        postgresServersIn(snapshot, [inspected.system]).find(({ name }) => name === leader)?.reading ?? {};
+      if (status !== 'ok' || value == null || value.inRecovery) return null;
+      return { instance: leader, names: (value.logicalSlots ?? []).map((name) => `the logical slot ${name}`) };
+    },
+    readSettings: readPostgresSettings,
+    knownErrors: knownPostgresErrors,
+    log: postgresLogRules,
+  }) satisfies SystemInspection;
+
+async function inspectLeader(
+  { system, standbyNames, candidates }: InspectedSystem,
+  { access, details }: ExaminedMember,
+  names: readonly string[],
+  context: InspectionContext,
+): Promise<SystemFindings> {
+  const { postgres } = access;
+  const member = access.member.name;
+  if (postgres === null) return {};
+  const { username, password } = postgres.credentials;
+  const own: Login = { role: username ?? 'postgres', database: postgres.database, password };
+  const { certificate: _, ...withoutCertificate } = postgres;
+  const connectAs = (login: Login) => {
+    const settings = login.role === own.role ? postgres : withoutCertificate;
+    return probeAsClient({ access, postgres: settings, login, wants: login.wants ?? 'writes', isPasswordInUse: true });
+  };
+  const entryPoint = (login: Omit<Login, 'password'>, probe: EntryPoint['probe']): EntryPoint => ({
+    ...{ member, name: 'direct', login: formatLogin(login), purpose: login.wants ?? 'writes' },
+    probe,
+  });
+  const applications = applicationLoginsTo(postgresPortsOf(context, names), context);
+  const configured = distinctLogins(applications);
+  const standbys = standbyNames?.(context.snapshot) ?? [];
+  const readFacts = () =>
+    withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured, standbys));
+  const facts = context.hasKnownProblem(system, member)
+    ? null
+    : await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
+  if (facts === null) return { entryPoints: [entryPoint(own, () => connectAs(own))] };
+
+  const isSameLogin = (a: Omit<RemoteClient, 'address'>) => (b: Omit<RemoteClient, 'address'>) =>
+    a.role === b.role && a.database === b.database;
+  // An application that is rejected may have no session left that shows its address.
+  const unconnected = applications.flatMap(({ role, database, application }) => {
+    const address = application && sourceAddressOf(application, details);
+    return address === null || facts.clients.some(isSameLogin({ role, database })) ? [] : { role, database, address };
+  });
+  const clients = [...facts.clients, ...unconnected];
+  const rejectionOf = (client: RemoteClient) => facts.hbaRules && findHbaRejection(facts.hbaRules, client);
+  /** Blocking some of a login's clients may be deliberate, so the entry point fails only if all are rejected. */
+  const checkAddresses = (login: Omit<Login, 'password'>): ProbeOutcome | null => {
+    const rejections = clients.filter(isSameLogin(login)).map(rejectionOf);
+    return rejections[0] == null || rejections.includes(null) ? null : probeFailed(rejections[0]);
+  };
+  const catalogLogins = facts.logins.map((login): CatalogLogin => {
+    const onlyReads = configured.find(isSameLogin(login))?.wants === 'reads';
+    return onlyReads ? { ...login, wants: 'reads', readOnlySource: null } : login;
+  });
+  const checkInCatalogs = (login: Omit<Login, 'password'>) => {
+    const known = catalogLogins.find((other) => formatLogin(other) === formatLogin(login));
+    return known && outcomeFromCatalogs(known);
+  };
+  const withPassword = configured.filter((login) => login.password !== null);
+  const others = catalogLogins.filter((login) => !withPassword.map(formatLogin).includes(formatLogin(login)));
+  const entryPoints = [
+    ...withPassword.map((login) =>
+      entryPoint(login, async () => {
+        const outcome = checkAddresses(login) ?? (await connectAs(login));
+        return outcome.result === 'not-probed' ? (checkInCatalogs(login) ?? outcome) : outcome;
+      }),
+    ),
+    ...others.map((login) =>
+      entryPoint(
+        login,
+        async () => checkAddresses(login) ?? outcomeFromCatalogs(login, formatLogin(login) === formatLogin(own)),
+      ),
+    ),
+  ];
+  if (entryPoints.length > maxLogins)
+    context.unchecked.add(`${plural(entryPoints.length - maxLogins, 'more login')} of ${member}: too many to probe`);
+  const obstacles = await inspectStandbys(
+    candidates(member, context),
+    clients.filter((client) => rejectionOf(client) === null),
+    context,
+  );
+  return { entryPoints: entryPoints.slice(0, maxLogins), gauges: leaderGauges(member, facts), obstacles };
+}
+
+async function inspectStandbys(
+  names: readonly string[],
+  clients: readonly RemoteClient[],
+  { members, checksCandidates, unchecked }: InspectionContext,
+): Promise<readonly FailoverObstacle[]> {
+  const candidates = members.filter(({ access }) => names.includes(access.member.name));
+  const found = await Promise.all(
+    (checksCandidates ? candidates : []).map(({ access }) =>
+      unchecked.attempt(
+        `whether ${access.member.name} could take over`,
+        () => findCandidateObstacle(access, clients),
+        probeTimeoutMs,
+      ),
+    ),
+  );
+  return found.filter((obstacle) => obstacle !== null);
+}
+
+/** Applies the checks that PostgreSQL makes at login (src/backend/utils/init/postinit.c and miscinit.c). */
+function outcomeFromCatalogs(login: CatalogLogin, hasLoggedIn = false): ProbeOutcome {
+  if (login.rejection !== null && !hasLoggedIn) return probeFailed(login.rejection);
+  const outcome = outcomeOfReadOnly(login.readOnlySource, login.database);
+  return hasLoggedIn ? outcome : { ...outcome, detail: outcome.detail ?? 'checked in the catalogs, without a login' };
+}
+
+function leaderGauges(member: string, facts: LeaderFacts): readonly Gauge[] {
+  const { transactionIdAge, retainedWalBytes, retainedWalLimitBytes, unarchivedWalBytes } = facts;
+  const alarm = {
+    from: failsafeAge,
+    consequence: 'rejects writes to prevent transaction ID wraparound',
+    fix: 'End old transactions, drop unused replication slots, then run: vacuumdb --all --freeze',
+  };
+  const gauges: readonly (Gauge | null)[] = [
+    { member, name: 'transaction IDs', unit: 'count', used: transactionIdAge, limit: maxTransactionIdAge, alarm },
+    { member, name: 'WAL retained by slots', unit: 'bytes', used: retainedWalBytes, limit: retainedWalLimitBytes },
+    unarchivedWalBytes === null
+      ? null
+      : { member, name: 'WAL waiting to be archived', unit: 'bytes', used: unarchivedWalBytes, limit: null },
+  ];
+  return gauges.filter((gauge) => gauge !== null);
+}

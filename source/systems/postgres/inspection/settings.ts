@@ -1,0 +1,20 @@
+import type { MemberAccess } from '../../../model/access.ts';
+import { type LeaderSettings, probeTimeoutMs } from '../../kit/inspection.ts';
+import { withPostgresClient } from '../query-once.ts';
+
+/** Text settings are left out, because they hold each member's own paths and addresses, and may hold secrets. */
+const settingsQuery = `select name, current_setting(name) as value from pg_settings
+  where vartype <> 'string' and context <> 'internal' and name <> 'port' and category !~ 'Standby|Recovery'`;
+
+/** Every role may read these columns. A subscription with disable_on_error is disabled if the new leader cannot apply it. */
+const subscriptionsQuery = `select 'the enabled subscription ' || subname || ' in ' || datname as name
+  from pg_subscription join pg_database on pg_database.oid = subdbid where subenabled order by 1`;
+
+/** @throws StackError */
+export const readPostgresSettings = (primary: MemberAccess): Promise<LeaderSettings> =>
+  withPostgresClient(primary, probeTimeoutMs, async (client) => {
+    const rows = await client.query<{ name: string; value: string }>(settingsQuery);
+    const subscriptions = await client.query<{ name: string }>(subscriptionsQuery);
+    const settings = Object.fromEntries(rows.map(({ name, value }) => [name, value]));
+    return { settings, names: subscriptions.map(({ name }) => name), shared: null };
+  });

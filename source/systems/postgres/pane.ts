@@ -1,0 +1,73 @@
+import { formatBytes, formatCount, formatLag, formatRate, roleDisplayName } from '../../base/format.ts';
+import type { MetricHistory } from '../../model/view.ts';
+import { applyFilter } from '../../text/filter.ts';
+import { span } from '../../text/spans.ts';
+import { type Column, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
+import { sanitizeText } from '../../text/text.ts';
+import {
+  countColumn,
+  formatNotWritable,
+  latencyColumn,
+  memberNameColumn,
+  memberTable,
+  type SystemPane,
+  sparklineColumn,
+} from '../kit/pane.ts';
+import { describeFailover } from './rows.ts';
+import type { PostgresRow } from './types.ts';
+
+export const postgresPane: SystemPane = {
+  title: 'PostgreSQL',
+  key: { label: 'postgres', help: 'Go to the pane of PostgreSQL without Patroni' },
+  typicalLines: 3,
+  weight: 1.26,
+  present: (report) => report.postgres !== undefined,
+  content(view, options) {
+    const { postgres } = view.report;
+    if (postgres === undefined)
+      return { level: 'ok', facts: [], sections: [], emptyMessage: 'no PostgreSQL in this stack' };
+    const searchText = (row: PostgresRow) =>
+      `${row.name} ${roleDisplayName(row.role)} ${row.state ?? ''} ${row.container}`;
+    const rows = applyFilter(options.filter, postgres.members, searchText);
+    const { leader, writable, unwrittenMs } = postgres;
+    return {
+      level: postgres.verdict,
+      facts: [
+        span(leader === null ? 'no primary' : `primary ${sanitizeText(leader)}`),
+        writable === false ? span(formatNotWritable(unwrittenMs), 'bad') : span(writable ? 'writable' : 'writable ?'),
+        span(sanitizeText(describeFailover(postgres))),
+      ],
+      sections: [memberTable('postgres', { columns: columnsFor(view.history, leader), rows }, view, options)],
+      emptyMessage: 'no member matches',
+    };
+  },
+};
+
+const columnsFor = (history: MetricHistory, primary: string | null): readonly Column<PostgresRow>[] => [
+  memberNameColumn((row) => row.name === primary && row.reading === 'ok'),
+  leftAlignedColumn('role', 'ROLE', 12, 90, { cell: (row) => roleDisplayName(row.role), sort: (row) => row.role }),
+  leftAlignedColumn('state', 'STATE', 13, 75, {
+    cell: ({ state }) => span(state ?? '–', state === 'not streaming' ? 'strong' : 'plain'),
+    sort: (row) => row.state,
+  }),
+  leftAlignedColumn('upstream', 'FROM', 10, 30, {
+    cell: (row) => sanitizeText(row.upstream ?? '–'),
+    sort: (row) => row.upstream,
+  }),
+  rightAlignedColumn('timeline', 'TL', 3, 45, {
+    cell: (row) => formatCount(row.timeline),
+    sort: (row) => row.timeline,
+  }),
+  rightAlignedColumn('size', 'SIZE', 5, 20, {
+    cell: (row) => formatBytes(row.sizeBytes),
+    sort: (row) => row.sizeBytes,
+  }),
+  countColumn('connections', 'CONN', 50),
+  rightAlignedColumn('lag', 'LAG', 5, 70, {
+    cell: (row) => (row.role === 'primary' ? span('–', 'faint') : formatLag(row.lagBytes)),
+    sort: (row) => row.lagBytes,
+  }),
+  sparklineColumn('TPS 5m', history, 'postgres-tps', 10),
+  rightAlignedColumn('tps', 'TPS', 5, 68, { cell: (row) => formatRate(row.tps), sort: (row) => row.tps }),
+  latencyColumn(),
+];

@@ -1,0 +1,92 @@
+import { pairRowsByName } from '../kit/changes.ts';
+import type { OpenProbe } from '../kit/connection.ts';
+import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import type { System } from '../system.ts';
+import { interpretPrimaryFact, primaryChanges, streamingChanges } from './changes.ts';
+import { splitPostgresClusters } from './clusters.ts';
+import { postgresDiscovery } from './discovery.ts';
+import type { PostgresFacts } from './doctor/facts.ts';
+import { postgresPane } from './pane.ts';
+import { assessPostgres } from './rules.ts';
+import type { PostgresManager, PostgresReport, PostgresRow, PostgresServerStatus } from './types.ts';
+import { postgresUndoSteps, postgresWriteSupport } from './writes.ts';
+
+const metrics: readonly RowMetric<PostgresRow>[] = [
+  rowMetric('tps', { key: 'postgres-tps', label: 'transactions', unit: 'per-second', minScale: 10 }),
+  rowMetric('connections', { key: 'postgres-connections', label: 'connections', unit: 'count', minScale: 10 }),
+  rowMetric('lagBytes', { key: 'postgres-lag', label: 'replay lag', unit: 'bytes', minScale: 64 * 1_024 }),
+  latencyMetric('postgres'),
+  rowMetric('sizeBytes', {
+    key: 'postgres-size',
+    label: 'database size',
+    unit: 'bytes',
+    minScale: MiB,
+    autoBaseline: true,
+  }),
+];
+
+type Postgres = {
+  probeResults: { postgres: PostgresServerStatus };
+  report: PostgresReport;
+  doctorFacts: { readonly member: string; readonly postgres: PostgresFacts };
+};
+
+declare module '../../base/system-types.ts' {
+  interface TypesBySystem {
+    readonly postgres: Postgres;
+  }
+}
+
+/** PostgreSQL without Patroni: a single server, streaming replication, or a cluster under one of these managers. */
+export function createPostgresSystem(
+  managers: readonly (() => Promise<{ readonly manager: PostgresManager }>)[],
+): System<Postgres> {
+  async function loadProbe(): Promise<OpenProbe<PostgresServerStatus>> {
+    const [{ openServerProbe }, loaded] = await Promise.all([
+      import('./probes/server.ts'),
+      Promise.all(managers.map((load) => load())),
+    ]);
+    return (access, timeoutMs) =>
+      openServerProbe(
+        access,
+        timeoutMs,
+        loaded.map(({ manager }) => manager),
+      );
+  }
+  return {
+    title: 'PostgreSQL',
+    discovery: {
+      ...postgresDiscovery,
+      start: {
+        schemes: ['postgres', 'postgresql'],
+        async load() {
+          const [{ findPostgresCluster }, openProbe] = await Promise.all([import('./start.ts'), loadProbe()]);
+          return (search) => findPostgresCluster(search, openProbe);
+        },
+      },
+    },
+    mayBeUnrelated: true,
+    clusters: splitPostgresClusters,
+    assess: assessPostgres,
+    canLose: ({ canLose }) => canLose,
+    leader: ({ leader }) => leader,
+    changes: (old, now) => [
+      ...primaryChanges('postgres', old, now),
+      ...pairRowsByName(old.members, now.members).flatMap(({ was, is }) =>
+        streamingChanges('postgres', was, is, now.leader),
+      ),
+    ],
+    interpretFact: interpretPrimaryFact,
+    status: async () => (await import('./status.ts')).postgresStatusTable,
+    metrics,
+    pane: postgresPane,
+    probes: { postgres: loadProbe },
+    clients: async () => (await import('./clients/queries.ts')).postgresClientQueries,
+    writes: postgresWriteSupport('postgres'),
+    operations: async () => (await import('./operations.ts')).postgresOperations,
+    inspection: async () => (await import('./inspection/standalone.ts')).postgresInspection,
+    doctor: async () => (await import('./doctor/doctor.ts')).postgresDoctor,
+    undo: postgresUndoSteps,
+    drills: async () => (await import('./drills/drills.ts')).postgresDrills,
+  };
+}

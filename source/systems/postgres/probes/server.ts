@@ -1,0 +1,95 @@
+import { posix } from 'node:path';
+import { StackError } from '../../../base/errors.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { Probe } from '../../kit/connection.ts';
+import { numberOrNull, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import { parseConnectionString } from '../connection-string.ts';
+import type { ManagerStatus, PostgresManager, PostgresProbeResult, PostgresServerStatus } from '../types.ts';
+import { openPostgresProbe } from './probe.ts';
+
+/**
+ * For PostgreSQL 12–18. Without pg_monitor the two settings may not be read, and the receiver shows only its pid. A
+ * primary's timeline is taken from its WAL file, because pg_control follows only at the next checkpoint.
+ */
+const topologyQuery = {
+  name: 'paws-top-topology',
+  text: `
+select (select system_identifier::text from pg_control_system()) as system_id, is_monitor,
+  case when is_standby then coalesce(nullif(receiver.received_tli, 0), (select timeline_id from pg_control_checkpoint()))
+    else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end as timeline,
+  pg_wal_lsn_diff(case when is_standby then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end, '0/0')::float8 as lsn,
+  case when is_standby then pg_is_wal_replay_paused() end as is_replay_paused,
+  receiver.pid is not null and (not is_monitor or receiver.status = 'streaming' and latest_end_lsn is not null) as is_streaming,
+  receiver.sender_host, receiver.sender_port, current_setting('cluster_name') as cluster_name,
+  case when is_standby and is_monitor then current_setting('primary_conninfo') end as conninfo,
+  case when is_monitor then current_setting('shared_preload_libraries') end as libraries
+from (select pg_is_in_recovery() as is_standby,
+    pg_has_role('pg_read_all_settings', 'usage') and pg_has_role('pg_read_all_stats', 'usage') as is_monitor) as server
+  left join pg_stat_wal_receiver as receiver on true`,
+};
+
+/** A manager's state changes rarely, and it is read on a connection of its own. */
+const managerIntervalMs = 2_000;
+
+/** Polls a server without Patroni, and the first of the managers that manages it. */
+export function openServerProbe(
+  access: MemberAccess,
+  timeoutMs: number,
+  managers: readonly PostgresManager[],
+): Probe<PostgresServerStatus> {
+  let row: UnknownRecord = {};
+  let managerProbe: ReturnType<PostgresManager['openProbe']> | null = null;
+  let last: { readonly status: ManagerStatus; readonly at: number } | null = null;
+  const probe = openPostgresProbe(access, timeoutMs, async (client) => {
+    row = recordOrEmpty((await client.query(topologyQuery))[0]);
+  });
+
+  async function readManager({ name, openProbe }: PostgresManager): Promise<ManagerStatus> {
+    if (last !== null && performance.now() - last.at < managerIntervalMs) return last.status;
+    managerProbe ??= openProbe(access, timeoutMs);
+    const own = await managerProbe.query().catch((error: unknown) => {
+      if (!(error instanceof StackError)) throw error;
+      return { failover: null, unchecked: error.message };
+    });
+    last = { status: { name, ...own }, at: performance.now() };
+    return last.status;
+  }
+
+  return {
+    async query() {
+      const status = await probe.query();
+      const libraries = stringOrEmpty(row.libraries)
+        .split(/[\s,"]+/)
+        .map((path) => posix.basename(path, '.so'));
+      const manager = managers.find(({ manages }) => manages({ libraries, operator: access.manager }));
+      return { ...status, ...parseTopology(row), ...(manager && { manager: await readManager(manager) }) };
+    },
+    close() {
+      probe.close();
+      managerProbe?.close();
+    },
+  };
+}
+
+function parseTopology(row: UnknownRecord): Omit<PostgresServerStatus, keyof PostgresProbeResult> {
+  return {
+    systemId: stringOrEmpty(row.system_id),
+    timeline: numberOrNull(row.timeline),
+    lsn: numberOrNull(row.lsn),
+    ...(typeof row.conninfo === 'string' && { upstream: row.conninfo === '' ? null : upstreamIn(row.conninfo, row) }),
+    isStreaming: row.is_streaming === true,
+    ...(row.is_replay_paused === true && { isReplayPaused: true }),
+    ...(row.is_monitor !== true && { lacksMonitorRole: true }),
+  };
+}
+
+/** Takes only the address and the name, because primary_conninfo may hold a password. */
+function upstreamIn(conninfo: string, row: UnknownRecord): NonNullable<PostgresServerStatus['upstream']> {
+  const { host, port, applicationName } = parseConnectionString(conninfo);
+  const connected = stringOrEmpty(row.sender_host);
+  return {
+    ...(/^[^/]/.test(connected) ? { host: connected, port: numberOrNull(row.sender_port) ?? port } : { host, port }),
+    // The defaults are from the manual, "Synchronous Replication".
+    applicationName: applicationName ?? (stringOrEmpty(row.cluster_name) || 'walreceiver'),
+  };
+}

@@ -1,0 +1,259 @@
+import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
+import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
+import { type Level, worstLevelOf } from '../../base/levels.ts';
+import { filterReadAtSameTime } from '../../base/reading.ts';
+import { majorityOf } from '../../base/tolerance.ts';
+import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
+import { addMemberAvailability, isKnownDown } from '../../model/presence.ts';
+import type { Reason } from '../../model/report.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import { joinHostPort } from '../find/ports.ts';
+import { findPostgresClientProblems, type ServerProblem } from './client-problems.ts';
+import { upstreamOf } from './clusters.ts';
+import { buildPostgresRow, isStreaming, type PostgresNode, streamOf } from './rows.ts';
+import { parseSyncStandbyNames } from './sync-standby-names.ts';
+import type { PostgresProbeResult, PostgresReport, PostgresServerStatus } from './types.ts';
+
+const lagWarningBytes = 16 * 2 ** 20;
+/** A commit can wait this long for a standby that is catching up. A longer wait means that writes are blocked. */
+const commitHangMs = 10_000;
+
+type Problem = ServerProblem & { readonly level: Level };
+
+/** Builds the report of one cluster and the reasons for its verdict; null if the stack has no such server. */
+export function assessPostgres(snapshot: Snapshot): { report: PostgresReport; reasons: readonly Reason[] } | null {
+  if (!snapshot.postgres?.length) return null;
+  const nodes = addMemberAvailability(snapshot.postgres, snapshot);
+  const primary = findPrimary(nodes);
+  const members = nodes.map((node) => buildPostgresRow(node, nodes, primary, snapshot.at));
+  const roleOf = (node: PostgresNode) => members[nodes.indexOf(node)]?.role?.replace('_', ' ') ?? null;
+  const toReason = (node: PostgresNode, { code, level, text, fix }: Problem): Reason => ({
+    ...createReason(
+      `postgres.${code}`,
+      level,
+      node.name,
+      sanitizeLine(`${nameWithRole(node.name, roleOf(node))} ${text}`),
+    ),
+    ...(fix === undefined ? {} : { mend: fix }),
+  });
+
+  const heartbeat = snapshot.heartbeat?.postgres;
+  const unacknowledged = describeUnacknowledgedWrites(heartbeat, snapshot.at);
+  const blocker = primary?.status
+    ? (findWriteBlocker(primary.status, nodes) ??
+      (unacknowledged && { ...unacknowledged, code: 'writes-unacknowledged' }))
+    : null;
+  const isServing = primary?.presence === 'current' && blocker?.level !== 'down';
+  // A server that does not answer may be the primary, and a standby may stream from one that is not monitored.
+  const mayHavePrimary = nodes.some((node) => {
+    const isRootOfCascade = node.reading.value?.inRecovery !== true || upstreamOf(node, nodes) === null;
+    return isRootOfCascade && (node.status === null ? !isKnownDown(node) : isStreaming(node, nodes));
+  });
+  const isPrimaryLost = primary === null && !mayHavePrimary;
+  const isSystemUnknown = !isPrimaryLost && nodes.every(({ status }) => status === null);
+
+  const standbys = nodes.filter(({ reading }) => reading.value?.inRecovery === true);
+  const managed = standbys.flatMap(({ reading }) => reading.value?.manager ?? []);
+  const hasAutomaticFailover =
+    managed.some(({ failover }) => failover !== null) ||
+    (managed.some(({ unchecked }) => unchecked !== undefined) ? null : false);
+  const canLose = isServing
+    ? failureTolerance(primary, nodes, (name) => hasFailoverObstacle(snapshot, 'postgres', name))
+    : 0;
+  const reasons = [
+    ...(isPrimaryLost ? [noPrimaryReason(nodes)] : []),
+    ...splitBrainReasons(nodes, snapshot.intervalMs),
+    ...(primary !== null && blocker ? [toReason(primary, blocker)] : []),
+    ...memberProblemReasons(nodes, {
+      system: 'postgres',
+      role: roleOf,
+      isSystemUnknown,
+      canLose: isServing && hasAutomaticFailover ? canLose : null,
+      override: (node) =>
+        node === primary && node.status === null
+          ? { level: 'unknown', ending: '; it is unknown whether it accepts writes' }
+          : null,
+    }),
+    ...nodes.flatMap((node, index) => {
+      if (node.presence !== 'current' || node.status === null) return [];
+      const slots = (node.status.slots ?? []).map(({ name }) => name);
+      const ofClients = findPostgresClientProblems(
+        node.status,
+        slots,
+        snapshot.clients,
+        'ALTER SYSTEM SET max_connections = …',
+      );
+      return [
+        ...(node.status.inRecovery && !isPrimaryLost
+          ? findStandbyProblems(node, nodes, members[index]?.lagBytes ?? 0)
+          : []),
+        ...ofClients.map((problem): Problem => ({ ...problem, level: 'degraded' })),
+        ...findUnchecked(node.status),
+      ].map((problem) => toReason(node, problem));
+    }),
+  ];
+  const report: PostgresReport = {
+    verdict: worstLevelOf(reasons),
+    leader: primary?.name ?? null,
+    writable: isPrimaryLost ? false : primary?.status ? blocker?.level !== 'down' && unacknowledged === null : null,
+    timeline: primary?.reading.value?.timeline ?? null,
+    manager: nodes.map(({ reading }) => reading.value?.manager?.name).find(Boolean) ?? null,
+    hasAutomaticFailover,
+    ...unwrittenMsField(heartbeat, snapshot.at),
+    canLose,
+    members,
+  };
+  return { report, reasons };
+}
+
+/** Returns the primary on the newest timeline. One that is silent still counts, unless it is known to be down. */
+const findPrimary = (nodes: readonly PostgresNode[]): PostgresNode | null =>
+  nodes
+    .filter((node) => node.reading.value?.inRecovery === false && !isKnownDown(node) && node.presence !== 'starting')
+    .toSorted((a, b) => (b.reading.value?.timeline ?? 0) - (a.reading.value?.timeline ?? 0))[0] ?? null;
+
+function noPrimaryReason(nodes: readonly PostgresNode[]): Reason {
+  const standbys = nodes.filter(({ status }) => status !== null);
+  if (standbys.length === 0) return createReason('postgres.all-down', 'down', null, 'no PostgreSQL server is running');
+  const manager = standbys
+    .map(({ status }) => status?.manager)
+    .find((own) => own?.failover && own.obstacle === undefined);
+  const isKnown = standbys.every(({ status }) => status?.manager?.unchecked === undefined);
+  const manually = `${isKnown ? ', and there is no automatic failover' : ''}: start the primary, or promote a standby, which may lose data`;
+  const next = manager === undefined ? manually : ` until ${manager.name} promotes a standby`;
+  return createReason('postgres.no-primary', 'down', null, `no server is primary, so writes fail${next}`);
+}
+
+function splitBrainReasons(nodes: readonly PostgresNode[], intervalMs: number): readonly Reason[] {
+  const accepting = nodes.filter(({ presence, status }) => presence === 'current' && status?.readOnly === false);
+  const primaries = filterReadAtSameTime(accepting, ({ reading }) => reading, intervalMs);
+  const [oldest, other] = primaries.toSorted((a, b) => (a.status?.timeline ?? 0) - (b.status?.timeline ?? 0));
+  if (oldest === undefined || other === undefined) return [];
+  const text = `split brain: ${formatList(primaries.map(({ name }) => name))} ${primaries.length > 2 ? 'all' : 'both'} accept writes; writes to one side will be lost`;
+  const how = oldest.status?.manager?.howToRejoin ?? 'pg_rewind, or a new pg_basebackup';
+  return [
+    {
+      ...createReason('postgres.split-brain', 'down', oldest.name, text),
+      mend: `Stop the former primary, save the writes that only it has, and make it a standby: ${how}`,
+    },
+  ];
+}
+
+/** Returns how many standbys a commit waits for (PostgreSQL manual, synchronous_standby_names). */
+const neededSyncStandbys = ({
+  synchronousStandbyNames,
+  synchronousCommit,
+  waitingForSync,
+}: PostgresProbeResult): number =>
+  waitingForSync === 0 && ['off', 'local'].includes(synchronousCommit)
+    ? 0
+    : parseSyncStandbyNames(synchronousStandbyNames).needed;
+
+/** Counts the streams that confirm commits, or would if another failed. */
+const countSyncCapable = ({ replication }: PostgresProbeResult): number =>
+  replication.filter(({ state, syncState }) => state === 'streaming' && syncState !== 'async').length;
+
+/** Whether the loss of these standbys would leave too few to confirm commits. */
+export function wouldCommitsWait(
+  primary: PostgresProbeResult,
+  { members }: PostgresReport,
+  lost: readonly string[],
+): boolean {
+  const needed = neededSyncStandbys(primary);
+  const confirming = members.filter(({ name, role }) => lost.includes(name) && role !== 'standby');
+  return needed > 0 && countSyncCapable(primary) - confirming.length < needed;
+}
+
+function findWriteBlocker(status: PostgresServerStatus, nodes: readonly PostgresNode[]): Problem | null {
+  if (status.readOnly)
+    return { code: 'read-only', level: 'down', text: 'is read-only (default_transaction_read_only)' };
+  const needed = neededSyncStandbys(status);
+  if (needed === 0 || status.lacksMonitorRole) return null;
+  // A frozen standby stays listed for another minute (wal_sender_timeout), but confirms nothing.
+  const frozen = nodes.filter((node) => node.presence === 'gone').map((node) => streamOf(node, nodes));
+  const confirming = countSyncCapable({
+    ...status,
+    replication: status.replication.filter((each) => !frozen.includes(each)),
+  });
+  const fix =
+    "Start the standby, or allow commits without it: ALTER SYSTEM SET synchronous_standby_names = ''; select pg_reload_conf()";
+  if (confirming < needed) {
+    const text = `has ${confirming} of the ${plural(needed, 'sync standby')} that it needs, so commits wait`;
+    return { code: 'sync-standby-missing', level: 'down', text, fix };
+  }
+  const waitedMs = status.held?.syncMs ?? 0;
+  if (waitedMs === 0) return null;
+  const text = `has ${plural(status.waitingForSync, 'commit')} waiting up to ${formatElapsed(waitedMs)} for a sync standby`;
+  return { code: 'sync-standby-stalled', level: waitedMs < commitHangMs ? 'degraded' : 'down', text, fix };
+}
+
+function findStandbyProblems(node: PostgresNode, nodes: readonly PostgresNode[], lagBytes: number): readonly Problem[] {
+  const { upstream, applyDelay, isReplayPaused, manager } = node.status ?? {};
+  const problem = (code: string, level: Level, text: string, fix?: string): Problem[] => [
+    { code, level, text, ...(fix && { fix }) },
+  ];
+  const source = upstreamOf(node, nodes)?.name ?? (upstream && joinHostPort(upstream.host, upstream.port));
+  if (isReplayPaused)
+    return problem('replay-paused', 'degraded', 'has paused its replay', 'Run: select pg_wal_replay_resume()');
+  if (upstream === null) {
+    // Only complete segments of 16 MB are archived, so that much lag is normal.
+    const isLagging = applyDelay === undefined && lagBytes > 2 * lagWarningBytes;
+    return isLagging
+      ? problem('replica-lagging', 'degraded', `has no primary_conninfo, and a replay lag of ${formatBytes(lagBytes)}`)
+      : problem('restricted-replica', 'ok', 'has no primary_conninfo, and can only replay archived WAL');
+  }
+  if (!isStreaming(node, nodes))
+    return problem(
+      'not-streaming',
+      'degraded',
+      `is not streaming${source ? ` from ${source}` : ''}; paws-top doctor looks for the cause`,
+    );
+  const hasPrimary = nodes.some(({ reading }) => reading.value?.inRecovery !== true);
+  return [
+    ...(hasPrimary
+      ? []
+      : problem(
+          'primary-not-monitored',
+          'ok',
+          `streams from ${source ?? 'a server'}, but the primary is not monitored`,
+        )),
+    ...(applyDelay === undefined
+      ? []
+      : problem('restricted-replica', 'ok', `is delayed by ${applyDelay} (recovery_min_apply_delay)`)),
+    ...(applyDelay === undefined && lagBytes > lagWarningBytes
+      ? problem('replica-lagging', 'degraded', `has a replay lag of ${formatBytes(lagBytes)}`)
+      : []),
+    ...(manager?.obstacle
+      ? problem('failover-obstacle', 'degraded', `cannot be promoted: ${manager.obstacle.text}`, manager.obstacle.fix)
+      : []),
+  ];
+}
+
+function findUnchecked({ lacksMonitorRole, manager, inRecovery }: PostgresServerStatus): readonly Problem[] {
+  const note = (text: string): Problem[] => [{ code: 'not-checked', level: 'ok', text }];
+  if (lacksMonitorRole)
+    return note("is not checked for waiting commits and locks, because paws-top's login lacks the role pg_monitor");
+  return inRecovery && manager?.unchecked
+    ? note(`is not checked for failover by ${manager.name}: ${manager.unchecked}`)
+    : [];
+}
+
+/** Without a manager that promotes a standby, the loss of the primary alone stops writes. */
+function failureTolerance(
+  primary: PostgresNode,
+  nodes: readonly PostgresNode[],
+  hasObstacle: (name: string) => boolean,
+): number {
+  const standbys = nodes.filter((node) => node !== primary);
+  const candidates = standbys.filter((node) => {
+    const { failover, obstacle } = node.status?.manager ?? {};
+    return node.presence === 'current' && failover != null && obstacle === undefined && isStreaming(node, nodes);
+  });
+  // The manager is unaware of the obstacles that an inspection finds, so it may promote a server that has one.
+  if (primary.status === null || candidates.length === 0 || candidates.some(({ name }) => hasObstacle(name))) return 0;
+  const voters = candidates[0]?.status?.manager?.failover?.voters ?? 0;
+  const voting = voters - standbys.filter(({ presence }) => presence !== 'current').length;
+  const needed = neededSyncStandbys(primary.status);
+  const spareSyncStandbys = needed === 0 ? candidates.length : countSyncCapable(primary.status) - needed;
+  return Math.max(0, Math.min(candidates.length, 1 + voting - majorityOf(voters), spareSyncStandbys));
+}

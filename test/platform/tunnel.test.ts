@@ -1,0 +1,152 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { Duplex, PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { StackError } from '../../source/base/errors.ts';
+import type { ContainerPlatform } from '../../source/platform/platform.ts';
+import { closeTunnels, ensureExecTunnel, portForwardCommand } from '../../source/platform/tunnel.ts';
+
+/** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
+function localExecEngine(): ContainerPlatform & { exits: Promise<unknown>[] } {
+  const exits: Promise<unknown>[] = [];
+  const exec = async (_: string, [program = '', ...args]: readonly string[]) => {
+    const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'ignore'] });
+    exits.push(once(child, 'exit'));
+    return Duplex.from({ writable: child.stdin, readable: child.stdout });
+  };
+  return { exits, exec } as unknown as ContainerPlatform & { exits: Promise<unknown>[] };
+}
+
+async function serverThat(answers: (data: Buffer) => string | null): Promise<number> {
+  const server = createServer((socket) => {
+    socket.on('error', () => {});
+    socket.on('data', (data: Buffer) => {
+      const answer = answers(data);
+      if (answer === null) socket.end('bye');
+      else socket.write(answer);
+    });
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  return (server.address() as { port: number }).port;
+}
+
+async function through(engine: ContainerPlatform, port: number) {
+  const socket = connect(await ensureExecTunnel(engine, 'c', port), '127.0.0.1');
+  onTestFinished(() => {
+    socket.destroy();
+    closeTunnels(engine);
+  });
+  await once(socket, 'connect');
+  return socket;
+}
+
+test('data is forwarded in both directions', async () => {
+  const engine = localExecEngine();
+  const socket = await through(engine, await serverThat((data) => `<${data}>`));
+  socket.write('PING');
+  expect(String((await once(socket, 'data'))[0])).toBe('<PING>');
+});
+
+test('when the server closes, the client connection and the process end', async () => {
+  const engine = localExecEngine();
+  const socket = await through(engine, await serverThat(() => null));
+  socket.write('QUIT');
+  expect(await text(socket)).toBe('bye');
+  await Promise.all(engine.exits);
+  expect(engine.exits).toHaveLength(1);
+});
+
+test('when the client closes, the process ends', async () => {
+  const engine = localExecEngine();
+  const socket = await through(engine, await serverThat((data) => String(data)));
+  socket.write('x');
+  await once(socket, 'data');
+  socket.destroy();
+  await Promise.all(engine.exits);
+  expect(engine.exits).toHaveLength(1);
+});
+
+test('the connection is closed if nothing listens on the target port', async () => {
+  const engine = localExecEngine();
+  const socket = await through(engine, 1);
+  socket.resume();
+  await once(socket, 'close');
+  await Promise.all(engine.exits);
+  expect(engine.exits).toHaveLength(1);
+});
+
+test('the connection is closed if the exec is rejected', async () => {
+  const engine = { exec: () => Promise.reject(new Error('paused')) } as unknown as ContainerPlatform;
+  const socket = await through(engine, 1);
+  socket.resume();
+  await once(socket, 'close');
+  expect(socket.bytesRead).toBe(0);
+});
+
+test('if the container is gone, its listener is closed and the next call creates a new one', async () => {
+  const gone = new StackError('rejected', 'no such container', { cause: { statusCode: 404 } });
+  const engine = { exec: () => Promise.reject(gone) } as unknown as ContainerPlatform;
+  const first = await ensureExecTunnel(engine, 'c', 1);
+  const socket = await through(engine, 1);
+  socket.resume();
+  await once(socket, 'close');
+  expect(await ensureExecTunnel(engine, 'c', 1)).not.toBe(first);
+});
+
+test('the local port is reused until the engine is closed, and then refuses connections', async () => {
+  const engine = localExecEngine();
+  const first = await ensureExecTunnel(engine, 'c', 6379);
+  expect(await ensureExecTunnel(engine, 'c', 6379)).toBe(first);
+  expect(await ensureExecTunnel(engine, 'd', 6379)).not.toBe(first);
+  closeTunnels(engine);
+  await expect(
+    (async () => {
+      while (true) {
+        const socket = connect(first, '127.0.0.1');
+        await once(socket, 'connect');
+        socket.destroy();
+      }
+    })(),
+  ).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+});
+
+test('without bash, the command falls back to socat or netcat', () => {
+  expect(portForwardCommand(6379).at(-1)).toMatch(
+    /socat - TCP:127\.0\.0\.1:6379[\s\S]*nc 127\.0\.0\.1 6379[\s\S]*busybox nc/,
+  );
+});
+
+test("an exec stream that opens too late for its client serves the next one, without the first one's data", async () => {
+  const pendingStream = Promise.withResolvers<Duplex>();
+  let execCalls = 0;
+  const engine = {
+    exec: () => (execCalls++ === 0 ? pendingStream.promise : new Promise(() => {})),
+  } as unknown as ContainerPlatform;
+  await once((await through(engine, 1)).end('first').resume(), 'close');
+  const next = await through(engine, 1);
+  next.write('second');
+  pendingStream.resolve(new PassThrough());
+  expect(String(await once(next, 'data'))).toBe('second');
+});
+
+test('an exec stream is closed if its client disconnected before it opened', async () => {
+  const pendingStream = Promise.withResolvers<Duplex>();
+  const execCalls = Promise.withResolvers<void>();
+  const exec = () => {
+    execCalls.resolve();
+    return pendingStream.promise;
+  };
+  const socket = await through({ exec } as unknown as ContainerPlatform, 1);
+  await execCalls.promise;
+  socket.destroy();
+  await once(socket, 'close');
+  const stream = new Duplex({ read() {}, write() {} });
+  const ended = once(stream, 'close');
+  // The listener notices the disconnect one event loop turn later.
+  setImmediate(() => setImmediate(() => pendingStream.resolve(stream)));
+  await ended;
+  expect(stream.destroyed).toBe(true);
+});

@@ -1,0 +1,177 @@
+import { expect, test } from 'vitest';
+import { loadDumpOperations } from '../../../source/actions/operable-systems.ts';
+import { applicableDrills, findDrill } from '../../../source/drills/choose.ts';
+import { emptyDrillFacts } from '../../../source/drills/facts.ts';
+import { planDrill } from '../../../source/drills/plan.ts';
+import type { Snapshot } from '../../../source/model/snapshot.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
+import { parseConnectionString } from '../../../source/systems/postgres/connection-string.ts';
+import type { ManagerStatus } from '../../../source/systems/postgres/types.ts';
+import { haproxyMember, pgbouncerMember } from '../../helpers/proxies.ts';
+import { healthySnapshot } from '../../helpers/snapshots.ts';
+import { primary, type Server, silent, snapshotOf, standby, stopped } from './servers.ts';
+
+const steps = [{ minMs: 4_000, maxMs: 8_000, text: 'it waits' }];
+const managed = (voters: number, more: Partial<ManagerStatus> = {}) => ({
+  manager: { name: 'boss', failover: { voters, steps }, ...more },
+});
+const obstacle = { text: 'its daemon is paused', fix: 'Resume it' };
+const sync = { synchronousStandbyNames: 'ANY 1 (*)' };
+const archiveOnly = { upstream: null, isStreaming: false };
+const [a, b] = [primary('a'), standby('b', 'a')];
+
+// The level, whether it is writable, and the codes of the reasons.
+test.each<[string, Server[], string]>([
+  ['a single server', [a], 'ok true'],
+  ['a cascade', [a, b, standby('c', 'b')], 'ok true'],
+  ['a stopped single server', [stopped(a)], 'down false all-down member-down'],
+  ['a silent primary', [silent(a), b], 'unknown null member-unresponsive'],
+  ['a stopped primary', [stopped(a), b], 'down false no-primary member-down'],
+  ['a cascade without its primary', [stopped(a), b, standby('c', 'b')], 'down false no-primary member-down'],
+  ['a standby that follows the archive', [a, standby('b', 'a', archiveOnly)], 'ok true restricted-replica'],
+  ['a detached standby', [a, standby('b', 'a', { ...archiveOnly, lsn: 0 })], 'degraded true replica-lagging'],
+  ['a primary that has never answered', [stopped({ name: 'a', status: null }), b], 'down false no-primary member-down'],
+  ['a standby that has never answered', [a, stopped({ name: 'b', status: null })], 'degraded true member-down'],
+  ['a broken stream', [a, standby('b', 'a', { isStreaming: false })], 'degraded true not-streaming'],
+  ['lag', [a, standby('b', 'a', { lsn: 0 })], 'degraded true replica-lagging'],
+  ['a deliberate delay', [a, standby('b', 'a', { lsn: 0, applyDelay: '1h' })], 'ok true restricted-replica'],
+  ['a paused replay', [a, standby('b', 'a', { isReplayPaused: true })], 'degraded true replay-paused'],
+  ['a standby of an outside server', [standby('b', 'far')], 'ok null primary-not-monitored'],
+  ['a standby of a dead outside server', [standby('b', 'far', { isStreaming: false })], 'down false no-primary'],
+  ['a read-only primary', [primary('a', { readOnly: true })], 'down false read-only'],
+  ['a stopped sync standby', [primary('a', sync), stopped(b)], 'down false sync-standby-missing member-down'],
+  ['a promoted standby beside its primary', [a, primary('b', { timeline: 2 })], 'down true split-brain'],
+  ['a login without pg_monitor', [primary('a', { ...sync, lacksMonitorRole: true })], 'ok true not-checked'],
+  ['a lost slot', [primary('a', { slots: [{ name: 'x', bytes: null, limitBytes: null }] })], 'degraded true slot-lost'],
+  [
+    'a standby that cannot take over',
+    [a, standby('b', 'a', managed(1, { obstacle }))],
+    'degraded true failover-obstacle',
+  ],
+])('%s', (_, servers, expected) => {
+  const { verdict, postgres, clusters } = assessSnapshot(snapshotOf(...servers));
+  const codes = verdict.reasons.map(({ code }) => code.replace('postgres.', ''));
+  expect([verdict.level, String(postgres?.writable), ...codes].join(' ')).toBe(expected);
+  expect(clusters).toBeUndefined();
+});
+
+test('unrelated servers are clusters of their own, even if their data comes from one image', () => {
+  const report = assessSnapshot(snapshotOf(a, b, primary('copy'), primary('other', { systemId: '8' })));
+  expect(report.verdict).toEqual({ level: 'ok', reasons: [] });
+  expect(report.clusters?.map(({ members }) => members.map(({ name }) => name))).toEqual([
+    ['a', 'b'],
+    ['copy'],
+    ['other'],
+  ]);
+});
+
+test.each<[string, Server[], number]>([
+  ['no manager', [a, b, standby('c', 'a')], 0],
+  ['one candidate', [a, standby('b', 'a', managed(1))], 1],
+  [
+    'two candidates that need each other for a majority',
+    [a, ...['b', 'c'].map((name) => standby(name, 'a', managed(2)))],
+    1,
+  ],
+  ['one of them down', [a, standby('b', 'a', managed(2)), stopped(standby('c', 'a', managed(2)))], 0],
+  ['three candidates', [a, ...['b', 'c', 'd'].map((name) => standby(name, 'a', managed(3)))], 2],
+  ['a candidate that commits wait for', [primary('a', sync), standby('b', 'a', managed(1))], 0],
+])('the tolerance with %s', (_, servers, canLose) => {
+  expect(assessSnapshot(snapshotOf(...servers)).postgres?.canLose).toBe(canLose);
+});
+
+const stateOf = (snapshot: Snapshot) => ({ snapshot, report: assessSnapshot(snapshot) });
+function plan(id: string, snapshot: Snapshot) {
+  const state = stateOf(snapshot);
+  return planDrill(findDrill(id, state), state, emptyDrillFacts);
+}
+
+test('without an automatic failover, the restart of the primary is measured, also through a pooler', () => {
+  const { drill, missing, predictions } = plan('postgres-primary-kill', {
+    ...snapshotOf(a, b),
+    pgbouncer: [pgbouncerMember()],
+  });
+  expect(missing).toEqual([]);
+  expect(drill.expects).toMatchObject({
+    postgres: { change: 'same-leader', outage: 'until-healed', loss: 'none' },
+    pgbouncer: { outage: 'until-healed' },
+  });
+  expect(predictions.postgres?.untilHealed).toBe(true);
+});
+
+test('with a manager, a failover is expected and predicted from its steps', () => {
+  const { drill, missing, predictions } = plan('postgres-primary-kill', snapshotOf(a, standby('b', 'a', managed(1))));
+  expect(missing).toEqual([]);
+  expect(drill).toMatchObject({
+    hold: 'recovered',
+    expects: { postgres: { change: 'new-leader', loss: 'as-configured' } },
+  });
+  expect(predictions.postgres).toMatchObject({ minMs: 4_000, boundMs: 8_000 });
+});
+
+test('a drill is refused while it is unknown whether the manager fails over', () => {
+  const unknown = standby('b', 'a', managed(1, { failover: null, unchecked: 'no privilege' }));
+  expect(plan('postgres-primary-kill', snapshotOf(a, unknown)).missingCodes).toEqual(['precondition.failover-blocked']);
+});
+
+test('the loss of a standby stops writes only if commits wait for it', () => {
+  const outageOf = (...servers: Server[]) =>
+    plan('postgres-standby-kill', snapshotOf(...servers)).drill.expects.postgres?.outage;
+  expect([outageOf(a, b), outageOf(primary('a', sync), b), outageOf(primary('a', sync), b, standby('c', 'a'))]).toEqual(
+    ['none', 'until-healed', 'none'],
+  );
+});
+
+test('unrelated databases, even broken ones, do not change the drills of the rest of the stack', () => {
+  const alone = healthySnapshot({ haproxy: [haproxyMember('patroni2')] });
+  const { postgres = [], containers } = snapshotOf(stopped(a), primary('other', { systemId: '8' }));
+  const beside = { ...alone, postgres, containers: [...alone.containers, ...containers] };
+  for (const { id } of applicableDrills(stateOf(alone))) {
+    const { tolerance: _, ...expected } = plan(id, alone);
+    expect(plan(id, beside)).toEqual({ ...expected, tolerance: expect.anything() });
+  }
+});
+
+test.each([
+  [String.raw`user=r password='it\'s host=evil' host=db1 port = 5433 application_name='b 1'`, 'db1', 5433, 'b 1'],
+  ['host=db1,db2 port=1,2', 'db1', 1, null],
+  ['host=/run/postgresql', 'localhost', 5432, null],
+  ['postgresql://r:p@ss@[::1]:5433/x?application_name=b', '::1', 5433, 'b'],
+  ['postgres://db1,db2/x', 'db1', 5432, null],
+])('the connection string %s', (text, host, port, applicationName) => {
+  expect(parseConnectionString(text)).toEqual({ host, port, applicationName });
+});
+
+test('a backup or restore uses the database that --cluster names, and else Patroni', async () => {
+  const [patroni, plain] = [healthySnapshot(), snapshotOf(a)];
+  const snapshot = {
+    ...patroni,
+    postgres: plain.postgres ?? [],
+    containers: [...patroni.containers, ...plain.containers],
+  };
+  const state = { snapshot, report: assessSnapshot(snapshot) };
+  const dumps = await Promise.all(['a', null].map((cluster) => loadDumpOperations(state, cluster)));
+  expect(dumps.map(({ system }) => system)).toEqual(['postgres', 'patroni']);
+});
+
+test.each<[string, Server[], boolean]>([
+  ['a stopped server that may be another database', [a, stopped({ name: 'users', status: null })], true],
+  ['a stopped standby that has answered before', [a, stopped(b)], false],
+])('a backup or restore beside %s may need --cluster', async (_, servers, isAmbiguous) => {
+  const snapshot = snapshotOf(...servers);
+  const state = { snapshot, report: assessSnapshot(snapshot) };
+  const { describeAmbiguity } = await loadDumpOperations(state);
+  expect(describeAmbiguity?.(state) !== null).toBe(isAmbiguous);
+});
+
+test.each([
+  ['/var/lib/postgresql/data', ['precondition.volatile-data']],
+  ['/', ['precondition.volatile-data']],
+  ['/var/run/postgresql', []],
+])('a primary that loses %s when it stops has these obstacles to a kill: %j', (path, codes) => {
+  const plain = snapshotOf(a);
+  const snapshot = { ...plain, containers: plain.containers.map((each) => ({ ...each, volatilePaths: [path] })) };
+  const state = { snapshot, report: assessSnapshot(snapshot) };
+  const drill = applicableDrills(state).find(({ id }) => id === 'postgres-primary-kill');
+  expect(drill && planDrill(drill, state, emptyDrillFacts).missingCodes).toEqual(codes);
+});
