@@ -1,0 +1,149 @@
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../kit/connection.ts';
+import { systemErrorCodeOf } from '../kit/failures.ts';
+import {
+  loadConnectionStrings,
+  loadPostgresClient,
+  type ManagerStatus,
+  type PostgresManager,
+} from '../postgres/index.ts';
+import { failoverSteps, parseSettings, type Settings } from './settings.ts';
+
+const { classifyPostgresError, openPostgresClient } = await loadPostgresClient();
+
+const { parseConnectionString } = await loadConnectionStrings();
+
+type Client = ReturnType<typeof openPostgresClient>;
+type Status = Omit<ManagerStatus, 'name'>;
+
+/** repmgr's manual recommends the database `repmgr`, but any will do. */
+const databasesQuery = `select datname as name from pg_database
+  where datallowconn and not datistemplate and has_database_privilege(oid, 'connect') order by datname <> 'repmgr', 1 limit 10`;
+
+const privilegesQuery = `select has_schema_privilege(space.oid, 'usage') and has_table_privilege(class.oid, 'select') as reads_nodes,
+    has_function_privilege('pg_read_file(text, bigint, bigint, boolean)', 'execute') and pg_has_role('pg_read_server_files', 'usage') as reads_files
+  from pg_namespace as space join pg_class as class on relnamespace = space.oid where nspname = 'repmgr' and relname = 'nodes'`;
+
+/** The functions read repmgrd's shared memory, where the node id is unset until it has started (repmgr.c). */
+const nodesQuery = {
+  name: 'paws-top-repmgr',
+  text: `select type, active, priority, conninfo, config_file, node_id = repmgr.get_local_node_id() as is_local,
+    repmgr.repmgrd_is_running() as is_running, repmgr.repmgrd_is_paused() as is_paused, repmgr.get_repmgrd_pid() as pid
+  from repmgr.nodes order by node_id`,
+};
+type NodeRow = {
+  readonly type: 'primary' | 'standby' | 'witness';
+  readonly active: boolean;
+  readonly priority: number;
+  readonly conninfo: string;
+  readonly config_file: string;
+  readonly is_local: boolean | null;
+  readonly is_running: boolean | null;
+  readonly is_paused: boolean | null;
+  readonly pid: number | null;
+};
+
+/** A failed read adds a line to the server's log, and repmgrd reloads its file only on a signal. */
+const settingsMaxAgeMs = 300_000;
+
+/** repmgr with its daemon, which needs the library preloaded. Without the daemon, a cluster is plain streaming replication. */
+export const manager: PostgresManager = {
+  name: 'repmgr',
+  manages: ({ libraries }) => libraries.includes('repmgr'),
+  openProbe(access, timeoutMs) {
+    const { member, endpoint, credentials } = access;
+    const subject = formatMemberWithAddress(`repmgr on ${member.name}`, endpoint);
+    let found: (Installation & { readonly probe: Probe<Status> }) | null = null;
+    let last: { readonly pid: number | null; readonly at: number; readonly settings: Settings | string } | null = null;
+    let nextSearchAt = 0;
+
+    const inDatabase = <T>(database: string, query: (client: Client) => Promise<T>): Probe<T> =>
+      createPersistentProbe({
+        ...{ subject, endpoint, timeoutMs, query },
+        open: (to) => openPostgresClient(to, { credentials, database }),
+        classifyError: (error) => classifyPostgresError(error, subject),
+      });
+
+    async function search(): Promise<Installation | null> {
+      const once = <T>(probe: Probe<T>): Promise<T> => probe.query().finally(() => probe.close());
+      const first = access.postgres?.database ?? 'postgres';
+      for (const { name } of await once(
+        inDatabase(first, (client) => client.query<{ name: string }>(databasesQuery)),
+      )) {
+        const [row] = await once(
+          inDatabase(name, (client) => client.query<Omit<Installation, 'database'>>(privilegesQuery)),
+        );
+        if (row !== undefined) return { ...row, database: name };
+      }
+      return null;
+    }
+
+    /** Returns the node's settings, or why they are unknown. */
+    async function settingsOf(client: Client, { config_file: path, pid }: NodeRow): Promise<Settings | string> {
+      if (!found?.reads_files) return `reading ${path} requires a superuser`;
+      if (last?.pid === pid && performance.now() - last.at < settingsMaxAgeMs) return last.settings;
+      const rows = await client
+        .query<{ text: string | null }>('select pg_read_file($1, 0, 262144, true) as text', [path])
+        .catch((error: unknown) => {
+          if (systemErrorCodeOf(error) !== insufficientPrivilege) throw error;
+          return [];
+        });
+      const text = rows[0]?.text;
+      last = {
+        pid,
+        at: performance.now(),
+        settings: text == null ? `PostgreSQL cannot read ${path}` : parseSettings(text),
+      };
+      return last.settings;
+    }
+
+    async function readStatus(client: Client): Promise<Status> {
+      const nodes = await client.query<NodeRow>(nodesQuery);
+      const local = nodes.find((node) => node.is_local);
+      return toStatus(nodes, local, local === undefined ? null : await settingsOf(client, local));
+    }
+
+    return {
+      async query() {
+        if (found === null && performance.now() >= nextSearchAt) {
+          const installation = await search();
+          nextSearchAt = performance.now() + searchIntervalMs;
+          found = installation && { ...installation, probe: inDatabase(installation.database, readStatus) };
+        }
+        if (found === null) return { failover: null, unchecked: 'no database with the extension repmgr was found' };
+        if (!found.reads_nodes)
+          return { failover: null, unchecked: 'the login lacks USAGE on the schema repmgr, or SELECT on repmgr.nodes' };
+        return found.probe.query();
+      },
+      close: () => found?.probe.close(),
+    };
+  },
+};
+
+type Installation = { readonly database: string; readonly reads_nodes: boolean; readonly reads_files: boolean };
+const searchIntervalMs = 10_000;
+const insufficientPrivilege = '42501';
+
+/** `local` is unknown if repmgrd has not run since PostgreSQL started. */
+function toStatus(nodes: readonly NodeRow[], local: NodeRow | undefined, settings: Settings | string | null): Status {
+  const servers = nodes.filter(({ type }) => type !== 'witness').map(({ conninfo }) => parseConnectionString(conninfo));
+  const known = {
+    howToRejoin: "repmgr node rejoin --force-rewind -d 'host=NEW_PRIMARY dbname=repmgr user=repmgr'",
+    servers: servers.map(({ host, port }) => ({ host, port })),
+  };
+  const blocked = (text: string, fix: string) => ({ obstacle: { text, fix } });
+  const stopped = blocked('repmgrd is not running', 'Start repmgrd on this server');
+  if (local === undefined || settings === null) return { ...known, failover: null, ...stopped };
+  // Both are deliberate (repmgr manual, "repmgrd configuration").
+  if (local.priority === 0 || (typeof settings !== 'string' && !settings.isAutomatic))
+    return { ...known, failover: null };
+  const voters = nodes.filter(({ type, active }) => active && type !== 'primary').length;
+  return {
+    ...known,
+    ...(typeof settings === 'string'
+      ? { failover: null, unchecked: settings }
+      : { failover: { voters, steps: failoverSteps(settings, local.conninfo) } }),
+    ...(!local.active && blocked('it is registered as inactive', 'Run: repmgr standby register --force')),
+    ...(local.is_paused && blocked('repmgrd is paused', 'Run: repmgr service unpause')),
+    ...(!local.is_running && stopped),
+  };
+}

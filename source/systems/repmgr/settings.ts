@@ -1,0 +1,47 @@
+import { plural } from '../../base/format.ts';
+import { formatSecondsRange, type PredictionStep, predictionStep } from '../kit/drills/prediction-steps.ts';
+
+/** The settings of repmgr.conf that govern a failover. Times are in ms. */
+export type Settings = {
+  readonly isAutomatic: boolean;
+  readonly monitorIntervalMs: number;
+  readonly reconnectAttempts: number;
+  readonly reconnectIntervalMs: number;
+};
+
+/** The syntax is that of postgresql.conf, and the defaults are from repmgr.conf.sample. Returns a reason if a setting may be elsewhere. */
+export function parseSettings(text: string): Settings | string {
+  const lines = [...text.matchAll(/^[ \t]*(\w+)[ \t]*=?[ \t]*'?([^'\s#]*)/gm)];
+  const values = new Map(lines.map(([, name = '', value = '']) => [name.toLowerCase(), value]));
+  if (!values.has('failover') && [...values.keys()].some((name) => name.startsWith('include')))
+    return 'its configuration includes other files, which paws-top does not read';
+  const number = (name: string, fallback: number): number =>
+    /^\d+$/.test(values.get(name) ?? '') ? Number(values.get(name)) : fallback;
+  return {
+    isAutomatic: values.get('failover') === 'automatic',
+    monitorIntervalMs: 1_000 * number('monitor_interval_secs', 2),
+    reconnectAttempts: number('reconnect_attempts', 6),
+    reconnectIntervalMs: 1_000 * number('reconnect_interval', 10),
+  };
+}
+
+/** repmgr adds this to every conninfo that has no connect_timeout (dbutils.c, _establish_db_connection). */
+const defaultConnectTimeoutS = 2;
+
+/**
+ * repmgrd checks the primary once per interval, then tries to reconnect, with a pause between two attempts
+ * (repmgrd.c, check_upstream_connection and try_reconnect). An attempt ends at once if the port is closed, and
+ * after connect_timeout if the host is gone.
+ */
+export function failoverSteps(settings: Settings, conninfo: string): readonly PredictionStep[] {
+  const { monitorIntervalMs, reconnectAttempts, reconnectIntervalMs } = settings;
+  const connectMs = 1_000 * Number(/\bconnect_timeout\s*=\s*'?(\d+)/.exec(conninfo)?.[1] ?? defaultConnectTimeoutS);
+  const pausesMs = Math.max(0, reconnectAttempts - 1) * reconnectIntervalMs;
+  const detectionMs = monitorIntervalMs + connectMs;
+  const attempts = `it tries to reconnect ${plural(reconnectAttempts, 'time')}, ${formatSecondsRange(reconnectIntervalMs)} apart and for up to ${formatSecondsRange(connectMs)} each`;
+  return [
+    predictionStep(0, detectionMs, `repmgrd notices the failure within ${formatSecondsRange(detectionMs)}`),
+    predictionStep(pausesMs, pausesMs + reconnectAttempts * connectMs, attempts),
+    predictionStep(0, 3_000, 'up to 3 s to elect and promote a standby'),
+  ];
+}

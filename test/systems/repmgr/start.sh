@@ -1,0 +1,34 @@
+# Starts one repmgr node. Like Bitnami's image, a node that restarts rejoins whichever other node is primary.
+set -e
+cd /var/lib/postgresql
+cat > repmgr.conf <<EOF
+node_id=${HOSTNAME#node}
+node_name=$HOSTNAME
+conninfo='host=$HOSTNAME user=repmgr dbname=repmgr connect_timeout=2'
+data_directory='/var/lib/postgresql/data'
+failover=automatic
+monitor_interval_secs=1
+reconnect_attempts=2
+reconnect_interval=1
+promote_command='repmgr standby promote -f $PWD/repmgr.conf'
+follow_command='repmgr standby follow -f $PWD/repmgr.conf --upstream-node-id=%n'
+pg_basebackup_options='--checkpoint=fast --no-sync'
+EOF
+run() { repmgr -f "$PWD/repmgr.conf" "$@"; }
+is_primary() { [ "$(psql -At "host=$1 user=repmgr connect_timeout=2" -c "select not pg_is_in_recovery() from repmgr.nodes limit 1")" = t ]; }
+
+if [ "$HOSTNAME" = node1 ] && [ ! -d data ]; then
+  initdb -N -A trust data
+  printf 'host all all all trust\nhost replication all all trust\n' >> data/pg_hba.conf
+  printf "listen_addresses='*'\nshared_preload_libraries=repmgr\nfsync=off\nwal_keep_size=64MB\n" >> data/postgresql.conf
+  pg_ctl -D data -w start
+  createuser -s repmgr && createdb -O repmgr repmgr
+  run primary register
+else
+  until for primary in node1 node2 node3 ''; do [ -n "$primary" ] && is_primary "$primary" && break; done; [ -n "$primary" ]; do sleep 1; done
+  rm -rf data
+  run -h "$primary" -U repmgr -d repmgr standby clone
+  pg_ctl -D data -w start
+  run standby register --force
+fi
+exec repmgrd -f "$PWD/repmgr.conf" --daemonize=false --no-pid-file
