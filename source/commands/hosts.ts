@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { StackError } from '../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { projectFileNames, startupEnvVarNames } from '../config/startup.ts';
 import {
   createEngineSearchContext,
@@ -10,7 +10,7 @@ import {
   splitEngineAddresses,
 } from '../platform/address.ts';
 import { selectedEngineEnvVar } from '../platform/state-dir.ts';
-import { type Flags } from './flags.ts';
+import { type Flags, selectingFileOf } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
 const singleHostCommands: readonly (string | null)[] = ['up', 'down', 'profile'];
@@ -27,6 +27,10 @@ export async function resolveEngineHosts(
   loadScreen: () => void = () => {},
 ): Promise<Flags> {
   const isLive = flags.from === undefined && !offlineCommands.includes(command);
+  if (isLive && flags.deadMan === undefined && (await mayUseKubernetes(flags))) {
+    const selected = await (await import('./kubernetes.ts')).selectKubernetes(flags, command, env);
+    if (selected !== null) return selected;
+  }
   await (await import('./stack/user-files.ts')).checkConfigOrLoadDotEnv(flags, command, env);
   if (flags.config !== undefined) env[selectedEngineEnvVar] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
@@ -51,6 +55,16 @@ export async function resolveEngineHosts(
     }
   }
   return { ...flags, host };
+}
+
+/** A cheap test that spares other users the Kubernetes code. A kubeconfig alone never counts: it may lead to production. */
+async function mayUseKubernetes(flags: Flags): Promise<boolean> {
+  if ((flags.kubeContext ?? flags.namespace ?? flags.kubeconfig) !== undefined) return true;
+  const path = selectingFileOf(flags);
+  if (path === undefined) return false;
+  // An unreadable file is reported by whoever needs it next.
+  const text = await (await import('../config/text-file.ts')).readText(path).catch(fallbackOnStackError(''));
+  return /^[^#\r\n]*\bkubernetes["']?\s*:/m.test(text);
 }
 
 /** Selects a cluster by the address of one of its servers, instead of an engine. @throws StackError `usage` */

@@ -1,5 +1,5 @@
 import { startAddressPrefix } from '../config/startup.ts';
-import { parseMembersFileAddress } from './address.ts';
+import { isKubernetesAddress, parseMembersFileAddress } from './address.ts';
 import { connectEngines } from './docker/connect.ts';
 import type { Platform } from './platform.ts';
 
@@ -7,6 +7,7 @@ type Options = { readonly host: string | null; readonly env: Readonly<Record<str
 
 /** Opens the platform at an address; null selects the default container engine. @throws StackError */
 export async function connectPlatform({ host, env }: Options): Promise<Platform> {
+  if (isKubernetesAddress(host)) return (await import('./kubernetes/kubernetes.ts')).connectKubernetes(host, env);
   const path = parseMembersFileAddress(host);
   if (path !== null) return (await import('./static/static.ts')).openMembersFile(path, env);
   if (host?.startsWith(startAddressPrefix)) return (await import('./static/static.ts')).openStartAddress(host, env);

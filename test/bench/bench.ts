@@ -14,6 +14,7 @@ const names = [
   'metrics',
   'sessions',
   'ssh',
+  'kubernetes',
   'soak',
 ];
 const args = process.argv.slice(2);

@@ -1,0 +1,62 @@
+import { resolve } from 'node:path';
+import { fallbackOnStackError, StackError } from '../base/errors.ts';
+import { warnOnce } from '../base/warnings.ts';
+import type { ProjectFile } from '../config/project-file.ts';
+import { startupEnvVarNames } from '../config/startup.ts';
+import { readText } from '../config/text-file.ts';
+import { logInInteractively } from '../platform/kubernetes/client/api.ts';
+import { addressOf, selectTarget } from '../platform/kubernetes/client/kubeconfig.ts';
+import { selectedEngineEnvVar } from '../platform/state-dir.ts';
+import { conflictingFlagsError, type Flags, selectingFileOf } from './flags.ts';
+
+async function readSelection(flags: Flags, env: NodeJS.ProcessEnv): Promise<ProjectFile['kubernetes']> {
+  const path = selectingFileOf(flags);
+  if (path === undefined) return undefined;
+  const { parseProjectFile } = await import('../config/project-file.ts');
+  return parseProjectFile(await readText(path), resolve(path), env).kubernetes;
+}
+
+/** Selects the namespace that the flags or the project file ask for; null if neither does. @throws StackError `usage` */
+export async function selectKubernetes(
+  flags: Flags,
+  command: string | null,
+  env: NodeJS.ProcessEnv,
+): Promise<Flags | null> {
+  const { kubeContext, namespace, kubeconfig } = flags;
+  // Each journal entry names its own platform, so an invalid file must not stop `heal`.
+  const file = await readSelection(flags, env).catch(command === 'heal' ? fallbackOnStackError(undefined) : undefined);
+  const hasFlag = (kubeContext ?? namespace ?? kubeconfig) !== undefined;
+  if (file === undefined && !hasFlag) return null;
+  const { project, composeFile, swarm, observe, install, config } = flags;
+  const others = {
+    project,
+    'compose-file': composeFile,
+    swarm,
+    observe,
+    install,
+    config: file === undefined && config,
+  };
+  const [conflict] = Object.entries(others).find(([, value]) => value) ?? [];
+  if (conflict !== undefined)
+    throw conflictingFlagsError(`cannot use --${conflict} with Kubernetes, where a stack is a --namespace`);
+  if (command === 'profile') throw new StackError('usage.unexpected-argument', 'there are no profiles on Kubernetes');
+  // The file's namespace belongs to the file's context.
+  const inherited =
+    kubeContext === undefined || kubeContext === (file?.context ?? kubeContext) ? file?.namespace : undefined;
+  const target = await selectTarget(
+    { context: kubeContext ?? file?.context, namespace: namespace ?? inherited, kubeconfig },
+    env,
+  ).catch((error: unknown) => {
+    if (command !== 'heal' || hasFlag || !(error instanceof StackError)) throw error;
+    warnOnce(`${error.message}; ignoring the project file's kubernetes setting and continuing to heal`);
+    return null;
+  });
+  if (target === null) return null;
+  // A plugin may prompt only now, before the screen takes the terminal. Its failure is reported by the first request.
+  if (process.stdin.isTTY && 'exec' in target.user.values)
+    await logInInteractively(target, env).catch(fallbackOnStackError(null));
+  const host = addressOf(target);
+  env[selectedEngineEnvVar] = host;
+  if (config !== undefined) env[startupEnvVarNames.hostsFile] = resolve(config);
+  return { ...flags, host, project: target.namespace, config: undefined };
+}

@@ -1,0 +1,282 @@
+/** Requests to the API server. It is a thin client, because @kubernetes/client-node alone would exceed the memory budget. */
+import {
+  type Agent,
+  type ClientRequest,
+  Agent as HttpAgent,
+  request as httpRequest,
+  type IncomingMessage,
+} from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from 'node:https';
+import { isIP } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { checkServerIdentity, createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import { findHttpProxy, isValidPercentEncoding } from '../../../base/http-proxy.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
+import { startCountdown } from '../../../base/wait.ts';
+import { type Credentials, loadCredentials, readPem, rejectedCredentialsError } from './credentials.ts';
+import { addressOf, type Env, invalidKubeconfigError, type Target, targetAt, textIn } from './kubeconfig.ts';
+
+export type Query = Readonly<Record<string, string | number | boolean | readonly string[]>>;
+export type Call = {
+  readonly path: string;
+  readonly method?: 'POST' | 'PATCH' | 'DELETE';
+  readonly query?: Query;
+  readonly body?: object;
+  readonly patchType?: 'merge-patch+json' | 'strategic-merge-patch+json' | 'apply-patch+yaml';
+  /** For `open`, it limits only the wait for the response's header. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+};
+
+export type Api = Awaited<ReturnType<typeof createApi>>;
+
+const defaultTimeoutMs = 10_000;
+/** While credentials are rejected, they are loaded again at most this often, because a plugin may be slow. */
+const minRenewalIntervalMs = 5_000;
+
+/** The HTTP status behind an error of this client; null if there was no response. */
+export const statusCodeOf = (error: unknown): number | null =>
+  (error instanceof StackError && (error as { statusCode?: number }).statusCode) || null;
+
+/** Creates a catch handler that returns null for these HTTP statuses. */
+export const nullIfStatus =
+  (...statuses: readonly number[]) =>
+  (error: unknown): null => {
+    if (statuses.includes(statusCodeOf(error) ?? 0)) return null;
+    throw error;
+  };
+
+/** Whether an error concerns the connection to the API server, and not one request. */
+export const isConnectionError = (error: unknown): boolean =>
+  error instanceof StackError && ['no-engine', 'not-permitted', 'usage'].includes(error.kind);
+
+/** Kept by address, so that a plugin that used the terminal at startup is not run again. */
+const credentialCache = new Map<string, CacheEntry>();
+type CacheEntry = { readonly loading: Promise<Credentials>; endedAt: number };
+
+function cacheCredentials(address: string, loading: Promise<Credentials>): Promise<Credentials> {
+  const entry: CacheEntry = { loading: loading.finally(() => (entry.endedAt = Date.now())), endedAt: 0 };
+  credentialCache.set(address, entry);
+  return entry.loading;
+}
+
+export async function logInInteractively(target: Target, env: Env): Promise<void> {
+  await cacheCredentials(addressOf(target), loadCredentials(target, env, true));
+}
+
+/** `onLost` receives every connection error, before the request that met it fails. */
+export async function createApi(target: Target, env: Env, onLost: (error: StackError) => void = () => {}) {
+  const { server, cluster } = target;
+  const address = addressOf(target);
+  const proxy = findProxy(target, env);
+  const agent = await createAgent(server, proxy);
+  const ca = await readPem(cluster, 'certificate-authority');
+  const name = textIn(cluster, 'tls-server-name') ?? server.hostname.replace(/^\[|\]$/g, '');
+  const verification = {
+    rejectUnauthorized: cluster.values['insecure-skip-tls-verify'] !== true,
+    servername: isIP(name) === 0 ? name : '',
+  };
+  // An IP address cannot be a `servername`, and behind a proxy Node.js would check for "localhost" in its place. The
+  // check is set on the agent, because a request with its own check does not reuse connections.
+  Object.assign((agent as HttpsAgent).options, {
+    checkServerIdentity: (_: string, peer: PeerCertificate) => checkServerIdentity(name, peer),
+  });
+  const contexts = new WeakMap<Credentials, SecureContext>();
+
+  /** Reads the kubeconfig again for a renewal, because a login in another terminal rewrites it. */
+  async function currentCredentials(rejected?: Credentials): Promise<Credentials> {
+    const cached = credentialCache.get(address);
+    if (cached !== undefined) {
+      const known = await cached.loading.catch(() => null); // the error is thrown below, or by the next attempt
+      if (credentialCache.get(address) !== cached) return currentCredentials();
+      const isUsable = known !== null && known !== rejected && Date.now() < known.renewAt;
+      if (isUsable || Math.abs(Date.now() - cached.endedAt) < minRenewalIntervalMs) return cached.loading;
+    }
+    const reread = targetAt(address, env).catch(fallbackOnStackError(target));
+    return cacheCredentials(
+      address,
+      reread.then((now) => loadCredentials(now, env, false)),
+    );
+  }
+
+  function optionsWith(credentials: Credentials): RequestOptions & { secureContext: SecureContext } {
+    const { cert, key, headers } = credentials;
+    const secureContext = contexts.get(credentials) ?? toSecureContext({ ca, cert, key }, target);
+    contexts.set(credentials, secureContext);
+    // The agent pools connections by `cert`, so a renewed certificate gets new ones.
+    return { agent, secureContext, cert, ...verification, headers: { ...headers, 'user-agent': 'paws-top' } };
+  }
+
+  function urlOf({ path, query = {} }: Call): URL {
+    const url = new URL(server.pathname.replace(/\/$/, '') + path, server);
+    for (const [name, value] of Object.entries(query))
+      for (const each of [value].flat()) url.searchParams.append(name, String(each));
+    return url;
+  }
+
+  const unreachableError = (cause: unknown): StackError => {
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const why = code === 'ECONNREFUSED' ? 'connection refused' : message || code;
+    const route = proxy === null ? server.host : `${server.host} through the proxy ${proxy.host}`;
+    const text = `cannot connect to the API server of ${target.context} at ${route}: ${why}`;
+    return new StackError('no-engine.kubernetes', sanitizeLine(text));
+  };
+
+  /** Runs one attempt, and a second one if the credentials were rejected and new ones exist. */
+  async function authenticated<T>(attempt: (options: RequestOptions) => Promise<T>): Promise<T> {
+    try {
+      let credentials = await currentCredentials();
+      for (let isRetry = false; ; isRetry = true) {
+        const result = await attempt(optionsWith(credentials)).then((value) => ({ value }), nullIfStatus(401));
+        if (result !== null) return result.value;
+        const renewed = isRetry ? credentials : await currentCredentials(credentials);
+        if (renewed === credentials) throw rejectedCredentialsError(target, credentials);
+        credentials = renewed;
+      }
+    } catch (error) {
+      if (error instanceof StackError && isConnectionError(error)) onLost(error);
+      throw error;
+    }
+  }
+
+  function send(call: Call, options: RequestOptions): Promise<IncomingMessage> {
+    const { method = 'GET', body, patchType = 'json', signal } = call;
+    const text = body === undefined ? '' : JSON.stringify(body);
+    const content =
+      text === '' ? {} : { 'content-type': `application/${patchType}`, 'content-length': Buffer.byteLength(text) };
+    const all = { ...options, method, headers: { ...options.headers, ...content }, ...(signal && { signal }) };
+    return new Promise((resolve, reject) => {
+      const outgoing = (server.protocol === 'https:' ? httpsRequest : httpRequest)(urlOf(call), all);
+      let isPending = true;
+      const settle = (outcome: () => void): void => {
+        stop();
+        signal?.removeEventListener('abort', cancel);
+        if (isPending) outcome();
+        isPending = false;
+      };
+      const fail = (error: StackError): void => {
+        settle(() => reject(error));
+        outgoing.destroy();
+      };
+      // A request that still waits for its proxy emits no error when it is aborted.
+      const cancel = (): void => fail(new StackError('closed', 'the request was cancelled'));
+      const stop = startApiTimeout(call, fail);
+      signal?.addEventListener('abort', cancel);
+      outgoing.once('response', (response) => settle(() => resolve(response)));
+      outgoing.once('close', () => settle(() => reject(unreachableError(new Error('connection closed')))));
+      outgoing.on('error', (error) => {
+        // The server may have closed an idle connection just now.
+        const canRepeat = outgoing.reusedSocket && method === 'GET';
+        settle(() => (canRepeat ? resolve(send(call, options)) : reject(unreachableError(error))));
+      });
+      if (signal?.aborted) cancel();
+      outgoing.end(text);
+    });
+  }
+
+  /** Resolves with a successful response, or with one that `accepts` takes. @throws StackError */
+  const open = (call: Call, accepts = (_: IncomingMessage): boolean => false): Promise<IncomingMessage> =>
+    authenticated(async (options) => {
+      const response = await send(call, options);
+      if ((response.statusCode ?? 0) < 300 || accepts(response)) return response;
+      throw await toApiError(response);
+    });
+
+  return {
+    target,
+    /** Returns the path of a collection or an object in the namespace. `group` is such as `apps/v1`. */
+    pathOf: (resource: string, group?: string): string =>
+      `${group === undefined ? '/api/v1' : `/apis/${group}`}/namespaces/${target.namespace}/${resource}`,
+    urlOf,
+    authenticated,
+    unreachableError,
+    open,
+    async json<T>(call: Call): Promise<T> {
+      const text = (await readBody(await open(call), call)).toString();
+      try {
+        if (/^\s*[{[]/.test(text)) return JSON.parse(text);
+      } catch {} // reported below
+      throw new StackError('garbage.not-json', `${server.host} did not answer like a Kubernetes API server`);
+    },
+    close: () => agent.destroy(),
+  };
+}
+
+/** Returns a function that stops the timer, and tells whether it was still running. */
+export function startApiTimeout(
+  { timeoutMs = defaultTimeoutMs, path }: Call,
+  onTimeout: (error: StackError) => void,
+): () => boolean {
+  let isRunning = true;
+  const stop = startCountdown(timeoutMs * timeoutMultiplier(), () => {
+    isRunning = false;
+    onTimeout(new StackError('timeout', `the API server did not answer within ${timeoutMs / 1_000} s (${path})`));
+  });
+  return () => {
+    stop();
+    return isRunning;
+  };
+}
+
+export async function readBody(response: IncomingMessage, call: Call): Promise<Buffer> {
+  const stop = startApiTimeout(call, (error) => response.destroy(error));
+  try {
+    return await buffer(response);
+  } catch (cause) {
+    throw cause instanceof StackError
+      ? cause
+      : new StackError('closed', 'the API server closed the connection', { cause });
+  } finally {
+    stop();
+  }
+}
+
+/** A failure's body is a Status object (Kubernetes API conventions, "Response Status Kind"), unless a proxy sent it. */
+export async function toApiError(response: IncomingMessage): Promise<StackError> {
+  const { statusCode = 0 } = response;
+  const text = (await readBody(response, { path: '' })).toString();
+  const quoted = /"message":\s*("(?:[^"\\]|\\["\\/bfnrt]|\\u[\da-f]{4})*")/i.exec(text.replace(/\p{Cc}/gu, ' '))?.[1];
+  const message = sanitizeLine(quoted === undefined ? `HTTP ${statusCode}` : JSON.parse(quoted));
+  return Object.assign(new StackError(statusCode === 403 ? 'rejected.forbidden' : 'rejected', message), { statusCode });
+}
+
+function toSecureContext(
+  pem: Readonly<Record<'ca' | 'cert' | 'key', string | undefined>>,
+  { user }: Target,
+): SecureContext {
+  try {
+    return createSecureContext(pem);
+  } catch (error) {
+    throw invalidKubeconfigError(
+      `cannot load the certificate and key of user "${user.name}": ${(error as Error).message}`,
+    );
+  }
+}
+
+/** Follows kubectl: `proxy-url` comes first. The variables may name a SOCKS proxy, and never apply to the loopback. */
+function findProxy({ server, cluster }: Target, env: Env): URL | null {
+  const name = `${server.protocol.slice(0, -1)}_proxy`;
+  const configured = textIn(cluster, 'proxy-url');
+  const value = configured ?? (env[name.toUpperCase()] || env[name])?.trim() ?? '';
+  // With a remote placeholder, `findHttpProxy` only decides whether the server is excluded.
+  const isExcluded = findHttpProxy(server, { ...env, [name]: 'proxy.invalid' }) === null;
+  if (configured === undefined && (value === '' || isExcluded)) return null;
+  const url = URL.parse(value.includes('://') ? value : `http://${value}`);
+  if (url && /^(https?|socks5h?):$/.test(url.protocol) && isValidPercentEncoding(url.href)) return url;
+  throw invalidKubeconfigError(`${configured ? 'proxy-url' : name.toUpperCase()} must be an http, https or socks5 URL`);
+}
+
+async function createAgent(server: URL, proxy: URL | null): Promise<Agent> {
+  const options = { keepAlive: true, noDelay: true };
+  if (proxy === null) return server.protocol === 'https:' ? new HttpsAgent(options) : new HttpAgent(options);
+  // Go's SOCKS client lets the proxy resolve names, which curl calls socks5h.
+  if (proxy.protocol.startsWith('socks5'))
+    return new (await import('socks-proxy-agent')).SocksProxyAgent(proxy.href.replace(/^\w+/, 'socks5h'), options);
+  const agent = new (await import('https-proxy-agent')).HttpsProxyAgent(proxy, options);
+  // The agent would pass on the proxy's refusal as if it were the API server's response.
+  return agent.on('proxyConnect', ({ statusCode }: IncomingMessage, request: ClientRequest) => {
+    if (statusCode !== 200) request.destroy(new Error(`the proxy answered HTTP ${statusCode}`));
+  });
+}

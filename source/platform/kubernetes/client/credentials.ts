@@ -1,0 +1,187 @@
+/** A kubeconfig user's credentials. Plugins follow kubernetes.io, "Authenticating", "client-go credential plugins". */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { resolve } from 'node:path';
+import { StackError } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import { pause } from '../../../base/wait.ts';
+import { readBytes } from '../../../config/text-file.ts';
+import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { type Env, type KubeconfigEntry, serverUrlOf, type Target, textIn } from './kubeconfig.ts';
+
+export type Credentials = {
+  readonly headers: Readonly<Record<string, string | string[]>>;
+  readonly token: string | undefined;
+  readonly cert: string | undefined;
+  readonly key: string | undefined;
+  /** When to load them again, in epoch ms. */
+  readonly renewAt: number;
+};
+
+/** The kubelet replaces a service account's token file long before the token expires. */
+const rereadAfterMs = 60_000;
+const pluginTimeoutMs = 30_000;
+/** A login in a browser takes time. */
+const interactiveTimeoutMs = 300_000;
+/** A browser that the plugin started may keep its pipes open after the plugin has exited. */
+const outputGraceMs = 250;
+
+/** Reads PEM text that is embedded as `NAME-data`, or else stored in the file `NAME`. */
+export async function readPem(entry: KubeconfigEntry, name: string): Promise<string | undefined> {
+  const data = textIn(entry, `${name}-data`);
+  return data === undefined ? readFileIn(entry, name) : Buffer.from(data, 'base64').toString();
+}
+
+async function readFileIn(entry: KubeconfigEntry, key: string): Promise<string | undefined> {
+  const path = textIn(entry, key);
+  return path === undefined ? undefined : (await readBytes(resolve(entry.folder, path))).toString().trim();
+}
+
+const childOf = ({ values }: Pick<KubeconfigEntry, 'values'>, key: string) => ({
+  values: isRecord(values[key]) ? values[key] : {},
+});
+
+/** With `isInteractive`, a plugin may use the terminal. @throws StackError */
+export async function loadCredentials(target: Target, env: Env, isInteractive: boolean): Promise<Credentials> {
+  const { user, server } = target;
+  // Like kubectl, send no credentials over plain HTTP.
+  const own = server.protocol === 'https:' ? user : { ...user, values: {} };
+  const fixed =
+    (await readFileIn(own, 'tokenFile')) ??
+    textIn(own, 'token') ??
+    textIn(childOf(childOf(own, 'auth-provider'), 'config'), 'id-token');
+  const [username, cert] = [textIn(own, 'username'), await readPem(own, 'client-certificate')];
+  const usesPlugin = (fixed ?? username ?? cert) === undefined && isRecord(own.values.exec);
+  const issued = usesPlugin ? await runPlugin(target, env, isInteractive) : { values: {} };
+  const token = (fixed ?? textIn(issued, 'token'))?.trim();
+  if (token !== undefined && /[^ -~]/.test(token))
+    throw credentialsError(`the token of user "${user.name}" is not one line of ASCII text`);
+  const expiresAt = Date.parse(textIn(issued, 'expirationTimestamp') ?? '') || Number.POSITIVE_INFINITY;
+  return {
+    headers: {
+      ...(username && {
+        authorization: `Basic ${Buffer.from(`${username}:${textIn(own, 'password') ?? ''}`).toString('base64')}`,
+      }),
+      ...(token && { authorization: `Bearer ${token}` }),
+      ...impersonationHeaders(user),
+    },
+    token,
+    cert: cert ?? textIn(issued, 'clientCertificateData'),
+    key: (await readPem(own, 'client-key')) ?? textIn(issued, 'clientKeyData'),
+    renewAt: usesPlugin ? expiresAt : Date.now() + rereadAfterMs,
+  };
+}
+
+const credentialsError = (message: string): StackError =>
+  new StackError('not-permitted.kubernetes-credentials', sanitizeLine(message));
+
+const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+
+/** See kubernetes.io, "User impersonation". */
+function impersonationHeaders(user: KubeconfigEntry): Credentials['headers'] {
+  const extras = Object.entries(childOf(user, 'as-user-extra').values);
+  const fields = {
+    user: textIn(user, 'as'),
+    uid: textIn(user, 'as-uid'),
+    group: user.values['as-groups'],
+    ...Object.fromEntries(
+      extras.map(([key, values]) => [`extra-${encodeURIComponent(key).replace(/[()]/g, escapeByte)}`, values]),
+    ),
+  };
+  const headers: Record<string, string[]> = {};
+  for (const [field, value] of Object.entries(fields)) {
+    const values = [value ?? []].flat().map(String);
+    if (/\p{Cc}/u.test(values.join()))
+      throw credentialsError(`the impersonate-${field} of user "${user.name}" is not one line of text`);
+    // Node.js writes headers as Latin-1, and the API server reads them as UTF-8.
+    if (values.length > 0) headers[`impersonate-${field}`] = values.map((each) => Buffer.from(each).toString('latin1'));
+  }
+  return headers;
+}
+
+const escapeByte = (character: string): string => `%${Buffer.from(character).toString('hex')}`;
+
+/** What a plugin with `provideClusterInfo` is told (client.authentication.k8s.io/v1, "Cluster"). */
+async function describeCluster({ cluster, server }: Target): Promise<object> {
+  const ca = await readPem(cluster, 'certificate-authority');
+  const extensions = listOf(cluster.values.extensions).filter(isRecord);
+  return {
+    server: serverUrlOf(server),
+    'tls-server-name': textIn(cluster, 'tls-server-name'),
+    'insecure-skip-tls-verify': cluster.values['insecure-skip-tls-verify'],
+    'certificate-authority-data': ca && Buffer.from(ca).toString('base64'),
+    'proxy-url': textIn(cluster, 'proxy-url'),
+    config: extensions.find(({ name }) => name === 'client.authentication.k8s.io/exec')?.extension,
+  };
+}
+
+/** Hides JWTs, and the values of `NAME=VALUE` settings whose name suggests a secret, because plugins quote them. */
+function redactPluginOutput(text: string, settings: readonly string[]): string {
+  const secrets = settings.flatMap((each) => /^[\w-]*(?:secret|token|password|key)=(.+)/is.exec(each)?.[1] ?? []);
+  return secrets.reduce((rest, secret) => rest.replaceAll(secret, '…'), text).replace(/\beyJ[\w-]+\.[\w.-]+/g, '…');
+}
+
+/** Returns the `status` of the plugin's ExecCredential. */
+async function runPlugin(target: Target, env: Env, isInteractive: boolean): Promise<Pick<KubeconfigEntry, 'values'>> {
+  const { user } = target;
+  const plugin = childOf(user, 'exec');
+  const { apiVersion, provideClusterInfo, interactiveMode } = plugin.values;
+  const command = textIn(plugin, 'command') ?? '';
+  if (command === '') throw credentialsError(`the credential plugin of user "${user.name}" has no command`);
+  const interactive = isInteractive && interactiveMode !== 'Never';
+  const cluster = provideClusterInfo === true ? await describeCluster(target) : undefined;
+  const args = listOf(plugin.values.args).map(String);
+  const variables = listOf(plugin.values.env)
+    .filter(isRecord)
+    .map(({ name, value }) => [name, String(value ?? '')]);
+  const info = JSON.stringify({ apiVersion, kind: 'ExecCredential', spec: { interactive, cluster } });
+  const subject = `the credential plugin ${command} of user "${user.name}"`;
+  const signal = AbortSignal.timeout(isInteractive ? interactiveTimeoutMs : pluginTimeoutMs);
+  const output = { stdout: '', stderr: '' };
+  let child: ChildProcess | undefined;
+  try {
+    child = spawn(command.includes('/') ? resolve(user.folder, command) : command, args, {
+      env: { ...env, ...Object.fromEntries(variables), KUBERNETES_EXEC_INFO: info },
+      stdio: [interactive ? 'inherit' : 'ignore', 'pipe', isInteractive ? 'inherit' : 'pipe'],
+    });
+    for (const name of ['stdout', 'stderr'] as const) {
+      child[name]?.setEncoding('utf8').on('data', (chunk: string) => {
+        output[name] = (output[name] + chunk).slice(-(2 ** 20));
+      });
+    }
+    const closed = new AbortController();
+    child.once('close', () => closed.abort());
+    await once(child, 'exit', { signal });
+    await pause(outputGraceMs, closed.signal);
+  } catch (error) {
+    child?.kill('SIGKILL');
+    if (signal.aborted) throw credentialsError(`${subject} did not finish; log in with kubectl first`);
+    const { code } = error as NodeJS.ErrnoException;
+    throw credentialsError(`cannot run ${subject} (${code}); ${textIn(plugin, 'installHint') ?? 'install it'}`);
+  } finally {
+    child?.stdout?.destroy();
+    child?.stderr?.destroy();
+  }
+  if (child.exitCode !== 0) {
+    const settings = [
+      ...variables.map((pair) => pair.join('=')),
+      ...args.map((arg, index) => (/^-[^=]+$/.test(arg) ? `${arg}=${args[index + 1] ?? ''}` : arg)),
+    ];
+    const lastLine = redactPluginOutput(output.stderr, settings).trim().split('\n').at(-1);
+    throw credentialsError(`${subject} failed: ${lastLine || child.signalCode || `exit code ${child.exitCode}`}`);
+  }
+  const issued = childOf({ values: parseYamlMapping(output.stdout) ?? {} }, 'status');
+  if ((textIn(issued, 'token') ?? textIn(issued, 'clientCertificateData')) !== undefined) return issued;
+  throw credentialsError(`${subject} printed neither a token nor a certificate`);
+}
+
+/** The error for HTTP 401. The API server gives no reason, but a JWT tells when it expired (RFC 7519, "exp"). */
+export function rejectedCredentialsError({ user, context }: Target, { token = '' }: Credentials): StackError {
+  const claims = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString();
+  const expiredAt = 1_000 * Number(/"exp":\s*(\d{1,11})\b/.exec(claims)?.[1]);
+  const problem =
+    expiredAt < Date.now()
+      ? `the token of user "${user.name}" expired at ${new Date(expiredAt).toISOString()}`
+      : `the credentials of user "${user.name}" were rejected, and may have expired`;
+  return credentialsError(`${problem}; log in to ${context} again`);
+}

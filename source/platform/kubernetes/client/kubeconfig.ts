@@ -1,0 +1,153 @@
+/** Reads kubeconfig files by kubectl's rules (kubernetes.io, "Organizing Cluster Access Using kubeconfig Files"). */
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { delimiter, dirname, join, resolve } from 'node:path';
+import { unescape as unescapePath } from 'node:querystring';
+import { StackError } from '../../../base/errors.ts';
+import { formatList, sanitizeLine } from '../../../base/format.ts';
+import { readText } from '../../../config/text-file.ts';
+import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { kubernetesAddressPrefix, readTextOrNull } from '../../address.ts';
+
+export type Env = Readonly<Record<string, string | undefined>>;
+
+/** A named cluster, user or context. Relative paths in it are relative to `folder`. */
+export type KubeconfigEntry = {
+  readonly name: string;
+  readonly folder: string;
+  readonly values: Readonly<Record<string, unknown>>;
+};
+
+export type Kubeconfig = Readonly<Record<Section, ReadonlyMap<string, KubeconfigEntry>>> & {
+  readonly currentContext: string | undefined;
+};
+type Section = 'cluster' | 'user' | 'context';
+
+export type Selection = {
+  readonly context?: string | undefined;
+  readonly namespace?: string | undefined;
+  readonly kubeconfig?: string | undefined;
+};
+
+/** One namespace of one cluster, and the user to act as. Holds secrets. */
+export type Target = {
+  readonly files: readonly string[];
+  readonly context: string;
+  readonly namespace: string;
+  readonly server: URL;
+  readonly cluster: KubeconfigEntry;
+  readonly user: KubeconfigEntry;
+};
+
+/** Files with hundreds of clusters and embedded certificates reach a few MiB. */
+const maxKubeconfigBytes = 16 * 2 ** 20;
+
+export const textIn = ({ values }: Pick<KubeconfigEntry, 'values'>, key: string): string | undefined =>
+  ['string', 'number'].includes(typeof values[key]) ? String(values[key]) || undefined : undefined;
+
+export const invalidKubeconfigError = (problem: string): StackError =>
+  new StackError('usage.invalid-kubeconfig', `invalid kubeconfig: ${sanitizeLine(problem)}`);
+
+/** Merges files. The first one that defines a name or the current context wins. */
+export async function readKubeconfig(files: readonly string[], env: Env): Promise<Kubeconfig> {
+  if (files.length === 0) return inClusterConfig(env);
+  const sections = { cluster: new Map(), user: new Map(), context: new Map() };
+  let currentContext: string | undefined;
+  for (const file of files) {
+    const text = await readText(file, maxKubeconfigBytes);
+    const tree = /^(?!---\s*$)[ \t]*[^#\s]/m.test(text) ? parseYamlMapping(text) : {};
+    if (tree === null) throw invalidKubeconfigError(`${file} is not a YAML mapping; check it with kubectl config view`);
+    currentContext ??= textIn({ values: tree }, 'current-context');
+    for (const [section, entries] of Object.entries<Map<string, KubeconfigEntry>>(sections)) {
+      const list = tree[`${section}s`] ?? [];
+      if (!Array.isArray(list)) throw invalidKubeconfigError(`"${section}s" in ${file} is not a list`);
+      for (const item of list.filter(isRecord)) {
+        const [name, values] = [textIn({ values: item }, 'name') ?? '', item[section]];
+        if (!entries.has(name))
+          entries.set(name, { name, folder: dirname(file), values: isRecord(values) ? values : {} });
+      }
+    }
+  }
+  return { ...sections, currentContext };
+}
+
+/** A pod's own service account (kubernetes.io, "Accessing the Kubernetes API from a Pod"). */
+function inClusterConfig({ KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' }: Env): Kubeconfig {
+  const folder = '/var/run/secrets/kubernetes.io/serviceaccount';
+  if (!host || !existsSync(join(folder, 'token')))
+    throw new StackError('usage.no-kubeconfig', 'no kubeconfig was found; set KUBECONFIG, or pass --kubeconfig FILE');
+  const name = 'in-cluster';
+  const only = (values: KubeconfigEntry['values']) => new Map([[name, { name, folder, values }]]);
+  const server = `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
+  return {
+    currentContext: name,
+    cluster: only({ server, 'certificate-authority': 'ca.crt' }),
+    user: only({ tokenFile: 'token' }),
+    context: only({ cluster: name, user: name, namespace: readTextOrNull(join(folder, 'namespace'))?.trim() }),
+  };
+}
+
+/** @throws StackError `usage` */
+export function selectTarget(selection: Selection, env: Env): Promise<Target> {
+  const listed = env.KUBECONFIG?.split(delimiter).filter(Boolean) ?? [];
+  const defaults = listed.length > 0 ? listed : [join(env.HOME || homedir(), '.kube', 'config')];
+  const files = selection.kubeconfig === undefined ? defaults.filter(existsSync) : [selection.kubeconfig];
+  return resolveTarget([...new Set(files.map((file) => resolve(file)))], selection, env);
+}
+
+async function resolveTarget(files: readonly string[], selection: Selection, env: Env): Promise<Target> {
+  const config = await readKubeconfig(files, env);
+  const name = selection.context ?? config.currentContext;
+  const context = name === undefined ? undefined : config.context.get(name);
+  if (context === undefined) {
+    const problem = name === undefined ? 'no Kubernetes context is current' : `unknown Kubernetes context "${name}"`;
+    const known = formatList([...config.context.keys()]) || 'none';
+    throw new StackError(
+      'usage.unknown-context',
+      sanitizeLine(`${problem}; pass --context NAME (available: ${known})`),
+    );
+  }
+  const referenced = (section: 'cluster' | 'user'): KubeconfigEntry => {
+    const wanted = textIn(context, section);
+    const entry = wanted === undefined ? { name: 'anonymous', folder: '', values: {} } : config[section].get(wanted);
+    if (entry !== undefined) return entry;
+    throw invalidKubeconfigError(`context "${context.name}" names the ${section} "${wanted}", which is not defined`);
+  };
+  const cluster = referenced('cluster');
+  const written = textIn(cluster, 'server') ?? '';
+  const server = URL.parse(written.includes('://') ? written : `https://${written}`);
+  if (server === null || !/^https?:$/.test(server.protocol) || server.username + server.password !== '')
+    throw invalidKubeconfigError(`context "${context.name}" has no server URL such as https://HOST:6443`);
+  const namespace = selection.namespace ?? textIn(context, 'namespace') ?? 'default';
+  if (!/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(namespace)) {
+    const message = `invalid namespace "${namespace}": expected at most 63 lowercase letters, digits and dashes`;
+    throw new StackError('usage.invalid-value', sanitizeLine(message));
+  }
+  return { files, context: context.name, namespace, server, cluster, user: referenced('user') };
+}
+
+export const serverUrlOf = ({ origin, pathname }: URL): string => origin + pathname.replace(/\/$/, '');
+
+/** The platform's address. It names the context and the files, so that a later `heal` does not follow `use-context`. */
+export function addressOf({ server, context, namespace, files }: Target): string {
+  // A file may be named after an AWS ARN, which contains the delimiter.
+  const escaped = files.map((file) => file.replaceAll('%', '%25').replaceAll(delimiter, encodeURIComponent));
+  const query = new URLSearchParams({ context, namespace, files: escaped.join(delimiter) });
+  return `${kubernetesAddressPrefix}${serverUrlOf(server)}?${query}`;
+}
+
+/** Reads the target of an address again. @throws StackError `usage` */
+export async function targetAt(address: string, env: Env): Promise<Target> {
+  const [server, query] = address.slice(kubernetesAddressPrefix.length).split('?');
+  const { files = '', ...selection } = Object.fromEntries(new URLSearchParams(query));
+  const target = await resolveTarget(
+    files
+      .split(delimiter)
+      .filter(Boolean)
+      .map((file) => unescapePath(file)),
+    selection,
+    env,
+  );
+  if (serverUrlOf(target.server) === server) return target;
+  throw invalidKubeconfigError(`context "${target.context}" no longer leads to ${server}`);
+}

@@ -1,0 +1,178 @@
+/** Runs programs in containers. The API has no way to pass variables or to choose the user, so a shell sets the former. */
+import { randomUUID } from 'node:crypto';
+import { openSync } from 'node:fs';
+import type { Duplex } from 'node:stream';
+import { ReadStream } from 'node:tty';
+import { StackError } from '../../base/errors.ts';
+import type { ContainerProcess } from '../container.ts';
+import type { CommandOutput, ExecOptions, TerminalCommand } from '../platform.ts';
+import { startApiTimeout } from './client/api.ts';
+import { type ExecRequest, openExec } from './client/channels.ts';
+import { type Namespace, requireInstance } from './namespace.ts';
+import type { Labels } from './objects.ts';
+import { execPermission } from './permissions.ts';
+import { stateOf } from './pods.ts';
+
+export type ExecTarget = Pick<ExecRequest, 'pod' | 'container'>;
+
+const maxOutputBytes = 2 ** 20;
+
+/** @throws StackError `rejected` if no command can run there, so that discovery goes on without it */
+export async function execTargetOf(namespace: Namespace, id: string): Promise<ExecTarget> {
+  const instance = requireInstance(namespace, id);
+  const { pod, spec, name } = instance;
+  if (stateOf(instance) !== 'running') throw new StackError('rejected', `${name} is not running`);
+  if (namespace.isNodeUnreachable(pod.spec.nodeName ?? ''))
+    throw new StackError('unreachable', `the node of ${name} does not answer`);
+  const missing = await namespace.permissions.describeMissing([execPermission]);
+  if (missing !== null) throw new StackError('rejected.forbidden', missing);
+  return { pod: pod.metadata.name, container: spec.name };
+}
+
+const startProcess = ({ api, throughKubelet }: Namespace, request: ExecRequest) =>
+  throughKubelet(request.pod, (signal) => openExec(api, request, signal));
+
+/** Runs a command to its end. `onOutput` receives all output so far. @throws StackError */
+export async function runCommand(
+  namespace: Namespace,
+  request: ExecTarget & Pick<ExecRequest, 'argv'>,
+  { input, onOutput }: { readonly input?: string; readonly onOutput?: (output: string) => void } = {},
+): Promise<CommandOutput> {
+  const result = { exitCode: -1, output: '' };
+  const onExit = (exitCode: number): void => {
+    result.exitCode = exitCode;
+  };
+  const { stream } = await startProcess(namespace, { ...request, hasStdin: input !== undefined, onExit });
+  const stop = startApiTimeout({ path: `${request.argv[0]} in ${request.pod}` }, (error) => stream.destroy(error));
+  if (input !== undefined) stream.write(input);
+  try {
+    for await (const text of stream.setEncoding('utf8')) {
+      result.output += text;
+      if (result.output.length > maxOutputBytes)
+        throw new StackError('rejected.file-too-large', `${request.argv[0]} printed more than 1 MiB`);
+      onOutput?.(result.output);
+    }
+    return result;
+  } finally {
+    stop();
+  }
+}
+
+/** One line of shell that exports variables. It travels on stdin, because arguments appear in `ps` and in the audit log. */
+function exportLine(env: Labels): string {
+  const quoted = (value: string): string => `'${value.replaceAll("'", `'\\''`).replaceAll('\n', `'"$newline"'`)}'`;
+  return `${Object.entries(env)
+    .map(([name, value]) => `export ${name}=${quoted(value)};`)
+    .join(' ')}\n`;
+}
+const withVariables = (script: string): readonly string[] => ['sh', '-c', `newline='\n'; ${script}; exec "$@"`];
+
+export async function execInContainer(
+  namespace: Namespace,
+  id: string,
+  argv: readonly string[],
+  options: ExecOptions = {},
+): Promise<Duplex> {
+  const { env = {}, onStderr = () => {}, onExit = () => {} } = options;
+  const command = [...withVariables('IFS= read -r line; eval "$line"'), 'sh', ...argv];
+  const { stream } = await startProcess(namespace, {
+    ...(await execTargetOf(namespace, id)),
+    argv: command,
+    hasStdin: true,
+    onStderr,
+    onExit,
+  });
+  stream.write(exportLine(env));
+  return stream;
+}
+
+/** Connects this process's terminal to a program in the container, and resolves with its exit code. */
+export async function runInTerminal(
+  namespace: Namespace,
+  id: string,
+  { argv, env }: TerminalCommand,
+  signal: AbortSignal,
+): Promise<number> {
+  const target = await execTargetOf(namespace, id);
+  // A terminal would echo the variables, so they pass through a file in the pod's memory, which a timer removes if all else fails.
+  const file = `/dev/shm/paws-top-${randomUUID()}`;
+  const store = [
+    'sh',
+    '-c',
+    `umask 077; IFS= read -r line; printf '%s\\n' "$line" >"$0" && { (sleep 20; rm -f "$0"; exit 0) </dev/null >/dev/null 2>&1 & }`,
+    file,
+  ];
+  const stored = await runCommand(
+    namespace,
+    { ...target, argv: store },
+    { input: exportLine({ TERM: 'xterm', ...env }) },
+  );
+  if (stored.exitCode !== 0 && Object.keys(env).length > 0)
+    throw new StackError(
+      'precondition.no-shell',
+      `cannot pass the login to ${target.pod}: it needs sh and a writable /dev/shm`,
+    );
+  const command = stored.exitCode === 0 ? [...withVariables('. "$0"; rm -f "$0"'), file, ...argv] : argv;
+  const ended = Promise.withResolvers<number>();
+  let exitCode = 0;
+  const onExit = (code: number): void => {
+    exitCode = code;
+  };
+  const { stream, resize } = await startProcess(namespace, {
+    ...target,
+    argv: command,
+    hasStdin: true,
+    hasTty: true,
+    onExit,
+  });
+  const { stdout } = process;
+  // A second stream, because the screen would receive no more keys if process.stdin were switched to flowing mode.
+  const input = new ReadStream(openSync('/dev/tty', 'r'));
+  const sendSize = (): void => resize(stdout.columns, stdout.rows);
+  const sendInput = (data: Buffer | string): void => void stream.write(data);
+  const abort = (): void => ended.resolve(0);
+  // A connection to a lost node is never closed, and Ctrl+C would go to it.
+  const onChange = (): void => {
+    if (namespace.isNodeUnreachable(namespace.pods.items.get(target.pod)?.spec.nodeName ?? ''))
+      ended.reject(new StackError('unreachable', 'its node does not answer'));
+  };
+  stream
+    .on('data', (data) => stdout.write(data))
+    .on('error', ended.reject)
+    .on('end', () => ended.resolve(exitCode));
+  namespace.notifications.on('change', onChange).on('lost', ended.reject);
+  signal.addEventListener('abort', abort);
+  if (signal.aborted) abort();
+  stdout.on('resize', sendSize);
+  sendSize();
+  input.setRawMode(true).on('data', sendInput).on('error', abort).on('end', abort);
+  try {
+    return await ended.promise;
+  } finally {
+    if (!input.destroyed) input.setRawMode(false).destroy();
+    stdout.off('resize', sendSize);
+    signal.removeEventListener('abort', abort);
+    namespace.notifications.off('change', onChange).off('lost', ended.reject);
+    stream.destroy();
+  }
+}
+
+/** Defines `cgroup_of PID`, which sets `cgroup`. It tells a container's processes from the others in a shared PID namespace. */
+export const cgroupFunction = `cgroup_of() { cgroup=; { while read -r line; do cgroup="$cgroup$line"; done <"/proc/$1/cgroup"; } 2>/dev/null; }`;
+
+const processListScript = `${cgroupFunction}
+cgroup_of $$; own=$cgroup
+for folder in /proc/[0-9]*; do
+  cgroup_of "\${folder#/proc/}"
+  [ "$cgroup" = "$own" ] && [ "$folder" != /proc/$$ ] && tr '\\0\\n' '  ' 2>/dev/null <"$folder/cmdline" && echo
+done`;
+
+export async function listProcesses(namespace: Namespace, id: string): Promise<readonly ContainerProcess[]> {
+  const { output, exitCode } = await runCommand(namespace, {
+    ...(await execTargetOf(namespace, id)),
+    argv: ['sh', '-c', processListScript],
+  });
+  const lines =
+    exitCode > 1 ? [] : output.split('\n').filter((line) => line.trim() !== '' && !line.includes('cgroup_of'));
+  return lines.map((line) => ({ owner: '', argv: line.trim().split(/\s+/) }));
+}

@@ -1,0 +1,179 @@
+/** Creates and removes the included stack from compose/kubernetes/. Only objects with its label are ever changed. */
+import { randomBytes } from 'node:crypto';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { parseAllDocuments } from 'yaml';
+import { StackError } from '../../base/errors.ts';
+import { plural } from '../../base/format.ts';
+import { waitUntil } from '../../base/wait.ts';
+import { shippedComposeDir } from '../docker/compose/shipped.ts';
+import type { DeployOptions, Orchestrator } from '../orchestrator.ts';
+import { type Api, nullIfStatus } from './client/api.ts';
+import type { Env } from './client/kubeconfig.ts';
+import { shippedImage } from './faults/helper-pods.ts';
+import { type Namespace, valuesOf } from './namespace.ts';
+import { isSelected, type KubernetesObject } from './objects.ts';
+import { helperLabel, shippedLabels } from './operators.ts';
+import { stateOf } from './pods.ts';
+import { podProblems } from './status/problems.ts';
+
+type Manifest = KubernetesObject & { readonly apiVersion: string; readonly kind: string };
+
+/** These roles are for people, so `up` does not apply them. */
+const rolesFile = 'rbac.yaml';
+const stub = (kind: string, name: string): Manifest => ({ apiVersion: 'v1', kind, metadata: { name, uid: '' } });
+const secret = stub('Secret', 'paws');
+const startTimeoutMs = 300_000;
+
+const isShipped = (object: KubernetesObject): boolean => isSelected(object, { matchLabels: shippedLabels });
+const isWorkload = ({ apiVersion }: Manifest): boolean => apiVersion === 'apps/v1';
+
+async function readManifests(env: Env): Promise<readonly Manifest[]> {
+  const folder = join(shippedComposeDir(), 'kubernetes');
+  const files = (await readdir(folder)).filter((name) => name.endsWith('.yaml') && name !== rolesFile);
+  const texts = await Promise.all(files.map((name) => readFile(join(folder, name), 'utf8')));
+  const withImage = (_: unknown, value: unknown): unknown => {
+    const name = /^paws-top\/(\w+)/.exec(String((value as { image?: unknown } | null)?.image))?.[1];
+    return name === undefined ? value : { ...(value as object), ...shippedImage(name, env) };
+  };
+  return texts.flatMap((text) =>
+    [...parseAllDocuments(text, { merge: true })].map((document) => document.toJS({ reviver: withImage })),
+  );
+}
+
+/** Lists the passwords that the manifests refer to. */
+const secretKeysIn = (value: unknown): readonly string[] =>
+  Object.entries(typeof value === 'object' && value !== null ? value : {}).flatMap(([field, inner]) =>
+    field === 'secretKeyRef' ? String(inner.key) : secretKeysIn(inner),
+  );
+
+const pathOf = (api: Api, { apiVersion, kind, metadata }: Manifest): string =>
+  api.pathOf(`${kind.toLowerCase()}s/${metadata.name}`, apiVersion === 'v1' ? undefined : apiVersion);
+
+const fetchObject = (api: Api, manifest: Manifest) =>
+  api.json<KubernetesObject>({ path: pathOf(api, manifest) }).catch(nullIfStatus(404));
+
+export async function deployStack(namespace: Namespace, { signal, onProgress }: DeployOptions): Promise<string> {
+  const { api, env } = namespace;
+  const { namespace: name } = api.target;
+  const manifests = await readManifests(env);
+  // A StatefulSet adopts claims by their name, and Patroni its Endpoints.
+  const adopted = [
+    ...manifests.flatMap(({ kind, metadata }) =>
+      kind === 'StatefulSet' ? [0, 1, 2].map((n) => stub('PersistentVolumeClaim', `data-${metadata.name}-${n}`)) : [],
+    ),
+    stub('Endpoint', 'paws-sync'),
+  ];
+  const all = [secret, ...manifests, ...adopted];
+  const existing = await Promise.all(all.map((manifest) => fetchObject(api, manifest)));
+  const foreign = all.find((_, index) => existing[index] != null && !isShipped(existing[index]));
+  if (foreign !== undefined) {
+    const message = `namespace ${name} already has a ${foreign.kind} "${foreign.metadata.name}" that is not paws-top's; choose another --namespace`;
+    throw new StackError('precondition.name-in-use', message);
+  }
+  // A user who may only change one namespace cannot create it.
+  await api
+    .json({ method: 'POST', path: '/api/v1/namespaces', body: { metadata: { name } } })
+    .catch(nullIfStatus(403, 409));
+  if (existing[0] === null) {
+    const stringData = Object.fromEntries(secretKeysIn(manifests).map((key) => [key, randomBytes(18).toString('hex')]));
+    await api.json({
+      method: 'POST',
+      path: api.pathOf('secrets'),
+      body: { metadata: { name: secret.metadata.name, labels: shippedLabels }, stringData },
+    });
+  }
+  for (const body of manifests.toSorted((a, b) => Number(isWorkload(a)) - Number(isWorkload(b)))) {
+    signal.throwIfAborted();
+    await api.json({
+      method: 'PATCH',
+      path: pathOf(api, body),
+      patchType: 'apply-patch+yaml',
+      query: { fieldManager: 'paws-top', force: true },
+      body,
+    });
+  }
+  await waitUntilStarted(namespace, manifests.filter(isWorkload).length, { signal, onProgress });
+  return `${plural(valuesOf(namespace.pods).filter(isShipped).length, 'pod')} in namespace ${name}`;
+}
+
+async function waitUntilStarted(
+  namespace: Namespace,
+  workloads: number,
+  { signal, onProgress }: DeployOptions,
+): Promise<void> {
+  let problem = '';
+  const haveStarted = (): boolean => {
+    const own = namespace.instances().filter(({ pod }) => isShipped(pod));
+    const lacksImage = own.find(({ status }) =>
+      /^(ErrImageNeverPull|ImagePullBackOff|InvalidImageName)$/.test(status?.state?.waiting?.reason ?? ''),
+    );
+    if (lacksImage !== undefined) {
+      const hint =
+        'load the images into the cluster, or push them and set PAWS_IMAGE_PREFIX (paws-top help kubernetes); then run up again';
+      throw new StackError(
+        'precondition.missing-image',
+        `node ${lacksImage.pod.spec.nodeName} cannot get the image ${lacksImage.spec.image}; ${hint}`,
+      );
+    }
+    const running = own.filter((instance) => stateOf(instance) === 'running');
+    problem = own.flatMap(({ pod }) => podProblems(pod))[0]?.text ?? '';
+    onProgress(`${running.length} of ${own.length} containers run${problem && `; ${problem}`}`);
+    return running.length === own.length && new Set(own.map(({ pod }) => pod.metadata.labels?.app)).size >= workloads;
+  };
+  const areStarted = await waitUntil(haveStarted, { intervalMs: 250, timeoutMs: startTimeoutMs, signal });
+  signal.throwIfAborted();
+  if (!areStarted)
+    throw new StackError(
+      'timeout.condition',
+      `the pods did not start within ${startTimeoutMs / 1_000} s: ${problem || 'see paws-top events'}`,
+    );
+}
+
+export async function removeStack(
+  namespace: Namespace,
+  { signal, volumes }: Parameters<Orchestrator['remove']>[0],
+): Promise<string> {
+  const { api, env } = namespace;
+  const removeAt = (path: string) => api.json({ method: 'DELETE', path }).then(() => true, nullIfStatus(404));
+  async function remove(manifests: readonly Manifest[]): Promise<number> {
+    const results = await Promise.all(
+      manifests.map(async (manifest) => {
+        const object = await fetchObject(api, manifest);
+        return object !== null && isShipped(object) && removeAt(pathOf(api, manifest));
+      }),
+    );
+    return results.filter(Boolean).length;
+  }
+  async function removeLabelled(resource: string, labelSelector: string): Promise<number> {
+    const { items } = await api.json<{ items: readonly KubernetesObject[] }>({
+      path: api.pathOf(resource),
+      query: { labelSelector },
+    });
+    await Promise.all(items.map(({ metadata }) => removeAt(api.pathOf(`${resource}/${metadata.name}`))));
+    return items.length;
+  }
+  const manifests = await readManifests(env);
+  let count = await remove(manifests.filter(isWorkload));
+  await removeLabelled('pods', helperLabel);
+  // Patroni needs its role and its Endpoints to shut down cleanly.
+  const areGone = await waitUntil(() => !valuesOf(namespace.pods).some(isShipped), {
+    intervalMs: 250,
+    timeoutMs: 120_000,
+    signal,
+  });
+  signal.throwIfAborted();
+  if (!areGone)
+    throw new StackError(
+      'timeout.condition',
+      'some pods are still terminating after 120 s; check their nodes, and run down again',
+    );
+  count += await remove(manifests.filter((manifest) => !isWorkload(manifest)));
+  if (!volumes) return `removed ${plural(count, 'object')}; kept the volumes and the passwords`;
+  const selector = Object.entries(shippedLabels)
+    .map((label) => label.join('='))
+    .join();
+  const claims = await removeLabelled('persistentvolumeclaims', selector);
+  count += (await removeLabelled('endpoints', selector)) + (await remove([secret]));
+  return `removed ${plural(count, 'object')} and ${plural(claims, 'volume claim')}`;
+}

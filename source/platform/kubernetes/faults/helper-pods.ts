@@ -1,0 +1,141 @@
+/** Short-lived pods for drills. Each ends by itself, so that none keeps running if paws-top dies. */
+import { randomBytes } from 'node:crypto';
+import { StackError } from '../../../base/errors.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import { nullIfStatus, statusCodeOf } from '../client/api.ts';
+import type { Env } from '../client/kubeconfig.ts';
+import type { Namespace } from '../namespace.ts';
+import type { ContainerStatus, Pod } from '../objects.ts';
+import { helperLabel } from '../operators.ts';
+import type { Instance } from '../pods.ts';
+import { helperPodPermissions } from './kinds.ts';
+
+export type Image = { readonly image: string; readonly imagePullPolicy: string };
+
+export const helperContainerName = 'helper';
+const startTimeoutMs = 60_000;
+
+export const createHelperName = (purpose: string): string => `paws-top-${purpose}-${randomBytes(4).toString('hex')}`;
+
+/** Without PAWS_IMAGE_PREFIX nothing is pulled, because `paws-top/NAME` on a public registry would not be ours. */
+export const shippedImage = (name: string, { PAWS_IMAGE_PREFIX: prefix }: Env): Image => ({
+  image: `${prefix?.replace(/\/$/, '') || 'paws-top'}/${name}:latest`,
+  imagePullPolicy: prefix ? 'IfNotPresent' : 'Never',
+});
+
+/** The image with bash and iptables. */
+export const toolsImage = (env: Env): Image =>
+  env.PAWS_HELPER_IMAGE
+    ? { image: env.PAWS_HELPER_IMAGE, imagePullPolicy: 'IfNotPresent' }
+    : shippedImage('nettools', env);
+
+/** A member's own image is already on its node. */
+export const imageOf = ({ spec: { image, imagePullPolicy } }: Instance): Image => ({
+  image,
+  imagePullPolicy: imagePullPolicy === 'Never' ? 'Never' : 'IfNotPresent',
+});
+
+/** Kubernetes expands `$(NAME)` in a command, and turns `$$` into `$`. */
+export const shellCommand = (script: string, ...args: readonly string[]): readonly string[] =>
+  ['sh', '-c', script, ...args].map((text) => text.split('$').join('$$'));
+
+export type HelperOptions = {
+  readonly name: string;
+  /** The helper runs on this member's node, with its pull secrets. */
+  readonly beside: Pod;
+  readonly image: Image;
+  readonly command: readonly string[];
+  readonly seconds: number;
+  /** Replaces the default, which meets the Pod Security level `restricted`. */
+  readonly securityContext?: object;
+  readonly spec?: object;
+};
+
+export function helperPod({ name, beside, image, command, seconds, securityContext, spec }: HelperOptions): object {
+  const restricted = {
+    ...{ runAsNonRoot: true, runAsUser: 65_534, allowPrivilegeEscalation: false },
+    ...{ capabilities: { drop: ['ALL'] }, seccompProfile: { type: 'RuntimeDefault' } },
+  };
+  // A ResourceQuota refuses pods without requests and limits.
+  const resources = { requests: { cpu: '10m', memory: '16Mi' }, limits: { cpu: '1', memory: '128Mi' } };
+  return {
+    // A service mesh's sidecar would keep the pod running.
+    metadata: {
+      name,
+      labels: { [helperLabel]: 'true', 'sidecar.istio.io/inject': 'false' },
+      annotations: { 'linkerd.io/inject': 'disabled' },
+    },
+    spec: {
+      ...{
+        nodeName: beside.spec.nodeName,
+        imagePullSecrets: beside.spec.imagePullSecrets,
+        tolerations: [{ operator: 'Exists' }],
+      },
+      ...{ restartPolicy: 'Never', activeDeadlineSeconds: Math.ceil(seconds), terminationGracePeriodSeconds: 1 },
+      ...{ automountServiceAccountToken: false, enableServiceLinks: false },
+      containers: [
+        { name: helperContainerName, ...image, command, resources, securityContext: securityContext ?? restricted },
+      ],
+      ...spec,
+    },
+  };
+}
+
+/** Turns the refusal of a dry run, which passes through Pod Security, quotas and webhooks, into a precondition. */
+export const refusalOf =
+  (what: string) =>
+  (error: unknown): never => {
+    if (!(error instanceof StackError) || statusCodeOf(error) === null) throw error;
+    const code = /PodSecurity/.test(error.message) ? 'precondition.pod-security' : 'precondition.refused';
+    throw new StackError(code, `${what}, which the cluster refuses: ${error.message}`);
+  };
+
+/** `purpose` is a clause such as `a drain needs a helper pod`. @throws StackError `precondition` */
+export async function checkHelperPod({ api, permissions }: Namespace, body: object, purpose: string): Promise<void> {
+  const missing = await permissions.describeMissing(helperPodPermissions);
+  if (missing !== null) throw new StackError('precondition.not-permitted', `${purpose}, but ${missing}`);
+  await api
+    .json({ method: 'POST', path: api.pathOf('pods'), query: { dryRun: 'All' }, body })
+    .catch(refusalOf(purpose));
+}
+
+/** Reads a pod from the API server, past the watch; null if it does not exist. */
+export const fetchPod = ({ api }: Namespace, name: string): Promise<Pod | null> =>
+  api.json<Pod>({ path: api.pathOf(`pods/${name}`) }).catch(nullIfStatus(404));
+
+/** Whether a helper's container runs. @throws StackError `rejected` if it never will */
+export function hasStarted(name: string, status: ContainerStatus | undefined): boolean {
+  const { running, waiting, terminated } = status?.state ?? {};
+  if (/Image/.test(waiting?.reason ?? '')) {
+    const hint = 'load the image, or set PAWS_HELPER_IMAGE to one with bash and iptables (paws-top help kubernetes)';
+    throw new StackError('rejected.helper-image', `${name} cannot start: ${waiting?.message}; ${hint}`);
+  }
+  if (terminated === undefined && !/Err/.test(waiting?.reason ?? '')) return running !== undefined;
+  const why = terminated?.message ?? waiting?.message ?? `exit code ${terminated?.exitCode}`;
+  throw new StackError('rejected.helper-failed', `${name} did not start: ${why}`);
+}
+
+export async function startHelperPod(namespace: Namespace, name: string, body: object): Promise<void> {
+  const { api } = namespace;
+  // Helpers that ended after paws-top had died remain as objects.
+  const query = { labelSelector: helperLabel, fieldSelector: 'status.phase!=Running,status.phase!=Pending' };
+  const ended = await api.json<{ items: readonly Pod[] }>({ path: api.pathOf('pods'), query });
+  await Promise.all(ended.items.map(({ metadata }) => removeHelperPod(namespace, metadata.name)));
+  await api.json({ method: 'POST', path: api.pathOf('pods'), body });
+  const isRunning = async (): Promise<true | null> => {
+    const { phase, message, containerStatuses } = (await fetchPod(namespace, name))?.status ?? {};
+    if (phase === 'Failed' && message !== undefined)
+      throw new StackError('rejected.helper-failed', `${name} did not start: ${message}`);
+    return hasStarted(name, containerStatuses?.[0]) || null;
+  };
+  await pollUntil(isRunning, { intervalMs: 200, timeoutMs: startTimeoutMs, what: `the pod ${name} runs` });
+}
+
+/** Deletes a helper and waits until it is gone. Returns whether it existed. */
+export async function removeHelperPod(namespace: Namespace, name: string): Promise<boolean> {
+  const { api } = namespace;
+  if ((await api.json({ method: 'DELETE', path: api.pathOf(`pods/${name}`) }).catch(nullIfStatus(404))) === null)
+    return false;
+  const isGone = async (): Promise<true | null> => (await fetchPod(namespace, name)) === null || null;
+  return pollUntil(isGone, { intervalMs: 200, timeoutMs: 30_000, what: `the pod ${name} is gone` });
+}

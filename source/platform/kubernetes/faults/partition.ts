@@ -1,0 +1,173 @@
+/**
+ * Partitions a pod with firewall rules, from an ephemeral container that removes them when its time is up. A
+ * NetworkPolicy would not do: it may not be enforced, and it leaves established connections alone.
+ */
+import { isIP } from 'node:net';
+import { StackError } from '../../../base/errors.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import type { OrchestratorFault, OrchestratorUndo, PreparedOrchestratorFault } from '../../orchestrator.ts';
+import { runCommand } from '../commands.ts';
+import { type Namespace, valuesOf } from '../namespace.ts';
+import { addressesOf, clusterAddressesOf, isSelectedByService, type Pod } from '../objects.ts';
+import type { Instance } from '../pods.ts';
+import { createHelperName, fetchPod, hasStarted, refusalOf, shellCommand, toolsImage } from './helper-pods.ts';
+
+const [installedFile, endFile] = ['/tmp/installed', '/tmp/undo'];
+const secondsNow = '$(date +%s)';
+
+/** Exits with 0 only if its rules are confirmed to be gone. One that starts late must leave a later drill's rules alone. */
+const timerScript = (seconds: number, removeScript: string): string => `end=$((${secondsNow} + ${seconds}))
+trap 'end=0' TERM
+while [ ! -e ${endFile} ] && [ ${secondsNow} -lt $end ]; do sleep 0.1; done
+[ -e ${installedFile} ] || exit 0
+${removeScript}`;
+
+function addContainer(
+  { api, env }: Namespace,
+  pod: Pod,
+  name: string,
+  command: readonly string[],
+  isDryRun = false,
+): Promise<unknown> {
+  const securityContext = {
+    runAsUser: 0,
+    runAsNonRoot: false,
+    capabilities: { drop: ['ALL'], add: ['NET_ADMIN', 'NET_RAW'] },
+  };
+  return api.json({
+    method: 'PATCH',
+    path: api.pathOf(`pods/${pod.metadata.name}/ephemeralcontainers`),
+    patchType: 'strategic-merge-patch+json',
+    query: isDryRun ? { dryRun: 'All' } : {},
+    body: {
+      metadata: { uid: pod.metadata.uid },
+      spec: { ephemeralContainers: [{ name, ...toolsImage(env), command, securityContext }] },
+    },
+  });
+}
+
+const statusIn = (pod: Pod | null, name: string) =>
+  pod?.status?.ephemeralContainerStatuses?.find((status) => status.name === name);
+
+/** Adds the Services of the peers, because a pod's own rules see a packet before its Service address is translated. */
+function withServiceAddresses(namespace: Namespace, peers: readonly string[]): readonly string[] {
+  const pods = valuesOf(namespace.pods).filter((pod) => addressesOf(pod).some((address) => peers.includes(address)));
+  const services = valuesOf(namespace.services).filter((service) =>
+    pods.some((pod) => isSelectedByService(pod, service)),
+  );
+  return [...peers, ...services.flatMap(clusterAddressesOf)];
+}
+
+/** Returns the API's Service address and its own, which is what a pod's rules see if eBPF replaces kube-proxy. */
+async function readApiAddresses(namespace: Namespace, pod: string, container: string): Promise<readonly string[]> {
+  type Versions = { readonly serverAddressByClientCIDRs?: readonly { readonly serverAddress: string }[] };
+  const [{ output }, versions] = await Promise.all([
+    runCommand(namespace, {
+      pod,
+      container,
+      argv: ['sh', '-c', 'echo "$KUBERNETES_SERVICE_HOST"; getent ahosts "$KUBERNETES_SERVICE_HOST"'],
+    }),
+    namespace.api.json<Versions>({ path: '/api' }),
+  ]);
+  const own = (versions.serverAddressByClientCIDRs ?? []).map(({ serverAddress }) =>
+    serverAddress.replace(/^\[|\]?:\d+$/g, ''),
+  );
+  const isAddress = (text: string): boolean => isIP(text) !== 0;
+  // Some providers set the variable to a host name.
+  const used = output.split(/\s+/).filter(isAddress);
+  if (used.length === 0)
+    throw new StackError(
+      'rejected.fault-ineffective',
+      `cannot find the address at which ${pod} reaches the API server`,
+    );
+  return [...new Set([...used, ...own.filter(isAddress)])];
+}
+
+export async function preparePartition(
+  namespace: Namespace,
+  { pod, name }: Instance,
+  fault: OrchestratorFault,
+): Promise<PreparedOrchestratorFault> {
+  if (fault.partition === undefined) throw new StackError('internal', 'a partition needs its rules');
+  const { peers, includesApi, installScript, removeScript } = fault.partition;
+  if (pod.spec.hostNetwork)
+    throw new StackError('precondition.no-own-network', `${name} uses its node's network, so it cannot be partitioned`);
+  const [podName, container] = [pod.metadata.name, createHelperName('partition')];
+  const command = shellCommand(timerScript(Math.ceil(fault.maxMs / 1_000), removeScript));
+  await addContainer(namespace, pod, container, command, true).catch(
+    refusalOf('a partition needs an ephemeral container with NET_ADMIN'),
+  );
+  return {
+    undo: { action: 'partition', pod: podName, uid: pod.metadata.uid, container, name },
+    async inject() {
+      await addContainer(namespace, pod, container, command);
+      const isRunning = async () =>
+        hasStarted(container, statusIn(await fetchPod(namespace, podName), container)) || null;
+      await pollUntil(isRunning, { intervalMs: 200, timeoutMs: 30_000, what: `${container} runs` });
+      const api = includesApi ? await readApiAddresses(namespace, podName, container) : [];
+      const addresses = [...withServiceAddresses(namespace, peers), ...api].filter(
+        (each) => !addressesOf(pod).includes(each),
+      );
+      let at = 0;
+      const onOutput = (output: string): void => {
+        if (at === 0 && /^at /m.test(output)) at = Date.now();
+      };
+      // Sending a datagram fails at once with EPERM if a rule drops it (sendto(2)).
+      const check = addresses.map(
+        (address) =>
+          `bash -c 'echo >/dev/udp/${address}/9' 2>&1 | grep -q 'not permitted' || { echo '${address} is still reachable'; exit 1; }`,
+      );
+      const argv = [
+        'sh',
+        '-c',
+        [`touch ${installedFile} || exit 1`, `{ ${installScript(addresses)}\n} || exit 1`, ...check].join('\n'),
+      ];
+      const { exitCode, output } = await runCommand(namespace, { pod: podName, container, argv }, { onOutput });
+      if (exitCode === 0) return { at, confirmed: Promise.resolve() };
+      throw new StackError(
+        'rejected.fault-ineffective',
+        `cannot partition ${name}: ${output.trim().split('\n').at(-1)}`,
+      );
+    },
+  };
+}
+
+export async function undoPartition(
+  namespace: Namespace,
+  { pod: podName = '', uid, container = '', name }: OrchestratorUndo,
+): Promise<string | null> {
+  const retry = `${container}-again`;
+  let wasRunning = false;
+  async function attempt(): Promise<true | null> {
+    const pod = await fetchPod(namespace, podName);
+    // The rules ended with the pod, or were never installed.
+    if (pod === null || pod.metadata.uid !== uid || pod.status?.phase !== 'Running') return true;
+    const first = pod.spec.ephemeralContainers?.find((each) => each.name === container);
+    const hasRetried = pod.spec.ephemeralContainers?.some((each) => each.name === retry) === true;
+    const current = hasRetried ? retry : container;
+    const { running, terminated } = statusIn(pod, current)?.state ?? {};
+    if (first === undefined || terminated?.exitCode === 0 || (!hasRetried && (running ?? terminated) === undefined))
+      return true;
+    if (terminated !== undefined && hasRetried)
+      throw new StackError(
+        'rejected.network-undo',
+        `cannot remove the network rules of ${name}; delete the pod ${podName}`,
+      );
+    wasRunning = true;
+    // An ephemeral container is never restarted, so one that was killed needs a successor.
+    if (terminated !== undefined) await addContainer(namespace, pod, retry, first.command ?? []);
+    else if (running !== undefined) {
+      // The container may end before the command does. The next attempt reads its exit code.
+      await runCommand(namespace, {
+        pod: podName,
+        container: current,
+        argv: ['touch', ...(hasRetried ? [installedFile] : []), endFile],
+      }).catch((cause: unknown) => {
+        throw cause instanceof StackError ? new StackError('closed', cause.message) : cause;
+      });
+    }
+    return null;
+  }
+  await pollUntil(attempt, { intervalMs: 300, timeoutMs: 30_000, what: `the network rules of ${name} are removed` });
+  return wasRunning ? `${name}: network rules removed` : null;
+}

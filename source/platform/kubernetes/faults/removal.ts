@@ -1,0 +1,147 @@
+/** Faults that remove pods, which their controller then replaces: deletion, eviction, and the drain of a node. */
+import { StackError } from '../../../base/errors.ts';
+import { waitUntil } from '../../../base/wait.ts';
+import type { OrchestratorFault, OrchestratorUndo, PreparedOrchestratorFault } from '../../orchestrator.ts';
+import { type Call, nullIfStatus } from '../client/api.ts';
+import { type Namespace, requireInstance, valuesOf } from '../namespace.ts';
+import { conditionOf, controllerOf, isSelected, type Pod } from '../objects.ts';
+import type { Instance } from '../pods.ts';
+import {
+  checkHelperPod,
+  createHelperName,
+  helperPod,
+  imageOf,
+  refusalOf,
+  removeHelperPod,
+  shellCommand,
+  startHelperPod,
+} from './helper-pods.ts';
+
+type Removal = 'delete' | 'evict';
+
+/** The UID keeps a late request from removing the pod's replacement. */
+function removalCall({ api }: Namespace, kind: Removal, { metadata: { name, uid } }: Pod, isDryRun: boolean): Call {
+  const options = { preconditions: { uid }, ...(isDryRun && { dryRun: ['All'] }) };
+  const path = api.pathOf(`pods/${name}`);
+  if (kind === 'delete') return { method: 'DELETE', path, body: options };
+  return {
+    method: 'POST',
+    path: `${path}/eviction`,
+    body: { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name }, deleteOptions: options },
+  };
+}
+
+async function checkRemoval(namespace: Namespace, kind: Removal, pod: Pod): Promise<void> {
+  const { name } = pod.metadata;
+  if (controllerOf(pod) === undefined)
+    throw new StackError(
+      'precondition.no-controller',
+      `the pod ${name} has no controller, so nothing would replace it`,
+    );
+  await namespace.api.json(removalCall(namespace, kind, pod, true)).catch(refusalOf(`this would ${kind} ${name}`));
+}
+
+async function waitUntilGone({ pods }: Namespace, { metadata: { name, uid }, spec }: Pod): Promise<void> {
+  const timeoutMs = ((spec.terminationGracePeriodSeconds ?? 30) + 30) * 1_000;
+  if (await waitUntil(() => pods.items.get(name)?.metadata.uid !== uid, { intervalMs: 100, timeoutMs })) return;
+  throw new StackError(
+    'rejected.fault-ineffective',
+    `the pod ${name} still exists after ${timeoutMs / 1_000} s; check its finalizers and its node`,
+  );
+}
+
+async function remove(namespace: Namespace, kind: Removal, pods: readonly Pod[]) {
+  const at = Date.now();
+  await Promise.all(pods.map((pod) => namespace.api.json(removalCall(namespace, kind, pod, false))));
+  return { at, confirmed: Promise.all(pods.map((pod) => waitUntilGone(namespace, pod))).then(() => {}) };
+}
+
+export async function prepareRemoval(
+  namespace: Namespace,
+  kind: Removal,
+  { pod }: Instance,
+): Promise<PreparedOrchestratorFault> {
+  await checkRemoval(namespace, kind, pod);
+  return { undo: null, inject: () => remove(namespace, kind, [pod]) };
+}
+
+export async function replacePod(namespace: Namespace, id: string): Promise<void> {
+  const { inject } = await prepareRemoval(namespace, 'delete', requireInstance(namespace, id));
+  await (await inject()).confirmed;
+}
+
+/** Each dry run passes alone, but together the evictions may exceed a budget. */
+function checkBudgets({ budgets }: Namespace, pods: readonly Pod[]): void {
+  for (const { metadata, spec, status } of valuesOf(budgets)) {
+    const { length } = pods.filter((pod) => spec.selector !== undefined && isSelected(pod, spec.selector));
+    const allowed = status?.disruptionsAllowed ?? 0;
+    if (length <= allowed) continue;
+    throw new StackError(
+      'precondition.refused',
+      `the disruption budget ${metadata.name} allows ${allowed} of the ${length} evictions that this drain needs`,
+    );
+  }
+}
+
+/**
+ * Evicts the members' pods from a node and keeps them off it. A cordon would outlast a dead paws-top, so a helper pod
+ * repels the namespace's pods instead: the scheduler honours the anti-affinity of running pods (kubernetes.io,
+ * "Assigning Pods to Nodes").
+ */
+export async function prepareDrain(
+  namespace: Namespace,
+  instance: Instance,
+  { maxMs, hostTargets = [] }: OrchestratorFault,
+): Promise<PreparedOrchestratorFault> {
+  const { nodeName = '' } = instance.pod.spec;
+  const pods = [...new Set([instance.pod, ...hostTargets.map((id) => requireInstance(namespace, id).pod)])];
+  checkBudgets(namespace, pods);
+  const [name, seconds] = [createHelperName('drain'), Math.ceil(maxMs / 1_000)];
+  const term = { labelSelector: {}, topologyKey: 'kubernetes.io/hostname' };
+  const body = helperPod({
+    ...{ name, beside: instance.pod, image: imageOf(instance), seconds: seconds + 5 },
+    command: shellCommand(`trap exit TERM; sleep ${seconds} & wait`),
+    spec: { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } },
+  });
+  await Promise.all([
+    checkHelperPod(namespace, body, 'a drain needs a helper pod'),
+    ...pods.map((pod) => checkRemoval(namespace, 'evict', pod)),
+  ]);
+  return {
+    undo: { action: 'drain', helper: name, node: nodeName },
+    async inject() {
+      await startHelperPod(namespace, name, body);
+      const { at, confirmed } = await remove(namespace, 'evict', pods);
+      const checkEmpty = (): void => {
+        const back = valuesOf(namespace.pods).find(
+          ({ metadata, spec }) => spec.nodeName === nodeName && pods.some((pod) => pod.metadata.name === metadata.name),
+        );
+        if (back !== undefined)
+          throw new StackError(
+            'rejected.fault-ineffective',
+            `${back.metadata.name} was scheduled on ${nodeName} during the drain`,
+          );
+      };
+      return { at, confirmed: confirmed.then(checkEmpty) };
+    },
+  };
+}
+
+/**
+ * The scheduler of Kubernetes 1.34 does not notice that a pod with anti-affinity is gone, and retries only after five
+ * minutes (--pod-max-in-unschedulable-pods-duration). The waiting pods have never run, so they are replaced instead.
+ */
+export async function undoDrain(namespace: Namespace, { helper = '', node }: OrchestratorUndo): Promise<string | null> {
+  const wasThere = await removeHelperPod(namespace, helper);
+  const isRepelled = (pod: Pod): boolean =>
+    pod.spec.nodeName === undefined &&
+    controllerOf(pod) !== undefined &&
+    /existing pods anti-affinity/.test(conditionOf(pod, 'PodScheduled')?.message ?? '');
+  const waiting = valuesOf(namespace.pods).filter(isRepelled);
+  await Promise.all(
+    waiting.map((pod) =>
+      namespace.api.json(removalCall(namespace, 'delete', pod, false)).catch(nullIfStatus(404, 409)),
+    ),
+  );
+  return wasThere || waiting.length > 0 ? `${node} accepts pods again` : null;
+}

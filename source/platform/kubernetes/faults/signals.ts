@@ -1,0 +1,186 @@
+/**
+ * Freezes or crashes a container with signals. The kubelet restarts a killed container within seconds, before any
+ * failover, so a crash keeps the container's top processes stopped and kills them only when it is undone.
+ */
+import { StackError } from '../../../base/errors.ts';
+import { pollUntil } from '../../../base/wait.ts';
+import type { OrchestratorUndo, PreparedOrchestratorFault } from '../../orchestrator.ts';
+import { cgroupFunction, type ExecTarget, runCommand } from '../commands.ts';
+import type { Namespace } from '../namespace.ts';
+import type { Pod } from '../objects.ts';
+import { type Instance, instancesOf } from '../pods.ts';
+import {
+  checkHelperPod,
+  createHelperName,
+  fetchPod,
+  helperContainerName,
+  helperPod,
+  imageOf,
+  removeHelperPod,
+  shellCommand,
+  startHelperPod,
+  toolsImage,
+} from './helper-pods.ts';
+
+const timerMark = 'paws-top-timer';
+
+/**
+ * `scan` sets `all` to the target's processes, `stopped` and `awake` to those of them in these states, `nested` to those
+ * whose parent is among them, and `timers` to our timers with their children. $1 is the container's ID when the script
+ * runs in a helper that sees the node's processes, and empty in the container itself. See proc_pid_stat(5).
+ */
+const prelude = `${cgroupFunction}
+id=$1; cgroup_of $$; own=$cgroup
+has() { case " $1 " in *" $2 "*) return 0 ;; esac; return 1; }
+is_timer() { first=; { read -r first <"/proc/$1/cmdline"; } 2>/dev/null; case $first in *": ${timerMark}") return 0 ;; esac; return 1; }
+scan() {
+  all= stopped= awake= timers= pairs= nested=
+  for folder in /proc/[0-9]*; do
+    pid=\${folder#/proc/}
+    [ $pid != 1 ] && [ $pid != $$ ] && { read -r stat <$folder/stat; } 2>/dev/null || continue
+    set -- \${stat##*) }
+    cgroup_of $pid
+    [ $1 != Z ] && [ $1 != X ] || continue
+    if [ "$cgroup" = "$own" ] && { is_timer $pid || is_timer $2; }; then timers="$timers $pid"; continue; fi
+    if [ -z "$id" ]; then [ "$cgroup" = "$own" ]; else case $cgroup in *"$id"*) ;; *) false ;; esac; fi || continue
+    all="$all $pid" pairs="$pairs $pid:$2"
+    if [ $1 = T ]; then stopped="$stopped $pid"; else awake="$awake $pid"; fi
+  done
+  for pair in $pairs; do if has "$all" \${pair#*:}; then nested="$nested \${pair%:*}"; fi; done
+}`;
+
+/** $2 is the signal that undoes the fault, $3 the timer's seconds. */
+const timerScript = `: ${timerMark}\n${prelude}\nsleep $3; scan; kill -$2 $stopped`;
+
+/** $4 is the timer's script. The timer is detached, because the runtime may kill this shell when paws-top disconnects. */
+const injectScript = `${prelude}
+command -v sleep >/dev/null || { echo 'the image has no sleep'; exit 1; }
+(trap '' HUP; exec sh -c "$4" sh "$1" $2 $3) </dev/null >/dev/null 2>&1 &
+tries=0; until is_timer $!; do tries=$((tries + 1)); [ $tries -lt 20000 ] || { echo 'the timer did not start'; exit 1; }; done
+scan; kill -STOP $awake 2>/dev/null; echo began
+tries=0
+while scan; [ -n "$awake" ] || [ -z "$stopped" ]; do
+  tries=$((tries + 1)); [ $tries -lt 50 ] || { echo "these processes did not stop:\${awake:- none was found}"; exit 1; }
+  kill -STOP $awake 2>/dev/null
+done
+[ $2 != KILL ] || [ -z "$nested" ] || kill -KILL $nested 2>/dev/null
+exit 0`;
+
+const undoScript = `${prelude}
+scan; [ -z "$stopped" ] || { echo found; kill -$2 $stopped 2>/dev/null; }
+tries=0
+while scan; [ -n "$stopped" ]; do tries=$((tries + 1)); [ $tries -lt 200 ] || exit 1; done
+[ -z "$timers" ] || kill -KILL $timers 2>/dev/null
+exit 0`;
+
+/** No process in a PID namespace can stop its process 1 (pid_namespaces(7)). One without a socket is taken for an init. */
+const firstProcessScript = `${cgroupFunction}
+cgroup_of $$; own=$cgroup; cgroup_of 1; [ "$cgroup" = "$own" ] || exit 0
+for file in /proc/1/fd/*; do [ ! -S "$file" ] || exit 1; done
+[ -e /proc/1/fd/1 ]`;
+
+/** Undoes the fault when the helper ends, for whatever reason, because its timer ends with it. */
+const helperScript = `${prelude}
+trap : TERM; sleep $3 & wait $!
+scan; [ -z "$stopped" ] || kill -$2 $stopped`;
+
+/** A helper that sees the processes of the member's node, and may signal them. */
+const nodeHelper = (
+  { helper = '', runtimeId = '', signal = '', image = '', imagePullPolicy = '' }: OrchestratorUndo,
+  pod: Pod,
+  seconds: number,
+): object =>
+  helperPod({
+    ...{ name: helper, beside: pod, image: { image, imagePullPolicy }, seconds: seconds + 120 },
+    spec: { hostPID: true, terminationGracePeriodSeconds: 10 },
+    command: shellCommand(helperScript, 'sh', runtimeId, signal, String(seconds + 20)),
+    securityContext: { runAsUser: 0, capabilities: { drop: ['ALL'], add: ['KILL'] } },
+  });
+
+const runtimeIdOf = ({ status }: Instance): string => status?.containerID?.replace(/^.*:\/\//, '') ?? '';
+
+/** Returns the pod while the same run of its container lasts. */
+async function findRun(namespace: Namespace, { pod: name = '', runtimeId }: OrchestratorUndo): Promise<Pod | null> {
+  const pod = await fetchPod(namespace, name);
+  const isSame = (each: Instance) => runtimeIdOf(each) === runtimeId && each.status?.state?.running !== undefined;
+  return pod !== null && instancesOf(pod).some(isSame) ? pod : null;
+}
+
+export async function prepareSignals(
+  namespace: Namespace,
+  instance: Instance,
+  signal: 'CONT' | 'KILL',
+  maxMs: number,
+): Promise<PreparedOrchestratorFault> {
+  const { pod, spec, name } = instance;
+  const seconds = Math.ceil(maxMs / 1_000);
+  const inside = { pod: pod.metadata.name, container: spec.name };
+  const { exitCode } = await runCommand(namespace, { ...inside, argv: ['sh', '-c', firstProcessScript] });
+  const helper = exitCode === 0 ? '' : createHelperName('signal');
+  const image = exitCode === 1 ? imageOf(instance) : toolsImage(namespace.env);
+  const runtimeId = runtimeIdOf(instance);
+  const undo = { action: 'signal', ...inside, name, runtimeId, signal, helper, ...image };
+  const body = nodeHelper(undo, pod, seconds);
+  const why =
+    exitCode === 1 ? 'runs its server as process 1 (set shareProcessNamespace to change that)' : 'has no shell';
+  if (helper !== '')
+    await checkHelperPod(namespace, body, `${name} ${why}, so this fault needs a helper pod with hostPID`);
+  return {
+    undo,
+    async inject() {
+      if (helper !== '') await startHelperPod(namespace, helper, body);
+      if ((await findRun(namespace, undo)) === null)
+        throw new StackError(
+          'precondition.stack-changed',
+          `${name} restarted after the drill was planned; run the drill again`,
+        );
+      const began = Promise.withResolvers<number>();
+      const target = helper === '' ? inside : { pod: helper, container: helperContainerName };
+      const argv = ['sh', '-c', injectScript, 'sh', helper && runtimeId, signal, String(seconds), timerScript];
+      const onOutput = (output: string) => output.includes('began') && began.resolve(Date.now());
+      const confirmed = runCommand(namespace, { ...target, argv }, { onOutput }).then(({ exitCode, output }) => {
+        if (exitCode !== 0)
+          throw new StackError(
+            'rejected.fault-ineffective',
+            `cannot stop ${name}: ${output.trim().split('\n').at(-1)}`,
+          );
+      });
+      return { at: await Promise.race([began.promise, confirmed.then(() => began.promise)]), confirmed };
+    },
+  };
+}
+
+export async function undoSignals(namespace: Namespace, step: OrchestratorUndo): Promise<string | null> {
+  const { pod: podName = '', container = '', name, runtimeId = '', signal = '', helper = '' } = step;
+  async function startTarget(pod: Pod): Promise<ExecTarget> {
+    if (helper === '') return { pod: podName, container };
+    if ((await fetchPod(namespace, helper))?.status?.phase !== 'Running') {
+      await removeHelperPod(namespace, helper);
+      await startHelperPod(namespace, helper, nodeHelper(step, pod, 30));
+    }
+    return { pod: helper, container: helperContainerName };
+  }
+  let wasStopped = false;
+  // Killing the container's last process ends the script too, so a failure counts only if the container lives on.
+  async function attempt(): Promise<true | null> {
+    const pod = await findRun(namespace, step);
+    if (pod === null) return true;
+    const argv = ['sh', '-c', undoScript, 'sh', helper && runtimeId, signal];
+    const onOutput = (output: string): void => {
+      wasStopped ||= output.includes('found');
+    };
+    const result = await runCommand(namespace, { ...(await startTarget(pod)), argv }, { onOutput }).catch(
+      (cause: unknown) => {
+        throw cause instanceof StackError ? new StackError('closed', cause.message) : cause;
+      },
+    );
+    return result.exitCode === 0 || null;
+  }
+  // A helper that never started has stopped nothing, and another one would not start either.
+  const hasNeverRun = helper !== '' && (await fetchPod(namespace, helper))?.status?.phase === 'Pending';
+  if (!hasNeverRun)
+    await pollUntil(attempt, { intervalMs: 500, timeoutMs: 15_000, what: `no process of ${name} is stopped` });
+  if (helper !== '') await removeHelperPod(namespace, helper);
+  if (!wasStopped) return null;
+  return signal === 'KILL' ? `${name} was killed, and restarts` : `${name} resumed`;
+}

@@ -1,0 +1,234 @@
+/** One namespace of a Kubernetes cluster as a platform. Everything goes through the API server. */
+import { EventEmitter, on } from 'node:events';
+import { posix } from 'node:path';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { systemLabel } from '../../base/topology.ts';
+import type { ContainerDetails, ContainerEvent } from '../container.ts';
+import type { Orchestrator } from '../orchestrator.ts';
+import type { ContainerControl, Platform } from '../platform.ts';
+import { parsePeerAddresses, readTcpSocketTables } from '../processes.ts';
+import { type Env, targetAt } from './client/kubeconfig.ts';
+import { execInContainer, execTargetOf, listProcesses, runCommand, runInTerminal } from './commands.ts';
+import { pastEventsOf, toNotice } from './events.ts';
+import { faultPermissions } from './faults/kinds.ts';
+import { openContainerLog } from './logs.ts';
+import { findInstance, type Namespace, requireInstance, valuesOf, watchNamespace } from './namespace.ts';
+import { labelsOf } from './objects.ts';
+import { findLayout } from './operators.ts';
+import { portForwardPermission } from './permissions.ts';
+import { type Instance, tcpPortsOf, toContainerDetails } from './pods.ts';
+import { readStatus } from './status/status.ts';
+import { createTunnels, type Tunnels } from './tunnels.ts';
+import { createUsageSampler } from './usage.ts';
+
+type Connection = { readonly namespace: Namespace; readonly tunnels: Tunnels };
+type Shared = { readonly opening: Promise<Connection>; users: number; idle?: NodeJS.Timeout };
+
+const connections = new Map<string, Shared>();
+/** The watches outlive their last user by this long, so that they resume when the monitor reconnects. */
+const lingerMs = 10_000;
+
+async function openConnection(address: string, env: Env): Promise<Connection> {
+  const namespace = await watchNamespace(await targetAt(address, env), env);
+  const tunnels = createTunnels(namespace);
+  namespace.notifications.on('container', ({ type, name }) => {
+    if (type === 'removed' && findInstance(namespace, name) === undefined) tunnels.forget(name);
+  });
+  return { namespace, tunnels };
+}
+
+/** @throws StackError unless the API server answers and the pods may be watched */
+export async function connectKubernetes(address: string, env: Env): Promise<Platform> {
+  const shared = connections.get(address) ?? { opening: openConnection(address, env), users: 0 };
+  connections.set(address, shared);
+  const connection = await shared.opening.catch((error: unknown) => {
+    connections.delete(address);
+    throw error;
+  });
+  const { namespace, tunnels } = connection;
+  let isReleased = false;
+  shared.users++;
+  clearTimeout(shared.idle);
+  function release(): void {
+    if (isReleased) return;
+    isReleased = true;
+    if (--shared.users > 0) return;
+    shared.idle = setTimeout(() => {
+      connections.delete(address);
+      tunnels.close();
+      namespace.close();
+    }, lingerMs).unref();
+  }
+  try {
+    const version = await namespace.ping();
+    const [canForward] = await Promise.all([namespace.permissions.can(portForwardPermission), namespace.settle()]);
+    return { ...createPlatform(connection, canForward), address, version: async () => version, close: release };
+  } catch (error) {
+    release();
+    throw error;
+  }
+}
+
+function createPlatform(
+  { namespace, tunnels }: Connection,
+  couldForward: boolean,
+): Omit<Platform, 'address' | 'version' | 'close'> {
+  const { api, settings, notifications, permissions } = namespace;
+  const { namespace: project, context } = api.target;
+  let canForward = couldForward;
+
+  const describe = async (instance: Instance): Promise<ContainerDetails> => {
+    const launch = await settings.readLaunch(instance);
+    // The pod may have changed while its Secrets were read.
+    return toContainerDetails(
+      findInstance(namespace, instance.id) ?? instance,
+      launch,
+      project,
+      valuesOf(namespace.services),
+    );
+  };
+  const command: ContainerControl['command'] = async (id, argv) =>
+    runCommand(namespace, { ...(await execTargetOf(namespace, id)), argv });
+
+  const loadFaults = () => import('./faults/faults.ts');
+  const loadDeployment = () => import('./deployment.ts');
+  const faultKinds = Object.keys(faultPermissions);
+  const orchestrator: Orchestrator = {
+    status: () =>
+      readStatus(
+        namespace,
+        faultKinds.filter((kind) => kind !== 'promote' || namespace.postgresClusters().length > 0),
+        canForward,
+      ),
+    missingPermissions: (kind) =>
+      permissions.describeMissing([portForwardPermission, ...(faultPermissions[kind] ?? [])]),
+    prepareFault: async (fault) => (await loadFaults()).prepareFault(namespace, fault),
+    undo: async (step) => (await loadFaults()).undoFault(namespace, step),
+    prepareRelay: async (service, id) =>
+      (await import('./faults/relay.ts')).prepareRelay(namespace, tunnels, service, id),
+    listStacks: async () => (await import('./stacks.ts')).listStacks(namespace),
+    deploy: async (options) => (await loadDeployment()).deployStack(namespace, options),
+    remove: async (options) => (await loadDeployment()).removeStack(namespace, options),
+  };
+
+  async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<ContainerEvent> {
+    const queue = new EventEmitter();
+    const fingerprint = (): string =>
+      JSON.stringify([orchestrator.status(), valuesOf(namespace.services).map(({ spec }) => spec)]);
+    let last = fingerprint();
+    const onContainer = (event: ContainerEvent) => queue.emit('event', event);
+    const onLost = (error: StackError) => queue.listenerCount('error') > 0 && queue.emit('error', error);
+    const onChange = (): void => {
+      const now = fingerprint();
+      if (now !== last) opened();
+      last = now;
+    };
+    notifications.on('container', onContainer).on('change', onChange).on('lost', onLost);
+    try {
+      const queued = on(queue, 'event', { signal });
+      void namespace.events();
+      opened();
+      for await (const [event] of queued) yield event;
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      notifications.off('container', onContainer).off('change', onChange).off('lost', onLost);
+    }
+  }
+
+  return {
+    local: false,
+    lacks: ['lifecycle'],
+    machine: { name: context, addresses: [], controlPort: null, resolveEndpoint: async () => null },
+    orchestrator,
+    // Events carry the local time of their arrival.
+    skew: async () => ({ ms: 0, halfTripMs: 0 }),
+    async ping() {
+      await namespace.ping();
+      canForward = await permissions.can(portForwardPermission).catch(fallbackOnStackError(canForward));
+    },
+    list: () => Promise.all(namespace.instances().map(describe)),
+    async inspect(id) {
+      const instance = findInstance(namespace, id);
+      return instance === undefined ? null : describe(instance);
+    },
+    events,
+    async pastEvents(since, until) {
+      const notices = (await namespace.events()).flatMap(
+        (event) => toNotice(event, namespace.instances(), project) ?? [],
+      );
+      const all = [...notices, ...namespace.instances().flatMap((instance) => pastEventsOf(instance, project))];
+      return all.filter(({ at }) => at >= since && at <= until).toSorted((a, b) => a.at - b.at);
+    },
+    async endpoint({ container }, port, protocol) {
+      const pod = findInstance(namespace, container.name)?.pod.metadata.name;
+      const isHttp = protocol === 'http';
+      if (pod === undefined || (!canForward && !isHttp)) return null;
+      return {
+        via: 'port-forward',
+        host: '127.0.0.1',
+        port: await tunnels.localPortOf({ pod, port, isHttp }),
+        containerPort: port,
+      };
+    },
+    refusal(id, operation) {
+      const instance = findInstance(namespace, id);
+      return operation === 'restart' && instance !== undefined ? restartRefusalOf(instance) : null;
+    },
+    control: {
+      ...unsupportedOperations,
+      command,
+      async restart(id) {
+        const refusal = restartRefusalOf(requireInstance(namespace, id));
+        if (refusal !== null) throw new StackError('precondition.unsupported', refusal);
+        await (await import('./faults/removal.ts')).replacePod(namespace, id);
+      },
+    },
+    exec: (id, argv, options) => execInContainer(namespace, id, argv, options),
+    terminal: (id, terminalCommand, signal) => runInTerminal(namespace, id, terminalCommand, signal),
+    async readFile(id, path) {
+      const mounted = (await settings.readMountedFiles(requireInstance(namespace, id), path)).get(path);
+      if (mounted !== undefined) return mounted;
+      const { exitCode, output } = await command(id, ['cat', '--', path]);
+      if (exitCode === 0) return output;
+      throw new StackError('rejected.not-a-file', `cannot read ${path} in the container`);
+    },
+    async listFolder(id, path) {
+      const folder = path.replace(/\/$/, '');
+      const files = await settings.readMountedFiles(requireInstance(namespace, id), folder);
+      return [...files.keys()].flatMap((file) => (posix.dirname(file) === folder ? posix.basename(file) : []));
+    },
+    processes: ({ id }) => listProcesses(namespace, id),
+    // The containers of a pod share their ports, so only the declaration tells whose they are.
+    listeningPorts: async ({ id }) => tcpPortsOf(requireInstance(namespace, id).spec),
+    peers: async (container) => parsePeerAddresses(await readTcpSocketTables(container, command)),
+    logs: (id, range, signal) => openContainerLog(namespace, id, range, signal),
+    usage: () => createUsageSampler(namespace),
+  };
+}
+
+/** A restart deletes the whole pod. */
+function restartRefusalOf({ name, pod }: Instance): string | null {
+  const { metadata, spec } = pod;
+  if (name !== metadata.name)
+    return `${name} can only be restarted with its whole pod; restart ${metadata.name} instead`;
+  const isDurable = spec.volumes?.some((volume) => (volume.persistentVolumeClaim ?? volume.hostPath) !== undefined);
+  const isStateless =
+    findLayout(pod)?.systems[spec.containers[0]?.name ?? ''] === 'backend' || labelsOf(pod)[systemLabel] === 'backend';
+  return isDurable || isStateless
+    ? null
+    : `${name} has no persistent volume, so a restart would delete any data in it; use kubectl delete pod if you mean to`;
+}
+
+const unsupported = (): Promise<never> =>
+  Promise.reject(
+    new StackError(
+      'precondition.unsupported',
+      'Kubernetes cannot stop, start or pause one container; restart its pod instead',
+    ),
+  );
+
+const unsupportedOperations = {
+  ...{ kill: unsupported, stop: unsupported, start: unsupported, pause: unsupported, unpause: unsupported },
+  ...{ networksOf: unsupported, disconnect: unsupported, connect: unsupported, runSidecar: unsupported },
+};

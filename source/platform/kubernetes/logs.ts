@@ -1,0 +1,125 @@
+import { Readable } from 'node:stream';
+import type { LogRange, LogStream } from '../platform.ts';
+import { nullIfStatus, type Query } from './client/api.ts';
+import { type Namespace, requireInstance } from './namespace.ts';
+
+const newline = 10;
+/** The kubelet writes nine fractional digits, and its own time zone (k8s.io/cri-client, pkg/logs/logs.go). */
+const timestampPattern = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.(\d{9})(Z|[-+]\d\d:\d\d) /;
+
+/** Converts `SECONDS.NANOSECONDS` to nanoseconds. */
+function toNanoseconds(time: string): bigint {
+  const [seconds = '0', fraction = ''] = time.split('.');
+  return BigInt(seconds + fraction.padEnd(9, '0').slice(0, 9));
+}
+
+function timeOfLine(chunk: Buffer, start: number): bigint | null {
+  const [, seconds, fraction, zone] = timestampPattern.exec(chunk.toString('latin1', start, start + 40)) ?? [];
+  return seconds === undefined ? null : toNanoseconds(`${Date.parse(seconds + zone) / 1_000}.${fraction}`);
+}
+
+/** Yields chunks of whole lines. An overlong line is passed on in parts, to bound the memory. */
+async function* wholeLines(source: AsyncIterable<Buffer> | null): AsyncGenerator<Buffer> {
+  let rest: Buffer = Buffer.alloc(0);
+  for await (const chunk of source ?? []) {
+    const all = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+    const end = all.lastIndexOf(newline) + 1 || (all.length > 2 ** 20 ? all.length : 0);
+    rest = all.subarray(end);
+    if (end > 0) yield all.subarray(0, end);
+  }
+  if (rest.length > 0) yield Buffer.concat([rest, Buffer.of(newline)]);
+}
+
+/** Returns the offset of the first line whose time passes the test, or the chunk's length. */
+function findLine(chunk: Buffer, passes: (time: bigint) => boolean): number {
+  for (let start = 0; start < chunk.length; start = chunk.indexOf(newline, start) + 1 || chunk.length) {
+    const time = timeOfLine(chunk, start);
+    if (time !== null && passes(time)) return start;
+  }
+  return chunk.length;
+}
+
+const timeOfLastLine = (chunk: Buffer): bigint | null => timeOfLine(chunk, chunk.lastIndexOf(newline, -2) + 1);
+
+/**
+ * Streams the log of the container's previous run, and then that of its current run. The API selects only by whole
+ * seconds and has no end time, so the range is applied here.
+ */
+export async function openContainerLog(
+  namespace: Namespace,
+  id: string,
+  range: LogRange,
+  signal: AbortSignal,
+): Promise<LogStream> {
+  const { api } = namespace;
+  const { pod, spec, status } = requireInstance(namespace, id);
+  const { follow = false, since, until, tail } = range;
+  const path = api.pathOf(`pods/${pod.metadata.name}/log`);
+  const start = since === undefined ? {} : { sinceTime: new Date(Math.floor(Number(since)) * 1_000).toISOString() };
+  const common = { container: spec.name, timestamps: true, ...start };
+  // HTTP 400 means that there is no such run.
+  const open = (query: Query, tailLines: number | undefined) =>
+    namespace
+      .throughKubelet(pod.metadata.name, (giveUp) =>
+        api.open({
+          path,
+          query: { ...common, ...query, ...(tailLines !== undefined && { tailLines }) },
+          signal: AbortSignal.any([signal, giveUp]),
+        }),
+      )
+      .catch(nullIfStatus(400));
+
+  async function countCurrentLines(): Promise<number> {
+    let count = 0;
+    for await (const chunk of wholeLines(await open({}, tail)))
+      count += chunk.toString('latin1').split('\n').length - 1;
+    return count;
+  }
+
+  // While a container waits for its restart, its current log is that of the previous run.
+  const hasPrevious = status?.lastState?.terminated !== undefined && status.state?.waiting === undefined;
+  const left = hasPrevious && tail !== undefined ? tail - (await countCurrentLines()) : undefined;
+  const runs = [hasPrevious && (left === undefined || left > 0) ? await open({ previous: true }, left) : null];
+  runs[0]?.on('error', () => {}); // thrown when it is read
+  runs.push(
+    await open({ follow }, tail).catch((error: unknown) => {
+      runs[0]?.destroy();
+      throw error;
+    }),
+  );
+  runs[1]?.on('error', () => {});
+
+  async function* lines(): AsyncGenerator<Buffer> {
+    const last = until === undefined ? null : toNanoseconds(until);
+    let first = toNanoseconds(since ?? '0');
+    for (const run of runs) {
+      // This also drops the kubelet's note that a log is gone, which has no timestamp.
+      let hasBegun = false;
+      for await (const chunk of wholeLines(run)) {
+        const from: number = hasBegun ? 0 : findLine(chunk, (time) => time >= first);
+        const to = last === null ? chunk.length : findLine(chunk, (time) => time > last);
+        hasBegun ||= from < chunk.length;
+        if (from < to) yield chunk.subarray(from, to);
+        if (to < chunk.length) return;
+        // If the back-off began after the status was read, both requests return the same run.
+        const time = hasBegun && run === runs[0] ? timeOfLastLine(chunk) : null;
+        if (time !== null) first = time + 1n;
+      }
+    }
+  }
+  const source = lines();
+  // Readable.from would delay its end until the next line arrives, and keep the connection open until then.
+  const stream = new Readable({
+    read() {
+      source.next().then(
+        ({ done, value }) => this.push(done ? null : value),
+        (error: Error) => this.destroy(error),
+      );
+    },
+    destroy(error, callback) {
+      for (const run of runs) run?.destroy();
+      callback(error);
+    },
+  });
+  return { stream, framed: false, timestampsEachPart: false };
+}

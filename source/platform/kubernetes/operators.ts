@@ -1,0 +1,120 @@
+/** What operators and charts put on their pods. Each entry was read in the source that it names; none was run. */
+import { systemLabel } from '../../base/topology.ts';
+import {
+  controllerOf,
+  type KeyReference,
+  type KubernetesObject,
+  type Labels,
+  labelsOf,
+  type Pod,
+  type PodContainer,
+} from './objects.ts';
+
+/** Marks the objects of the included stack. */
+export const shippedLabels = { 'app.kubernetes.io/part-of': 'paws-top' } as const;
+/** Marks the pods that a drill creates. */
+export const helperLabel = 'paws-top.helper';
+export const cnpgClusterLabel = 'cnpg.io/cluster';
+
+type Layout = {
+  /** Returns the name of the pod's cluster; nothing if the pod is not laid out like this. */
+  clusterOf(labels: Labels): string | undefined | false;
+  /** The system that each container runs. The pod's other containers are sidecars. */
+  readonly systems: Readonly<Record<string, string>>;
+  readonly manager?: string;
+  /** Where to find passwords that the container's environment lacks. The first set whose Secrets exist is used. */
+  secrets?(cluster: string): readonly Readonly<Record<string, KeyReference>>[];
+};
+
+const login = (prefix: string, name: string, userKey: string) => ({
+  [`${prefix}_${prefix === 'POSTGRES' ? 'USER' : 'USERNAME'}`]: { name, key: userKey },
+  [`${prefix}_PASSWORD`]: { name, key: 'password' },
+});
+
+const layouts: readonly Layout[] = [
+  {
+    clusterOf: (labels) => labels['app.kubernetes.io/part-of'] === 'paws-top' && (labels['cluster-name'] ?? labels.app),
+    systems: { etcd: 'etcd', patroni: 'patroni', redis: 'redis', sentinel: 'sentinel', backend: 'backend' },
+  },
+  // zalando/postgres-operator, pkg/util/config/config.go
+  {
+    clusterOf: (labels) => labels.application === 'spilo' && labels['cluster-name'],
+    systems: { postgres: 'patroni' },
+    secrets: (cluster) => [
+      { PGPASSWORD_SUPERUSER: { name: `postgres.${cluster}.credentials.postgresql.acid.zalan.do`, key: 'password' } },
+    ],
+  },
+  // CrunchyData/postgres-operator, internal/naming. Percona's operator is a fork that keeps these names.
+  {
+    clusterOf: (labels) =>
+      'postgres-operator.crunchydata.com/instance' in labels && labels['postgres-operator.crunchydata.com/cluster'],
+    systems: { database: 'patroni' },
+    secrets: (cluster) =>
+      ['postgres', cluster].map((user) => login('PATRONI_SUPERUSER', `${cluster}-pguser-${user}`, 'user')),
+  },
+  // ongres/stackgres, PatroniUtil and StackGresPasswordKeys
+  {
+    clusterOf: (labels) => labels.app === 'StackGresCluster' && labels['stackgres.io/cluster-name'],
+    systems: { patroni: 'patroni', pgbouncer: 'pgbouncer' },
+    secrets: (name) => [{ PATRONI_SUPERUSER_PASSWORD: { name, key: 'superuser-password' } }],
+  },
+  // cloudnative-pg/cloudnative-pg, pkg/utils/labels_annotations.go. The superuser's Secret exists only if it is enabled.
+  {
+    clusterOf: (labels) => labels['cnpg.io/podRole'] === 'instance' && labels[cnpgClusterLabel],
+    systems: { postgres: 'postgres' },
+    manager: 'CloudNativePG',
+    secrets: (cluster) => ['superuser', 'app'].map((user) => login('POSTGRES', `${cluster}-${user}`, 'username')),
+  },
+  // bitnami/charts, bitnami/redis/templates/sentinel/statefulset.yaml
+  {
+    clusterOf: (labels) =>
+      labels['app.kubernetes.io/component'] === 'node' &&
+      /^(redis|valkey)$/.test(labels['app.kubernetes.io/name'] ?? '') &&
+      labels['app.kubernetes.io/instance'],
+    systems: { redis: 'redis', valkey: 'redis', sentinel: 'sentinel' },
+  },
+];
+
+export function findLayout(object: KubernetesObject): (Layout & { readonly cluster: string }) | null {
+  for (const layout of layouts) {
+    const cluster = layout.clusterOf(labelsOf(object));
+    if (cluster) return { ...layout, cluster };
+  }
+  return null;
+}
+
+/** The pods of one cluster share this name. */
+export const groupOf = (pod: Pod): string => findLayout(pod)?.cluster ?? controllerOf(pod)?.name ?? '';
+
+/** Whether a label marks the leader, such as `spilo-role=master`, `cnpg.io/instanceRole=primary` or Bitnami's `isMaster=true`. */
+export const isLeaderLabel = ([key, value]: readonly [string, string]): boolean =>
+  key === 'isMaster' ? value === 'true' : /role$/i.test(key) && /^(master|primary|promoted)$/.test(value);
+
+const memberNames = /patroni|spilo|postg|timescale|pgvector|pgbouncer|redis|valkey|keydb|sentinel|etcd|haproxy/i;
+/** Programs that are named after the system that they work with. */
+const toolNames = /exporter|operator|postgrest|postgraphile|commander|insight|ingress|backup/i;
+/** Patroni's port 8008 is left out, because web applications use it too. */
+const memberPorts = new Set([2_379, 5_432, 6_379, 6_432, 26_379]);
+
+/** Drops the folder or registry, and an image's tag, which may name the database that an application was built for. */
+const baseNameOf = (path = ''): string => path.replace(/.*\//s, '').replace(/[:@].*/s, '');
+
+/** A coarse test that spares unrelated containers the real recognition, which may run commands in them. */
+export const mayBeMember = ({ name, image, command = [], args = [], ports = [], env = [] }: PodContainer): boolean =>
+  [name, image, command[0] ?? args[0]]
+    .map(baseNameOf)
+    .some((each) => memberNames.test(each) && !toolNames.test(each)) ||
+  ports.some(({ containerPort }) => memberPorts.has(containerPort)) ||
+  env.some((variable) => /^PATRONI_(NAME|SCOPE)$/.test(variable.name));
+
+/** Whether a pod is part of the stack. A namespace also holds applications and jobs, which are left out unless labelled. */
+export function isWatchedPod(pod: Pod): boolean {
+  const labels = labelsOf(pod);
+  const owner = controllerOf(pod)?.kind;
+  if (helperLabel in labels || owner === 'Job' || labels[systemLabel] === 'none') return false;
+  // A Deployment replaces an evicted pod at once, but the old one may stay listed for weeks.
+  if (owner === 'ReplicaSet' && /^(Failed|Succeeded)$/.test(pod.status?.phase ?? '')) return false;
+  if (systemLabel in labels || findLayout(pod) !== null) return true;
+  // A pod that does not restart is a console or a test, such as one from `helm test`.
+  return (pod.spec.restartPolicy ?? 'Always') === 'Always' && pod.spec.containers.some(mayBeMember);
+}

@@ -1,0 +1,192 @@
+/** Describes a pod's containers in the platform's terms. */
+import { type ContainerHealth, type ContainerState, systemLabel } from '../../base/topology.ts';
+import type { ContainerDetails } from '../container.ts';
+import {
+  addressesOf,
+  type ContainerStatus,
+  clusterAddressesOf,
+  conditionOf,
+  controllerOf,
+  isSelected,
+  isSelectedByService,
+  labelsOf,
+  type Pod,
+  type PodContainer,
+  type PostgresCluster,
+  parseQuantity,
+  podNameLabel,
+  type Service,
+  type StatefulSet,
+} from './objects.ts';
+import { cnpgClusterLabel, findLayout, isWatchedPod, mayBeMember, shippedLabels } from './operators.ts';
+
+/** One container of one pod. Its `id` survives a restart of the container, its `name` also a replacement of the pod. */
+export type Instance = {
+  readonly id: string;
+  /** The pod's name for its main container, and `POD-CONTAINER` for the others. */
+  readonly name: string;
+  readonly pod: Pod;
+  readonly spec: PodContainer;
+  readonly status: ContainerStatus | undefined;
+};
+
+/** The phase of a placeholder for a pod that should exist. */
+const missingPhase = 'Missing';
+/** A container that has never been ready counts as starting for this long. */
+const maxStartMs = 120_000;
+
+export function instancesOf(pod: Pod): readonly Instance[] {
+  const { metadata, spec, status } = pod;
+  // An init container that always restarts is a sidecar (kubernetes.io, "Sidecar Containers").
+  const all = [
+    ...spec.containers,
+    ...(spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always'),
+  ];
+  const statuses = [...(status?.containerStatuses ?? []), ...(status?.initContainerStatuses ?? [])];
+  const known = Object.keys(findLayout(pod)?.systems ?? {}).flatMap((name) => all.filter((each) => each.name === name));
+  const main = known[0] ?? all.find(mayBeMember) ?? all[0];
+  return all.map((container) => ({
+    id: `${metadata.uid}.${container.name}`,
+    name: container === main ? metadata.name : `${metadata.name}-${container.name}`,
+    pod,
+    spec: container,
+    status: statuses.find(({ name }) => name === container.name),
+  }));
+}
+
+const placeholder = (name: string, labels: Pod['metadata']['labels'], spec: Pod['spec'], owner: string): Pod => ({
+  metadata: {
+    name,
+    uid: `missing-${name}`,
+    labels: labels ?? {},
+    ownerReferences: [{ kind: '', name: owner, controller: true }],
+  },
+  spec,
+  status: { phase: missingPhase },
+});
+
+/** Lists the pods that a StatefulSet should have. */
+export function expectedPodsOf({ metadata, spec }: StatefulSet): readonly Pod[] {
+  const { replicas = 1, ordinals, template, serviceName = '' } = spec;
+  const pods = Array.from({ length: metadata.deletionTimestamp === undefined ? replicas : 0 }, (_, index) => {
+    const name = `${metadata.name}-${(ordinals?.start ?? 0) + index}`;
+    // Sentinels may know a member by the Service that selects this label, also while its pod is missing.
+    const labels = { ...template.metadata?.labels, [podNameLabel]: name };
+    return placeholder(name, labels, { ...template.spec, subdomain: serviceName }, metadata.name);
+  });
+  return pods.filter(isWatchedPod);
+}
+
+export const expectedInstancesOf = ({ metadata, spec, status }: PostgresCluster): readonly Pod[] =>
+  (status?.instanceNames ?? []).map((name) => {
+    const labels = { [cnpgClusterLabel]: metadata.name, 'cnpg.io/podRole': 'instance' };
+    return placeholder(
+      name,
+      labels,
+      { containers: [{ name: 'postgres', image: spec.imageName ?? '' }] },
+      metadata.name,
+    );
+  });
+
+export const isMissing = ({ status }: Pod): boolean => status?.phase === missingPhase;
+
+export function stateOf({ pod, status }: Instance): ContainerState {
+  if (isMissing(pod)) return 'missing';
+  if (status?.state?.running !== undefined) return 'running';
+  if (status?.state?.terminated !== undefined) return 'exited';
+  return status?.lastState?.terminated === undefined ? 'created' : 'restarting';
+}
+
+const timeOf = (text: string | undefined): number | null => Date.parse(text ?? '') || null;
+export const startTimeOf = ({ status }: Instance): number | null => timeOf(status?.state?.running?.startedAt);
+export const lastExitOf = ({ status }: Instance) => status?.state?.terminated ?? status?.lastState?.terminated;
+
+export function healthOf(instance: Instance): ContainerHealth {
+  const { pod, spec, status } = instance;
+  const startedAt = startTimeOf(instance);
+  if (startedAt === null) return 'none';
+  if (status?.ready) return spec.readinessProbe === undefined ? 'none' : 'healthy';
+  // Times are in whole seconds.
+  const wasReady = (timeOf(conditionOf(pod, 'ContainersReady')?.lastTransitionTime) ?? 0) > startedAt + 2_000;
+  return wasReady || Date.now() - startedAt > maxStartMs ? 'unhealthy' : 'starting';
+}
+
+/** The names and addresses under which other pods reach this one (kubernetes.io, "DNS for Services and Pods"). */
+function aliasesOf(pod: Pod, namespace: string, services: readonly Service[]): readonly string[] {
+  const { name } = pod.metadata;
+  const { hostname = name, subdomain } = pod.spec;
+  const own = services.filter(
+    (service) => isSelectedByService(pod, service) && Object.values(service.spec.selector ?? {}).includes(name),
+  );
+  const short = [...(subdomain ? [`${hostname}.${subdomain}`] : []), ...own.map(({ metadata }) => metadata.name)];
+  const suffixes = ['', `.${namespace}`, `.${namespace}.svc`, `.${namespace}.svc.cluster.local`];
+  return [
+    name,
+    ...short.flatMap((each) => suffixes.map((suffix) => each + suffix)),
+    ...own.flatMap(clusterAddressesOf),
+  ];
+}
+
+/** Returns the system that labels assign to a container; nothing if it has to be recognised. */
+function declaredSystemOf({ pod, spec, name }: Instance): string | undefined {
+  const [declared, layout] = [labelsOf(pod)[systemLabel], findLayout(pod)];
+  if (declared !== undefined && name === pod.metadata.name) return declared;
+  if (layout !== null) return layout.systems[spec.name] ?? 'none';
+  return mayBeMember(spec) ? undefined : 'none';
+}
+
+export type Launch = Pick<ContainerDetails, 'argv' | 'env'>;
+
+export function toContainerDetails(
+  instance: Instance,
+  launch: Launch,
+  namespace: string,
+  services: readonly Service[],
+): ContainerDetails {
+  const { id, name, pod, spec, status } = instance;
+  const { nodeName, hostname = pod.metadata.name, subdomain, volumes = [] } = pod.spec;
+  const [state, exit] = [stateOf(instance), lastExitOf(instance)];
+  const [isRunning, exitedAt] = [state === 'running', timeOf(exit?.finishedAt)];
+  const [address = null, ipv6] = addressesOf(pod);
+  const durable = volumes.filter((volume) => (volume.persistentVolumeClaim ?? volume.hostPath) !== undefined);
+  const manager = findLayout(pod)?.manager;
+  return {
+    container: {
+      ...{ id, name, service: name, project: namespace, image: spec.image, state },
+      health: healthOf(instance),
+      restarts: status?.restartCount ?? 0,
+      exitCode: isRunning ? null : (exit?.exitCode ?? null),
+      startedAt: startTimeOf(instance),
+      finishedAt: isRunning ? null : exitedAt,
+      memoryLimitBytes: parseQuantity(spec.resources?.limits?.memory),
+      ...(name !== pod.metadata.name && { network: `container:${pod.metadata.name}` }),
+      ...(durable.length === 0 && { volatilePaths: ['/'] }),
+      ...(nodeName !== undefined && { host: nodeName }),
+      ...(controllerOf(pod) !== undefined && { hasController: true }),
+    },
+    ...launch,
+    labels: labelsOf(pod),
+    origin: {
+      system: declaredSystemOf(instance),
+      isShipped: isSelected(pod, { matchLabels: shippedLabels }),
+      isReplaceable: true,
+      dnsName: subdomain ? `${hostname}.${subdomain}.${namespace}.svc` : (address ?? hostname),
+      ...(manager !== undefined && { manager }),
+    },
+    hostname,
+    // The API does not tell the process ID. On a platform that is not local, it only shows that the container runs.
+    pid: isRunning ? 1 : null,
+    ...(!isRunning && exit?.reason === 'OOMKilled' && { oomKilled: true }),
+    ...(isRunning && exitedAt !== null && { lastExitAt: exitedAt }),
+    ports: tcpPortsOf(spec).map((port) => ({ port, hostIp: null, hostPort: null })),
+    networks: [
+      { name: 'pods', address, ...(ipv6 !== undefined && { ipv6 }), aliases: aliasesOf(pod, namespace, services) },
+    ],
+    mounts: (spec.volumeMounts ?? [])
+      .filter((mount) => durable.some((volume) => volume.name === mount.name))
+      .map((mount) => ({ destination: mount.mountPath, type: 'volume', name: mount.name })),
+  };
+}
+
+export const tcpPortsOf = ({ ports = [] }: PodContainer): readonly number[] =>
+  ports.flatMap(({ containerPort, protocol = 'TCP' }) => (protocol === 'TCP' ? containerPort : []));

@@ -1,0 +1,74 @@
+import type { LeaderRoute } from '../../orchestrator.ts';
+import {
+  addressesOf,
+  type EndpointSlice,
+  isSelected,
+  labelsOf,
+  type Pod,
+  podNameLabel,
+  type Service,
+} from '../objects.ts';
+import { groupOf, isLeaderLabel } from '../operators.ts';
+import { instancesOf } from '../pods.ts';
+
+const leaderSuffix = /-(primary|master|leader|rw|ha)$/;
+
+const containersOf = (pods: readonly Pod[]): readonly string[] => pods.flatMap(instancesOf).map(({ name }) => name);
+
+/** Returns the pods among which a Service is meant to find the leader; none if it has another purpose. */
+function candidatesOf(service: Service, pods: readonly Pod[]): readonly Pod[] {
+  const { metadata, spec } = service;
+  const selector = Object.entries(spec.selector ?? {});
+  // It is only a DNS alias and has no endpoints, like StackGres's `-primary`.
+  if (spec.type === 'ExternalName') return [];
+  const names = [metadata.name, metadata.name.replace(leaderSuffix, '')];
+  // `cluster-name` is Patroni's default `scope_label`.
+  const group = pods.filter((pod) => names.includes(groupOf(pod)) || labelsOf(pod)['cluster-name'] === metadata.name);
+  // With Endpoints as its DCS, Patroni fills those of the Service that is named after its scope (patroni/dcs/kubernetes.py).
+  if (selector.length === 0) return group;
+  if (![...selector, ...Object.entries(labelsOf(service))].some(isLeaderLabel) && !leaderSuffix.test(metadata.name))
+    return [];
+  // A name alone proves nothing if the Service selects every pod: the chart redis-ha names its headless Service like that.
+  const rest = selector.filter((label) => !isLeaderLabel(label) && label[0] !== podNameLabel);
+  if (rest.length === selector.length && !Object.entries(labelsOf(service)).some(isLeaderLabel)) return [];
+  const selected =
+    rest.length === 0 ? [] : pods.filter((pod) => isSelected(pod, { matchLabels: Object.fromEntries(rest) }));
+  return selected.length > 0 ? selected : group;
+}
+
+/** Lists the Services that should lead to a leader, with the pods that kube-proxy sends their clients to. */
+export function serviceRoutes(
+  services: readonly Service[],
+  slices: readonly EndpointSlice[],
+  pods: readonly Pod[],
+): readonly LeaderRoute[] {
+  return services.flatMap((service) => {
+    const { name } = service.metadata;
+    const among = candidatesOf(service, pods);
+    if (among.length === 0) return [];
+    const endpoints = slices.flatMap(
+      (slice) => (labelsOf(slice)['kubernetes.io/service-name'] === name && slice.endpoints) || [],
+    );
+    const ready = endpoints.filter(({ conditions }) => conditions?.ready !== false);
+    // Without a ready endpoint, kube-proxy uses those that are terminating but still serve.
+    const used = ready.length > 0 ? ready : endpoints.filter(({ conditions }) => conditions?.serving);
+    const addresses = used.flatMap((endpoint) => endpoint.addresses);
+    const targets = pods.filter((pod) => addressesOf(pod).some((address) => addresses.includes(address)));
+    const isOutdated = used.some(({ targetRef }) => among.some(({ metadata }) => metadata.name === targetRef?.name));
+    // It may lead to another Service, as Crunchy's `-primary` does, or to a proxy outside the stack.
+    if (targets.length === 0 && used.length > 0 && !isOutdated) return [];
+    return { kind: 'service', name, among: containersOf(among), targets: containersOf(targets) };
+  });
+}
+
+/** Lists the labels that mark a leader, with the pods that carry them. */
+export function labelRoutes(pods: readonly Pod[]): readonly LeaderRoute[] {
+  const marks = pods.flatMap((pod) => {
+    const label = Object.entries(labelsOf(pod)).find(isLeaderLabel);
+    return label === undefined ? [] : { pod, name: label.join('=') };
+  });
+  return [...Map.groupBy(marks, ({ name }) => name)].map(([name, marked]) => {
+    const targets = containersOf(marked.map(({ pod }) => pod));
+    return { kind: 'label', name, among: targets, targets };
+  });
+}

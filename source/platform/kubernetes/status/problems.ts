@@ -1,0 +1,156 @@
+/** The problems that Kubernetes objects show by themselves, without asking a member. */
+import { formatBytes, formatList, plural } from '../../../base/format.ts';
+import type { OrchestratorProblem } from '../../orchestrator.ts';
+import {
+  conditionOf,
+  type DisruptionBudget,
+  isSelected,
+  type Pod,
+  type PostgresCluster,
+  parseQuantity,
+} from '../objects.ts';
+import { groupOf, isLeaderLabel } from '../operators.ts';
+import { type Instance, isMissing, lastExitOf, stateOf } from '../pods.ts';
+
+/** A container that runs again after an out-of-memory kill is reported for this long. */
+const recentKillMs = 300_000;
+/** The kubelet resets its back-off when a container has run for this long (kubernetes.io, "Pod Lifecycle"). */
+const backOffResetMs = 600_000;
+
+const degraded = (code: string, text: string): OrchestratorProblem => ({
+  code: `containers.${code}`,
+  level: 'degraded',
+  text,
+});
+/** The scheduler appends why preemption would not help, which repeats the reasons. */
+const shorten = (message = ''): string =>
+  message
+    .replace(/\.? ?(no new claims to deallocate, )?preemption: .*/s, '')
+    .trim()
+    .slice(0, 300);
+
+export function podProblems(pod: Pod): readonly OrchestratorProblem[] {
+  const { name } = pod.metadata;
+  const { phase, reason, message, initContainerStatuses = [] } = pod.status ?? {};
+  if (phase === 'Failed' && reason !== undefined)
+    return [degraded('pod-failed', `${name} failed (${reason}): ${shorten(message)}`)];
+  if (phase !== 'Pending') return [];
+  const scheduled = conditionOf(pod, 'PodScheduled');
+  if (scheduled?.status === 'False')
+    return [degraded('pending', `${name} is Pending: ${shorten(scheduled.message ?? scheduled.reason)}`)];
+  const stuck = [...initContainerStatuses, ...(pod.status?.containerStatuses ?? [])].find(
+    ({ state }) => /Err|BackOff|Invalid/.test(state?.waiting?.reason ?? '') || (state?.terminated?.exitCode ?? 0) !== 0,
+  );
+  if (stuck === undefined) return [];
+  const { waiting, terminated } = stuck.state ?? {};
+  // The message of a crash loop only states the delay.
+  const exit = waiting?.reason === 'CrashLoopBackOff' ? stuck.lastState?.terminated : terminated;
+  const why =
+    exit === undefined
+      ? `${waiting?.reason}, ${shorten(waiting?.message)}`
+      : `${exit.reason ?? 'Error'}, exit ${exit.exitCode}`;
+  return [degraded('pending', `${name} is Pending, because its container ${stuck.name} cannot start: ${why}`)];
+}
+
+/** During the back-off, the kubelet reports the container as waiting or as terminated. */
+function isCrashLooping({ status }: Instance): boolean {
+  const { state, lastState, restartCount = 0 } = status ?? {};
+  if (state?.waiting !== undefined) return restartCount > 0 && state.waiting.reason === 'CrashLoopBackOff';
+  const [last, previous] = [state?.terminated?.finishedAt, lastState?.terminated?.finishedAt];
+  return restartCount > 0 && Date.parse(last ?? '') - Date.parse(previous ?? '') < backOffResetMs;
+}
+
+export function containerProblems(instance: Instance, now: number): readonly OrchestratorProblem[] {
+  const { name, spec, status, pod } = instance;
+  const exit = lastExitOf(instance);
+  if (exit === undefined || pod.metadata.deletionTimestamp !== undefined || pod.status?.reason === 'Evicted') return [];
+  const restarts = status?.restartCount ?? 0;
+  const isRunning = stateOf(instance) === 'running';
+  if (exit.reason === 'OOMKilled' && (!isRunning || now - Date.parse(exit.finishedAt ?? '') < recentKillMs)) {
+    const limit = parseQuantity(spec.resources?.limits?.memory);
+    const cause =
+      limit === null
+        ? 'its node ran out of memory; set a memory request'
+        : `it exceeded its memory limit of ${formatBytes(limit)}; raise the limit`;
+    return [degraded('oom-killed', `${name} was OOM-killed (${plural(restarts, 'restart')}): ${cause}`)];
+  }
+  const waiting = status?.state?.waiting;
+  if (waiting !== undefined && /Err|ImagePull|Invalid/.test(waiting.reason ?? ''))
+    return [degraded('crash-loop', `${name} cannot start again: ${waiting.reason}, ${shorten(waiting.message)}`)];
+  if (!isCrashLooping(instance)) return [];
+  const cause = `${exit.reason === 'StartError' ? `${shorten(exit.message)}, ` : ''}exit ${exit.exitCode}`;
+  return [
+    degraded(
+      'crash-loop',
+      `${name} is in a crash loop (${cause}, ${plural(restarts, 'restart')}); see paws-top logs ${name}`,
+    ),
+  ];
+}
+
+/** Counts the pods that will join the covered ones: those that are missing, or not ready and so without a role label. */
+function countAbsentPeers(covered: readonly Pod[], pods: readonly Pod[]): number {
+  const groups = new Set(covered.map(groupOf));
+  const isAbsent = (pod: Pod): boolean =>
+    isMissing(pod) || (!covered.includes(pod) && conditionOf(pod, 'Ready')?.status !== 'True');
+  return pods.filter((pod) => groups.has(groupOf(pod)) && isAbsent(pod)).length;
+}
+
+/**
+ * A budget for the leader alone is deliberate: its operator switches over when the node is cordoned.
+ * `pods` includes the placeholders of missing pods.
+ */
+export function budgetProblems(
+  budgets: readonly DisruptionBudget[],
+  pods: readonly Pod[],
+): readonly OrchestratorProblem[] {
+  const covers = ({ spec: { selector } }: DisruptionBudget, pod: Pod): boolean =>
+    selector !== undefined && isSelected(pod, selector);
+  const tooStrict = budgets.flatMap((budget) => {
+    const { metadata, spec, status } = budget;
+    const { matchLabels = {}, matchExpressions = [] } = spec.selector ?? {};
+    const isForLeader =
+      Object.entries(matchLabels).some(isLeaderLabel) ||
+      matchExpressions.some(
+        ({ key, operator, values }) => operator === 'In' && values?.every((value) => isLeaderLabel([key, value])),
+      );
+    const covered = pods.filter((pod) => covers(budget, pod));
+    if (isForLeader || !status?.expectedPods || covered.length === 0) return [];
+    // With a number in `minAvailable`, `expectedPods` counts only the pods that match right now.
+    const absent = typeof spec.minAvailable === 'number' ? countAbsentPeers(covered, pods) : 0;
+    if (status.desiredHealthy < status.expectedPods + absent) return [];
+    const text = `the disruption budget ${metadata.name} blocks every drain: it requires ${status.desiredHealthy} of ${plural(status.expectedPods, 'pod')}; set maxUnavailable to 1`;
+    return degraded('drain-blocked', text);
+  });
+  // The eviction API refuses a pod that has several budgets (kubernetes.io, "API-initiated Eviction").
+  const overlaps = pods.map((pod) =>
+    budgets.filter((budget) => covers(budget, pod)).map(({ metadata }) => metadata.name),
+  );
+  const distinct = new Set(overlaps.filter((names) => names.length > 1).map(formatList));
+  const overlapping = [...distinct].map((names) =>
+    degraded('drain-blocked', `the disruption budgets ${names} cover the same pod, which blocks every drain; keep one`),
+  );
+  return [...tooStrict, ...overlapping];
+}
+
+/** The annotation holds a JSON list of names, or `*` (CloudNativePG manual, "Fencing"). */
+export function postgresClusterProblems({ metadata, status }: PostgresCluster): readonly OrchestratorProblem[] {
+  const fenced: readonly string[] = metadata.annotations?.['cnpg.io/fencedInstances']?.match(/[\w*.-]+/g) ?? [];
+  const { currentPrimary, targetPrimary } = status ?? {};
+  const names = fenced.includes('*') ? 'all instances' : formatList(fenced);
+  const problems: OrchestratorProblem[] = [];
+  if (fenced.length > 0)
+    problems.push(
+      degraded(
+        'fenced',
+        `CloudNativePG has fenced ${names} of ${metadata.name}; lift it with kubectl cnpg fencing off`,
+      ),
+    );
+  if (currentPrimary && targetPrimary && currentPrimary !== targetPrimary)
+    problems.push(
+      degraded(
+        'primary-changing',
+        `CloudNativePG is replacing the primary ${currentPrimary} (target: ${targetPrimary})`,
+      ),
+    );
+  return problems;
+}

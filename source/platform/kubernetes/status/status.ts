@@ -1,0 +1,85 @@
+import { formatList } from '../../../base/format.ts';
+import type { OrchestratorProblem, OrchestratorStatus } from '../../orchestrator.ts';
+import { statusCodeOf } from '../client/api.ts';
+import { type Namespace, valuesOf } from '../namespace.ts';
+import { labelsOf, type Node, type Pod, type Taint } from '../objects.ts';
+import { labelRoutes, serviceRoutes } from './leader-routes.ts';
+import { budgetProblems, containerProblems, podProblems, postgresClusterProblems } from './problems.ts';
+
+const zoneOf = (node: Node | undefined): string | undefined => node && labelsOf(node)['topology.kubernetes.io/zone'];
+
+const tolerates = ({ spec: { tolerations = [] } }: Pod, taint: Taint): boolean =>
+  taint.effect === 'PreferNoSchedule' ||
+  tolerations.some(
+    ({ key, operator, value = '', effect }) =>
+      (!key || key === taint.key) &&
+      (!effect || effect === taint.effect) &&
+      (operator === 'Exists' || value === (taint.value ?? '')),
+  );
+
+/** Nodes that are reserved for databases have a taint, which their pods tolerate. */
+const isSchedulable = ({ spec: { taints = [] } }: Node, pods: readonly Pod[]): boolean =>
+  taints.length === 0 || pods.some((pod) => taints.every((taint) => tolerates(pod, taint)));
+
+function nodeProblem(namespace: Namespace, node: string): OrchestratorProblem {
+  const own = valuesOf(namespace.pods).flatMap(({ metadata, spec }) => (spec.nodeName === node ? metadata.name : []));
+  const state = namespace.isNodeDown(node) ? 'is not ready' : 'does not answer the API server';
+  return {
+    code: 'engine.node-lost',
+    level: 'degraded',
+    text: `node ${node} ${state}, so ${formatList(own)} cannot be reached`,
+  };
+}
+
+/** Names the checks that missing permissions prevent. Nodes are optional, because they need a role for the whole cluster. */
+function uncheckedProblems(namespace: Namespace, canForward: boolean): readonly OrchestratorProblem[] {
+  const { sets, services, slices, budgets, api } = namespace;
+  const unreadable = Object.entries({
+    statefulsets: sets,
+    services,
+    endpointslices: slices,
+    poddisruptionbudgets: budgets,
+  })
+    .filter(([, { problem }]) => statusCodeOf(problem) === 403)
+    .map(([name]) => name);
+  const lacks = (what: string, effect: string, role: string): OrchestratorProblem => ({
+    code: 'engine.not-permitted',
+    level: 'unknown',
+    text: `user "${api.target.user.name}" may not ${what}, so ${effect}; bind the role paws-top-${role}`,
+  });
+  return [
+    ...(unreadable.length > 0 ? [lacks(`watch ${formatList(unreadable)}`, 'they are not checked', 'view')] : []),
+    ...(canForward ? [] : [lacks('forward ports', 'PostgreSQL, Redis and etcd are not queried', 'connect')]),
+  ];
+}
+
+export function readStatus(namespace: Namespace, faults: readonly string[], canForward: boolean): OrchestratorStatus {
+  const { nodes, services, slices } = namespace;
+  const pods = valuesOf(namespace.pods);
+  const hosts = [...new Set(pods.flatMap(({ spec }) => spec.nodeName ?? []))];
+  const unreachableHosts = hosts.filter(namespace.isNodeUnreachable);
+  const usable = nodes.problem === null ? valuesOf(nodes).filter((node) => isSchedulable(node, pods)) : null;
+  const areServicesKnown = services.problem === null && slices.problem === null;
+  return {
+    name: 'Kubernetes',
+    faults,
+    problems: [
+      ...unreachableHosts.map((node) => nodeProblem(namespace, node)),
+      ...uncheckedProblems(namespace, canForward),
+      ...pods.flatMap(podProblems),
+      ...namespace.instances().flatMap((instance) => containerProblems(instance, Date.now())),
+      ...budgetProblems(valuesOf(namespace.budgets), [...new Set(namespace.instances().map(({ pod }) => pod))]),
+      ...namespace.postgresClusters().flatMap(postgresClusterProblems),
+    ],
+    leaderRoutes: [
+      ...(areServicesKnown ? serviceRoutes(valuesOf(services), valuesOf(slices), pods) : []),
+      ...labelRoutes(pods),
+    ],
+    unreachableHosts,
+    hostCount: usable?.length ?? null,
+    zoneCount: usable && new Set(usable.flatMap((node) => zoneOf(node) ?? [])).size,
+    zones: Object.fromEntries(
+      hosts.flatMap((host) => [zoneOf(nodes.items.get(host)) ?? []].flat().map((zone) => [host, zone])),
+    ),
+  };
+}

@@ -1,0 +1,63 @@
+import { StackError } from '../../base/errors.ts';
+import type { ResourceUsageSample } from '../../base/usage.ts';
+import type { UsageSampler } from '../platform.ts';
+import { nullIfStatus, statusCodeOf } from './client/api.ts';
+import { findInstance, type Namespace } from './namespace.ts';
+import { type Labels, parseQuantity } from './objects.ts';
+
+type PodMetrics = { readonly containers?: readonly { readonly name: string; readonly usage: Labels }[] };
+
+/** metrics-server scrapes every 15 s in its own manifests (--metric-resolution). */
+const intervalMs = 15_000;
+const retryMissingApiMs = 300_000;
+
+/** Samples CPU and memory from the metrics API, which reports no network traffic. */
+export function createUsageSampler(namespace: Namespace): UsageSampler {
+  const { api } = namespace;
+  let missing: { readonly error: StackError; readonly at: number } | null = null;
+  let isPresent = false;
+
+  async function requireMetricsApi(): Promise<void> {
+    if (missing !== null && performance.now() - missing.at < retryMissingApiMs) throw missing.error;
+    if (isPresent) return;
+    await api.json({ path: '/apis/metrics.k8s.io/v1beta1' }).catch((error: unknown) => {
+      if (statusCodeOf(error) !== 404) throw error;
+      const message = 'the cluster has no metrics API; install metrics-server to see CPU and memory';
+      missing = { error: new StackError('rejected.no-metrics-api', message), at: performance.now() };
+      throw missing.error;
+    });
+    isPresent = true;
+  }
+
+  return {
+    intervalMs,
+    async sample(containers) {
+      const checked = requireMetricsApi();
+      checked.catch(() => {}); // reported for each container
+      const pods = new Map<string, Promise<PodMetrics | null>>();
+      async function sampleOne(id: string): Promise<ResourceUsageSample> {
+        await checked;
+        const instance = findInstance(namespace, id);
+        const name = instance?.pod.metadata.name ?? '';
+        const path = api.pathOf(`pods/${name}`, 'metrics.k8s.io/v1beta1');
+        // A new pod is not found until metrics-server has scraped it.
+        if (instance !== undefined && !pods.has(name))
+          pods.set(name, api.json<PodMetrics>({ path }).catch(nullIfStatus(404)));
+        const usage = (await pods.get(name))?.containers?.find((each) => each.name === instance?.spec.name)?.usage;
+        const [cores, bytes] = [parseQuantity(usage?.cpu), parseQuantity(usage?.memory)];
+        if (cores === null || bytes === null) throw new StackError('rejected', 'the metrics API has no sample yet');
+        return {
+          cpuPercent: Math.round(cores * 10_000) / 100,
+          memoryBytes: Math.round(bytes),
+          receivedBytesPerSecond: null,
+          sentBytesPerSecond: null,
+        };
+      }
+      return new Map(
+        await Promise.all(
+          containers.map(async ({ id }) => [id, await sampleOne(id).catch((error: Error) => error)] as const),
+        ),
+      );
+    },
+  };
+}

@@ -1,0 +1,113 @@
+// @module-tag heavy
+
+import { describe, expect, test } from 'vitest';
+import { drillWithWriter, pollOptions, setUpCluster } from './session.ts';
+
+// The manual tests beside this file run every drill, the operators' layouts and the failures of the cluster itself.
+const paws = setUpCluster()('paws');
+
+describe('the included stack on three nodes', { timeout: 400_000 }, () => {
+  test('up refuses to overwrite an object of the same name, and otherwise ends with a healthy stack', async () => {
+    await paws.kubectl('create namespace paws');
+    await paws.kubectl('create configmap redis');
+    expect(await paws.run('up')).toMatchObject({ code: 1, stderr: expect.stringContaining('ConfigMap "redis"') });
+    await paws.kubectl('delete configmap redis');
+    expect(await paws.run('up')).toMatchObject({ code: 0 });
+    const { containers, hosts, patroni } = await paws.waitUntilOk();
+    expect(containers).toHaveLength(13);
+    expect(hosts?.map(({ name, mayLose }) => [name, mayLose])).toEqual([
+      ['node1', true],
+      ['node2', true],
+      ['node3', true],
+    ]);
+    expect(patroni?.members.map(({ via }) => via)).toEqual(Array(3).fill('port-forward'));
+  });
+
+  test('the screen shows the stack, its logs and a console, and switches to another namespace', async () => {
+    const screen = paws.open();
+    await screen.waitFor(/OK.*sync standby/s, 60_000);
+    screen.press('3');
+    screen.press('l');
+    await screen.waitFor(/patroni-0 +no action/, 30_000);
+    screen.press('Esc');
+    await screen.waitFor(/sync standby/);
+    screen.press('E');
+    await screen.waitFor(/postgres=#/, 30_000);
+    screen.press('select 6 * 7 as answer;\r');
+    await screen.waitFor(/answer\s+-+\s+42/, 30_000);
+    screen.press('^D');
+    await screen.waitFor(/sync standby/, 30_000);
+    screen.press('C');
+    await screen.waitFor(/namespace kube-public/, 30_000);
+    screen.press('public');
+    await screen.waitFor((text) => !text.includes('kube-system'));
+    screen.press('Enter');
+    await screen.waitFor(/found in namespace kube-public/, 60_000);
+  });
+
+  test('the role view shows pods and Patroni, and names what it lacks; it cannot drill', async () => {
+    const view = await paws.loginAs('view');
+    const { verdict, patroni, containers } = await paws.status('', view);
+    expect(verdict.level).toBe('unknown');
+    expect(verdict.reasons.map(({ code }) => code)).toContain('engine.not-permitted');
+    expect(patroni?.members.map(({ role }) => role).sort()).toEqual(['leader', 'replica', 'sync_standby']);
+    expect(containers).toHaveLength(13);
+    expect(await paws.drill('patroni-leader-delete', view)).toMatchObject({
+      verdict: 'not-run',
+      codes: expect.arrayContaining(['precondition.not-permitted']),
+    });
+  });
+
+  test('a drill needs --yes-remote, and is not run if Pod Security would refuse its helper', async () => {
+    expect(await paws.run('drill patroni-leader-delete --yes')).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('on test'),
+    });
+    await paws.kubectl('label namespace paws pod-security.kubernetes.io/enforce=restricted');
+    expect(await paws.drill('redis-master-partition')).toMatchObject({
+      verdict: 'not-run',
+      codes: ['precondition.pod-security'],
+    });
+    await paws.kubectl('label namespace paws pod-security.kubernetes.io/enforce-');
+  });
+
+  test('with the role drill, deleting the leader is measured through its Service', async () => {
+    const { report } = await drillWithWriter(paws, 'patroni-leader-delete', 'patroni', await paws.loginAs('drill'));
+    expect(report, report.why).toMatchObject({ verdict: 'passed', services: [{ service: 'paws', lost: 0 }] });
+    expect(await paws.runningHelpers()).toBe('');
+  });
+
+  test('a crashed Redis master fails over, and the log and the events show both of its runs', async () => {
+    const report = await paws.drill('redis-master-kill');
+    expect(report, report.why).toMatchObject({ verdict: 'passed', healed: true });
+    const { stdout } = await paws.run(`logs ${report.target} --no-follow`);
+    expect(stdout.match(/Ready to accept connections/g)).toHaveLength(2);
+    const events = (await paws.run('events --json')).stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    const own = events.filter(({ source }) => source === 'k8s').map(({ code }) => code);
+    expect(own).toEqual(expect.arrayContaining(['container.killed', 'container.notice']));
+  });
+
+  test('a Service that points at a replica makes the stack down', async () => {
+    await paws.kubectl('create service clusterip orders-primary --tcp 5432');
+    await paws.kubectl('label service orders-primary role=primary');
+    await paws.kubectl([
+      'set',
+      'selector',
+      'service',
+      'orders-primary',
+      `app=patroni,statefulset.kubernetes.io/pod-name=${(await paws.status()).patroni?.members.find(({ role }) => role === 'replica')?.name}`,
+    ]);
+    await expect.poll(() => paws.codes(), pollOptions).toEqual(['containers.service-not-leader']);
+    await paws.kubectl('delete service orders-primary');
+  });
+
+  test('down --volumes removes everything that up created', async () => {
+    expect(await paws.run('down --volumes')).toMatchObject({ code: 0 });
+    const left = () =>
+      paws.kubectl('get all,pvc,secret,configmap,pdb,role,endpoints -l app.kubernetes.io/part-of=paws-top -o name');
+    await expect.poll(left, pollOptions).toBe('');
+  });
+});
