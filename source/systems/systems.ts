@@ -14,6 +14,7 @@ export const coreSystems = { etcd, patroni, redis, sentinel };
 /** The programs besides Patroni that manage PostgreSQL clusters. */
 const postgresManagers: Parameters<typeof createPostgresSystem>[0] = [
   () => import('./repmgr/repmgr.ts'),
+  () => import('./cloudnativepg/cloudnativepg.ts'),
 ];
 
 /** The registry of all systems, in display order. Systems outside `coreSystems` get a report key only if the stack has them. */
