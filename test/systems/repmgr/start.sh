@@ -29,6 +29,7 @@ else
   rm -rf data
   run -h "$primary" -U repmgr -d repmgr standby clone
   pg_ctl -D data -w start
-  run standby register --force
+  # The record is written on the primary, and repmgrd exits if it has not reached this server yet.
+  run standby register --force --wait-sync=60
 fi
 exec repmgrd -f "$PWD/repmgr.conf" --daemonize=false --no-pid-file
