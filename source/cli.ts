@@ -4,7 +4,15 @@ import { errorCodeOf, StackError, toProblem } from './base/errors.ts';
 import { isUtf8Locale } from './base/locale.ts';
 import { limitYoungGenerationSize } from './base/young-generation.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
-import { defaultFlags, type Flags, rejectIfReadOnly, resolveUpProjectName, supportsColor } from './commands/flags.ts';
+import type { ScreenFlags } from './commands/flags.ts';
+import {
+  defaultFlags,
+  type Flags,
+  rejectIfReadOnly,
+  resolveUpProjectName,
+  supportsColor,
+  withSettings,
+} from './commands/flags.ts';
 import { createInterruptSignal } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { hasJournalLeftovers } from './drills/journal/leftovers.ts';
@@ -44,10 +52,12 @@ async function main(argv: readonly string[]): Promise<number> {
   if ((parsed.flags.sslmode ?? parsed.flags.sslrootcert) !== undefined)
     await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
   const loadScreen = async () => (await import('./ui/run.tsx')).loadUiModules();
+  const given =
+    isInteractive && [null, 'replay'].includes(command) ? await withSettings(parsed.flags, argv, env) : parsed.flags;
   const { resolveEngineHosts, selectStartAddress } = await import('./commands/hosts.ts');
   const flags = await ('startAddress' in parsed
-    ? selectStartAddress(parsed.startAddress, parsed.flags, command, env)
-    : resolveEngineHosts(parsed.flags, command, env, loadScreen));
+    ? selectStartAddress(parsed.startAddress, given, command, env)
+    : resolveEngineHosts(given, command, env, loadScreen));
   const leftoverFaults = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
   if (command === null) return isInteractive ? screen(flags, leftoverFaults) : report(flags, []);
   const run = handlers[command];
@@ -56,7 +66,7 @@ async function main(argv: readonly string[]): Promise<number> {
 }
 
 /** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */
-async function screen(flags: Flags, leftoverFaults: readonly JournalEntry[]): Promise<number> {
+async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[]): Promise<number> {
   const [{ runTerminalUi }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-dependencies.ts'),
@@ -68,20 +78,15 @@ async function screen(flags: Flags, leftoverFaults: readonly JournalEntry[]): Pr
     limitYoungGenerationSize();
     monitor.start();
   };
-  const code = await runTerminalUi({
-    monitor,
-    ...features,
-    readOnly: flags.readOnly,
-    color: flags.color,
-    onFirstFrame,
-  });
+  const { readOnly, color, preferences } = flags;
+  const code = await runTerminalUi({ monitor, ...features, readOnly, color, preferences, onFirstFrame });
   await close(printNotice);
   await monitor.stop();
   return code;
 }
 
 /** Replays a recording in the terminal UI; without a terminal or with `--json`, prints one report instead. */
-async function replay(flags: Flags, [name]: readonly string[]): Promise<number> {
+async function replay(flags: ScreenFlags, [name]: readonly string[]): Promise<number> {
   if (name === undefined) throw new StackError('usage.missing-argument', 'replay requires a recording FILE, or "demo"');
   if (flags.json || !isInteractive) return report({ ...flags, from: name }, []);
   const [{ runTerminalUi }, { openReplay }, { systemClock }] = await Promise.all([
@@ -90,8 +95,8 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
     import('./ui/frame/use-view.ts'),
   ]);
   const { notes, close, monitor, ...dependencies } = openReplay(name, flags, systemClock);
-  const { readOnly, color, mouse } = flags;
-  const code = await runTerminalUi({ monitor, dependencies, readOnly, color, mouse });
+  const { readOnly, color, mouse, preferences } = flags;
+  const code = await runTerminalUi({ monitor, dependencies, readOnly, color, mouse, preferences });
   close();
   for (const note of notes) printNotice(note);
   return code;
@@ -172,7 +177,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
   heal,
   logs,
   replay,
-  keys,
+  keys: withCommandDependencies(async () => (await import('./commands/keys.ts')).keysCommand),
   status: report,
   drill: withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand),
   profile: withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profileCommand),
@@ -238,12 +243,6 @@ function mutatingCommandOptions(flags: Flags) {
     color: supportsColor(process.stderr, flags, env),
     signal: createInterruptSignal(),
   };
-}
-
-async function keys(flags: Flags): Promise<number> {
-  const { formatKeysAsMarkdown, formatKeysAsText } = await import('./keys/key-reference.ts');
-  await write(process.stdout, flags.markdown ? formatKeysAsMarkdown() : formatKeysAsText());
-  return exit.done;
 }
 
 async function loadMonitor(flags: Flags, monitorOptions: OpenMonitorOptions = {}): Promise<Monitor> {

@@ -93,8 +93,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'repeat',
       'seed',
       'steps',
+      'maxDowntime',
+      'maxLost',
+      'baseline',
       'rate',
       'json',
+      'markdown',
       'junit',
       'html',
       'history',
@@ -103,7 +107,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flagOverrides: { from: { description: 'show the drill reports stored in a recording' } },
     description: 'inject a fault, measure downtime and data loss, then undo the fault',
     details: [
-      'ID is a drill from --list, or "random". The fault is undone even if paws-top is killed. Ctrl+C undoes the fault and ends the drill.',
+      'ID is a drill from --list, "suite" for all, or "random". The fault is undone even if paws-top is killed. Ctrl+C undoes the fault and ends the drill.',
     ],
     exitCodes: { 0: 'passed', 1: 'failed', 2: 'not run', 3: 'inconclusive', 69: 'no engine', 130: 'interrupted' },
     examples: [
@@ -252,7 +256,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   keys: {
     argsUsage: '',
     maxArgs: 0,
-    flags: ['markdown'],
+    flags: ['markdown', 'json'],
     description: "list the screen's key bindings",
     details: [],
     exitCodes: { 0: 'done' },

@@ -126,7 +126,7 @@ const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEn
   },
   async drill() {
     const { drillCatalogue } = await import('../drills/catalogue.ts');
-    return [...drillCatalogue.map(({ id }) => id), 'random'];
+    return [...drillCatalogue.map(({ id }) => id), 'random', 'suite'];
   },
 };
 

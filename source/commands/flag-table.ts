@@ -153,7 +153,7 @@ export const flagTable = {
     type: 'number',
     default: 1,
     placeholder: 'N',
-    description: 'use this seed for "drill random"; the same seed selects the same drills',
+    description: 'select the drills of "drill random" with this seed',
   },
   steps: { type: 'number', default: 5, placeholder: 'K', description: 'run this many drills in "drill random"' },
   rate: {
@@ -164,6 +164,22 @@ export const flagTable = {
   },
   junit: { type: 'string', placeholder: 'F', description: 'write the result as JUnit XML', completion: 'file' },
   html: { type: 'string', placeholder: 'F', description: 'write the result as an HTML page', completion: 'file' },
+  baseline: {
+    type: 'string',
+    placeholder: 'F',
+    description: 'fail "drill suite" if it does worse than the results in this file, from --json',
+    completion: 'file',
+  },
+  maxDowntime: {
+    type: 'string',
+    placeholder: 'T',
+    description: 'limit the downtime in "drill suite": 30s, or patroni=30s,redis=5s',
+  },
+  maxLost: {
+    type: 'string',
+    placeholder: 'N',
+    description: 'limit the lost writes in "drill suite": 0, or patroni=0,redis=500',
+  },
   history: { type: 'boolean', default: false, description: 'compare the results of earlier runs' },
   since: {
     type: 'string',

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
-import { projectFileNames } from '../config/startup.ts';
+import { findUserSettingsFile, projectFileNames } from '../config/startup.ts';
 import type { LogLevel } from '../logs/types.ts';
+import type { ScreenPreferences } from '../ui/dependencies.ts';
 import { flagTable } from './flag-table.ts';
 
 type FlagDefinitions = Omit<typeof flagTable, 'help' | 'version'>;
@@ -59,6 +60,19 @@ export const globalFlagNames = [
 ] as const;
 /** Flags that `paws-top` accepts without a subcommand, in addition to the global ones. */
 export const screenFlagNames = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
+
+/** The flags, and those of the user's settings that have no flag. */
+export type ScreenFlags = Flags & { readonly preferences?: ScreenPreferences };
+
+/** Applies the user's settings file, if there is one. Only the screen does, so that scripts behave alike for everyone. */
+export async function withSettings(
+  flags: Flags,
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<ScreenFlags> {
+  const path = findUserSettingsFile(env);
+  return path === null ? flags : (await import('./user-settings.ts')).applyUserSettings(path, flags, argv);
+}
 
 export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);
 export const conflictingFlagsError = (message: string): StackError =>

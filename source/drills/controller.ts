@@ -2,13 +2,21 @@ import type { HealthCheckedApp } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import type { StackState } from '../model/view.ts';
 import { createStore } from '../monitor/store.ts';
-import type { DrillController, DrillPlan, DrillProgress, JournalEntry } from '../systems/kit/drills/types.ts';
+import type {
+  DrillController,
+  DrillPlan,
+  DrillProgress,
+  DrillReport,
+  JournalEntry,
+} from '../systems/kit/drills/types.ts';
 import type { DrillRunner } from './runner.ts';
 
 export type DrillControllerDependencies = {
   readonly runner: DrillRunner;
   readonly plans: (state: StackState) => readonly DrillPlan[];
   readonly apps: () => Promise<readonly HealthCheckedApp[]>;
+  /** Compares a finished drill with its earlier runs. */
+  readonly compare?: (report: DrillReport) => Promise<NonNullable<DrillProgress['comparisons']>>;
   /** Undoes the faults in the journal, and returns messages that describe what was done. */
   readonly heal: () => Promise<readonly string[]>;
   /** Returns the journal entries that no live process is responsible for. */
@@ -70,7 +78,13 @@ export function createDrillController(options: {
         running = null;
       });
       running = { stop, ended };
-      ended.catch(() => {}); // `stop` rethrows the error
+      const { compare } = dependencies;
+      const addComparisons = async (report: DrillReport): Promise<void> => {
+        const comparisons = await compare?.(report);
+        const shown = progress.get();
+        if (comparisons && shown?.report?.startedAt === report.startedAt) progress.publish({ ...shown, comparisons });
+      };
+      void ended.then(addComparisons, () => {}); // `stop` rethrows the error
     },
     async stop() {
       running?.stop.abort();

@@ -8,6 +8,7 @@ import type {
   Ledger,
   MeasuredSystem,
   RecoveryPhases,
+  WriteAttempt,
 } from '../systems/kit/drills/types.ts';
 import { backendSystemOf } from './measured-systems.ts';
 import { buildWriteHistogram, tallyWrites } from './report/tally.ts';
@@ -16,6 +17,9 @@ const liveSliceMs = 250;
 /** The live chart of writes shows at most the last two minutes. */
 const liveLaneMs = 120_000;
 const maxEvents = 500;
+
+/** A client besides the ledgers, whose requests are only charted. */
+type ChartedClient = { readonly name: string; attempts(): readonly WriteAttempt[] };
 
 /** Records a drill's events and publishes its progress, throttled to four times per second. Times are monotonic ms. */
 export type DrillRecorder = ReturnType<typeof createDrillRecorder>;
@@ -27,6 +31,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
   const signals: FailoverSignal[] = [];
   const redundantAt: Record<MeasuredSystem, number> = {};
   let ledgers: readonly Ledger[] = [];
+  let clients: readonly ChartedClient[] = [];
   let injectedAt: number | null = null;
   let stage: DrillStage = 'preparing';
   let waitsFor = '';
@@ -77,6 +82,8 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
     const liveWindow = { from: Math.max(begunAt, now - liveLaneMs), to: now, sliceMs: liveSliceMs };
     const bySystem = <T>(read: (ledger: Ledger) => T) =>
       Object.fromEntries(ledgers.map((ledger) => [ledger.system, read(ledger)])) as Record<MeasuredSystem, T>;
+    const laneOf = (writer: Pick<ChartedClient, 'attempts'>) =>
+      buildWriteHistogram(writer.attempts(), { ...liveWindow, injectedAt: injectedAt ?? now });
     return {
       plan,
       stage,
@@ -85,9 +92,8 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
       injectedAt: injectedAt === null ? null : monotonicToEpochMs(injectedAt),
       phases: bySystem(livePhases),
       counts: bySystem((ledger) => ledger.counts()),
-      lanes: bySystem((ledger) =>
-        buildWriteHistogram(ledger.attempts(), { ...liveWindow, injectedAt: injectedAt ?? now }),
-      ),
+      lanes: bySystem(laneOf),
+      clientLanes: clients.map((client) => ({ name: client.name, lane: laneOf(client) })),
       timeline: timeline(),
       report,
     };
@@ -115,6 +121,9 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
     follow(followed: readonly Ledger[]): void {
       ledgers = followed;
       for (const ledger of followed) ledger.onEnd(schedulePublish);
+    },
+    chart(charted: readonly ChartedClient[]): void {
+      clients = charted;
     },
     enter(next: DrillStage, waiting: string): void {
       stage = next;

@@ -42,6 +42,7 @@ import {
 import { startHostLoadSampling } from './report/host-load.ts';
 import { enforceDrillLimits } from './report/limits.ts';
 import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
+import { trackTopology } from './report/topology-history.ts';
 import { captureStateBeforeDrill } from './state-loss.ts';
 
 export type DrillRunOptions = {
@@ -170,6 +171,10 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     await waitForSteadyWrites(writers, signal);
     await waitForAppRecovery(startedProbes, signal, slowResponseMs); // one late response is not an outage
     const probes = startedProbes.filter((probe) => !probe.isDiscovered || probe.error() === null);
+    recorder.chart([
+      ...services.map(({ service, ledger }) => ({ name: service, attempts: ledger.attempts })),
+      ...probes,
+    ]);
     const unhealthy = probes.flatMap(({ name, error }) =>
       reasonIf(error() !== null, 'precondition.app-unhealthy', `${name} is already unhealthy: ${error()}`),
     );
@@ -185,7 +190,8 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const changes = findStalePlanReasons(plan, finalPlan);
     if (changes.length > 0) return buildNotRunReport(identity, changes);
     const redundancy = trackRedundancy(monitor, systems);
-    opened.close.push(redundancy.stop);
+    const topology = trackTopology(finalPlan, monitor, before);
+    opened.close.push(redundancy.stop, topology.stop);
     if (orchestrator !== undefined) opened.connection = watchForLostConnection(monitor);
 
     recorder.enter('breaking', 'the fault to take effect');
@@ -237,7 +243,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
       healingAt,
       skipRead,
     });
-    const report = await addStateToReport(withServices, after);
+    const report = await addStateToReport({ ...withServices, topology: topology.result(after) }, after);
     const clientContext = { ...context, connections: access, signal, note: recorder.note };
     return await addRemediesToReport(await addStrandedClientsToReport(report, after, clientContext));
   } catch (error) {

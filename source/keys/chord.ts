@@ -68,6 +68,8 @@ const displayNames: Record<string, readonly [unicode: string, ascii: string]> = 
   delete: ['Del', 'Del'],
 };
 
+export const isNamedChord = (chord: string): boolean => Object.hasOwn(displayNames, chord);
+
 /** Formats a chord for display: `^R`, `↑`, `⇧Tab`. */
 export function formatChord(chord: string, ascii = false): string {
   const pair = displayNames[chord];

@@ -32,6 +32,8 @@ const unfinished =
   /\x1b(?:\x1b?(?:\[(?:\[\d*|(?![235678]\$)[<=>?]?[\d:;]*[ -/]*)|O[\d;]*)?|\[M[^\0-\x1f]{0,2}|[P\]_]|(?:\][\dlL]|P[\d!>$+]|_G)[^\x07\x1b]*\x1b?)$/y;
 /** Matches one key sequence. For Alt, some terminals prefix it with Esc. */
 const key = /\x1b(?:\x1b?(?:\[(?:\[\d*[@-~]|[235678]\$|[\d:;]*[ -/]*[@-~])|O[\d;]*[@-~])|[^\x1b])/uy;
+/** After Esc, these are not Alt keys: if the chord were dropped, the text that follows it would act as keys. */
+const startsTextInput = /[:/]/y;
 /** Matches Esc, or a mouse or colour report that has lost its leading Esc. Users do not type such text. */
 const escOrBareReport = /\x1b|\[<\d+;\d+;\d+[Mm]|\]\d+;rgba?:[\da-f/]+(?:\x07|\x1b\\)?/gi;
 
@@ -96,7 +98,7 @@ export function createTerminalInputParser(): TerminalInputParser {
           buffered = text.slice(at);
           break;
         }
-        const alone = matchAt(report, text, at + 1) !== null || matchAt(unfinished, text, at + 1) !== null;
+        const alone = [report, unfinished, startsTextInput].some((next) => matchAt(next, text, at + 1) !== null);
         const pressed = alone ? null : matchAt(key, text, at);
         keys += pressed ?? escKey;
         pasting = pressed === pasteStart;

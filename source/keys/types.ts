@@ -15,6 +15,11 @@ export type KeyIntent =
   | { readonly ui: 'pane-step'; readonly by: 1 | -1 }
   | { readonly ui: 'open' | 'back' | 'zoom' | 'filter' | 'sort' | 'stopped' | 'hold' | 'graph-span' | 'refresh' }
   | { readonly ui: 'events' | 'palette' | 'help' | 'quit' | 'quit-now' }
+  /** Switches between the topology and the tables, or selects the next node of the topology. */
+  | { readonly ui: 'topology' }
+  | { readonly ui: 'node-step'; readonly by: 1 | -1 }
+  /** Opens the details of a row. */
+  | { readonly ui: 'show'; readonly pane: PaneId; readonly key: string }
   | { readonly ui: 'accept' | 'erase' | 'erase-all' }
   /** Opens the list of other stacks, or restarts paws-top on the one that these flags select. */
   | { readonly ui: 'stacks' }
@@ -60,7 +65,7 @@ export type ActionIntent =
   | { readonly ui: 'console'; readonly of: 'shell' | 'client' };
 
 /** Intents of the drill keys: open the menu or running drill, choose the selected drill, or heal all faults. */
-export type DrillIntent = { readonly ui: 'break' | 'choose' | 'heal' };
+export type DrillIntent = { readonly ui: 'break'; readonly drill?: string } | { readonly ui: 'choose' | 'heal' };
 
 export type HistoryIntent =
   | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }

@@ -23,6 +23,7 @@ import type { ListPeerReports, SystemPane } from './kit/pane.ts';
 import type { ReadFailureCollector } from './kit/read-failures.ts';
 import type { ClientQueries } from './kit/sessions.ts';
 import type { StatusTableSpec } from './kit/status.ts';
+import type { DescribeTopology } from './kit/topology.ts';
 import type { SystemUndo } from './kit/types.ts';
 
 export type EmitPushNotification = (push: PushNotification) => void;
@@ -81,6 +82,8 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly counters?: readonly string[];
   /** The system's pane on the screen. Omit it if the system is shown in another system's pane. */
   readonly pane?: SystemPane;
+  /** Loads the description of a cluster's members and links, for the topology view. If omitted, they are only listed. */
+  readonly topology?: () => Promise<{ readonly describeTopology: DescribeTopology<S['report']> }>;
   readonly peerReports?: ListPeerReports;
   /** Probe factories by name. A probe connects on its first query, and its timeout applies to each query. */
   readonly probes: {

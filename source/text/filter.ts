@@ -23,13 +23,36 @@ export function createTextFilter(typed: string): TextFilter {
   }
 }
 
-/** Returns the items whose text contains the typed letters in order, best match first. */
-export const fuzzySearch = <T>(typed: string, items: readonly T[], textOf: (item: T) => string): readonly T[] =>
-  items
-    .map((item) => ({ item, score: fuzzyScore(typed, textOf(item)) }))
-    .filter(({ score }) => score !== null)
-    .sort((a, b) => Number(b.score) - Number(a.score))
-    .map(({ item }) => item);
+/** What an item is found by. */
+export type SearchText = { readonly name: string; readonly description?: string };
+
+const wordsOf = (text: string): readonly string[] => text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
+
+/**
+ * Returns the items in which each typed word starts a word, in any order, best match first. If there are none, the
+ * typed letters may abbreviate a name. They never match scattered letters of a description.
+ */
+export function searchByWords<T>(typed: string, items: readonly T[], textOf: (item: T) => SearchText): readonly T[] {
+  const ranked = (scoreOf: (text: SearchText) => number | null): readonly T[] =>
+    items
+      .map((item) => ({ item, score: scoreOf(textOf(item)) }))
+      .filter(({ score }) => score !== null)
+      .sort((a, b) => Number(b.score) - Number(a.score))
+      .map(({ item }) => item);
+  const wanted = wordsOf(typed);
+  const found = wanted.length === 0 ? [] : ranked((text) => wordScore(wanted, text));
+  return found.length > 0 ? found : ranked(({ name }) => fuzzyScore(typed, name));
+}
+
+/** A whole word of the name counts most, and a word of the description least. A shorter name breaks a tie. */
+function wordScore(wanted: readonly string[], { name, description = '' }: SearchText): number | null {
+  const [named, described] = [wordsOf(name), wordsOf(description)];
+  const scores = wanted.map((word): number => {
+    const starts = (words: readonly string[]) => words.some((each) => each.startsWith(word));
+    return named.includes(word) ? 4 : starts(named) ? 3 : starts(described) ? 1 : 0;
+  });
+  return scores.includes(0) ? null : scores.reduce((sum, score) => sum + score, -named.length / 100);
+}
 
 /** Scores how well the typed letters match a name as a subsequence. Higher is better; null means no match. */
 export function fuzzyScore(typed: string, name: string): number | null {

@@ -113,9 +113,10 @@ function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], wid
   const widthIn = (columns: readonly Column<Row>[], gap: number) =>
     columns.reduce((sum, column) => sum + (needed.get(column) ?? 0), 0) + gap * (columns.length - 1);
   const gap = width >= 44 ? 2 : 1;
-  // Place columns by priority. If one does not fit, a narrower column of lower priority may still be placed.
+  // Place columns by priority, empty ones last. If one does not fit, a narrower column of lower priority may still be placed.
   let chosen: readonly Column<Row>[] = [];
-  for (const column of [...all].sort((a, b) => b.priority - a.priority)) {
+  const empty = new Set(widthIn(all, gap) <= width ? [] : all.filter((column) => isEmpty(column, rows)));
+  for (const column of all.toSorted((a, b) => Number(empty.has(a)) - Number(empty.has(b)) || b.priority - a.priority)) {
     const more = all.filter((other) => other === column || chosen.includes(other));
     if (chosen.length === 0 || widthIn(more, gap) <= width) chosen = more;
   }
@@ -135,6 +136,12 @@ function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], wid
     before: (index === 0 ? 0 : gap + extra) + (index === firstMetricIndex ? left : 0),
   }));
 }
+
+/** A chart, which cannot be sorted, does not count as empty, since it would push other columns aside as it fills. */
+const isEmpty = <Row>(column: Column<Row>, rows: readonly Row[]): boolean =>
+  column.sort !== undefined && rows.length > 0 && rows.every((row) => textOf(column.cell(row, column.width)) === '');
+
+const textOf = (cell: TextSpan | string): string => (typeof cell === 'string' ? cell : cell.text);
 
 function contentWidth<Row>(column: Column<Row>, rows: readonly Row[]): number {
   if (column.grows?.by !== 'content') return column.width;

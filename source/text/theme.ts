@@ -43,14 +43,22 @@ function hueStyleCodes(): Record<ServiceColour, StyleCodes> {
   return Object.fromEntries(entries) as Record<ServiceColour, StyleCodes>;
 }
 
+/** The terminal's own colours, in the order of their codes from 31. */
+export const ansiColours = ['red', 'green', 'yellow', 'blue', 'magenta', 'cyan'] as const;
+
+export type ThemeSettings = { readonly ascii?: boolean | undefined } & {
+  readonly [Name in 'good' | 'warning' | 'bad']?: (typeof ansiColours)[number] | undefined;
+};
+
 /** Builds the theme from the environment. NO_COLOR and FORCE_COLOR=0 disable colours; a non-UTF-8 locale forces ASCII. */
-export function createTheme(env: Readonly<Record<string, string | undefined>>): Theme {
+export function createTheme(env: Readonly<Record<string, string | undefined>>, settings: ThemeSettings = {}): Theme {
   const colored = (env.NO_COLOR ?? '') === '' && env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
-  const ascii = !isUtf8Locale(env, process.platform);
+  const ascii = settings.ascii ?? !isUtf8Locale(env, process.platform);
   const paint = Object.fromEntries(
     Object.entries(styleCodes).map(([style, sgrCodes]) => {
       if (!colored && style in serviceColours) return [style, (text: string) => text];
-      const color = colored ? sgrCodes.color : undefined;
+      const chosen = style === 'good' || style === 'warning' || style === 'bad' ? settings[style] : undefined;
+      const color = colored ? (chosen ? String(31 + ansiColours.indexOf(chosen)) : sgrCodes.color) : undefined;
       const on = [sgrCodes.on, color].filter(Boolean).join(';');
       const off = [sgrCodes.off, color && '39'].filter(Boolean).join(';');
       return [style, on === '' ? (text: string) => text : (text: string) => `\x1b[${on}m${text}\x1b[${off}m`];
@@ -63,7 +71,8 @@ export function createTheme(env: Readonly<Record<string, string | undefined>>): 
 
 const substitutes: Record<string, string> = Object.fromEntries(
   [
-    ['╭╮╰╯└', '+++++'],
+    ['╭╮╰╯└├┤┬┴┼', '++++++++++'],
+    ['╔╗╚╝═║', '####=#'],
     ['─│▏', '-|_'],
     ['▁▂▃▄▅▆▇█', '_.-=+*%#'],
     ['●▲✖★✔', 'o!X*+'],

@@ -6,6 +6,9 @@ import type { ConnectionStringSource, ConsoleFinder } from '../systems/kit/conso
 import type { DrillController, DrillReport } from '../systems/kit/drills/types.ts';
 import type { SessionMonitor } from '../systems/kit/sessions.ts';
 import type { ActionController } from '../systems/kit/types.ts';
+import type { ThemeSettings } from '../text/theme.ts';
+
+export type ScreenPreferences = { readonly theme: ThemeSettings; readonly opensOnTopology: boolean };
 
 export type StackSwitcher = {
   list(): Promise<readonly StackChoice[]>;

@@ -81,6 +81,9 @@ export type UiState = ReturnType<typeof featureAvailability> & {
   readonly pendingLogTime: number | null;
 };
 
+/** The topology takes the place of all panes while it has the focus. Its row keys are those of the members' panes. */
+export const topologyPane: PaneId = 'topology';
+
 export const initialUiState: UiState = {
   ...featureAvailability(noUiDependencies),
   layers: [],
@@ -169,7 +172,7 @@ export function selectedRowKey(state: UiState, keys: readonly string[]): string 
 
 /** Moves the focus to the containers pane if the stack lacks the focused pane. Otherwise returns the same state. */
 export const ensureFocusedPaneExists = (state: UiState, panes: ScreenLayout['panes']): UiState =>
-  panes.includes(state.pane) ? state : { ...state, pane: 'containers' };
+  panes.includes(state.pane) || state.pane === topologyPane ? state : { ...state, pane: 'containers' };
 
 /**
  * Stores the key and index of the selected row, so that it stays selected when rows are inserted above it. The timeline

@@ -2,7 +2,7 @@ import { createMouseEmitter } from '../keys/mouse.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { createTheme } from '../text/theme.ts';
 import { actionBusyReason, actionExitMessage } from './actions/state-actions.ts';
-import { noUiDependencies, type UiDependencies } from './dependencies.ts';
+import { noUiDependencies, type ScreenPreferences, type UiDependencies } from './dependencies.ts';
 import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
@@ -20,6 +20,7 @@ export type TerminalUiOptions = {
   readonly mouse?: boolean;
   /** If false, colours are disabled regardless of the environment. */
   readonly color: boolean;
+  readonly preferences?: ScreenPreferences | undefined;
   /** Called once the first frame is written, so that slow startup work can begin. By default it starts the monitor. */
   readonly onFirstFrame?: () => void;
   /** The streams default to those of the process. */
@@ -84,7 +85,8 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
         env={env}
         exitPending={terminal.exitPending}
         handOver={terminal.handOver}
-        theme={createTheme(color ? env : { ...env, NO_COLOR: '1' })}
+        theme={createTheme(color ? env : { ...env, NO_COLOR: '1' }, options.preferences?.theme)}
+        opensOnTopology={options.preferences?.opensOnTopology === true}
         clock={clock}
         onQuit={() => terminal.exitGracefully({ code: 0 })}
         onFirstFrame={onFirstFrame}

@@ -3,7 +3,7 @@ import { isStackChangingIntent } from '../keys/resolve.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from '../keys/types.ts';
 import { markedRowKeys } from './actions/state-marks.ts';
 import { keyHandlerOf, keyScopesOfLayer } from './features.ts';
-import { activeFilterText, type Layer, type UiState } from './layers.ts';
+import { activeFilterText, type Layer, topologyPane, type UiState } from './layers.ts';
 
 /** Returns the active key scopes, innermost first. The history keys come first, except in dialogs and text input. */
 export function activeKeyScopes(state: UiState): readonly KeyScope[] {
@@ -40,12 +40,16 @@ export function isIntentEnabled(state: UiState, intent: KeyIntent): boolean {
     case 'stopped':
       return !hasLayers && state.pane === 'containers';
     case 'sort':
-      return top?.kind === 'sort' || top?.kind === 'sessions' || (!hasLayers && state.pane !== 'timeline');
+      return (
+        top?.kind === 'sort' ||
+        top?.kind === 'sessions' ||
+        (!hasLayers && !['timeline', topologyPane].includes(state.pane))
+      );
     case 'open':
     case 'zoom':
       return !hasLayers;
     case 'filter':
-      return top === undefined || 'filter' in top;
+      return top === undefined ? state.pane !== topologyPane : 'filter' in top;
     case 'move':
     case 'page':
     case 'jump':

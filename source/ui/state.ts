@@ -55,6 +55,8 @@ export function reduceUiState(before: UiState, intent: KeyIntent, layout: Screen
       return { ...state, zoomed: !state.zoomed };
     case 'open':
       return openSelection(state, layout);
+    case 'show':
+      return { ...state, layers: [{ kind: 'detail', pane: intent.pane, key: intent.key, top: 0, filter: '' }] };
     case 'filter':
       return { ...state, typing: activeFilterText(state) === '' || 'replace' };
     case 'sort':

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseArguments } from '../../source/commands/arguments.ts';
 import { commands } from '../../source/commands/command-table.ts';
+import { userSettingsSchema } from '../../source/commands/user-settings.ts';
 import { projectSchema } from '../../source/config/files/project-schema.ts';
 import { drillFileSchema } from '../../source/drills/file/schema.ts';
 import { formatTopic, listTopics } from '../../source/manual/manual.ts';
@@ -53,7 +54,8 @@ test('every example of a project file or a drill file is valid', () => {
   expect(examples.length).toBeGreaterThan(5);
   for (const { name, code } of examples) {
     const value = parse(code);
-    expect(('steps' in value ? drillFileSchema : projectSchema).safeParse(value).error, name).toBeUndefined();
+    const schema = 'steps' in value ? drillFileSchema : 'defaults' in value ? userSettingsSchema : projectSchema;
+    expect(schema.safeParse(value).error, name).toBeUndefined();
   }
 });
 

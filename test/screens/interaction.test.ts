@@ -191,8 +191,9 @@ test('with --read-only, a key that would change the stack shows a message that E
 test("the palette truncates a command's description but never its key", async () => {
   const screen = await openScreen({ size: [80, 24] });
   screen.type(':open');
-  const text = await screen.until(/^ +open .*… Enter$/m);
-  expect(text).toMatch(/^ +full screen .* z \+ _$/m);
+  await screen.until(/^ +open .*… Enter$/m);
+  screen.type('\x15full');
+  expect(await screen.until(/: full▏/)).toMatch(/^ +full screen .* z \+ _$/m);
 });
 
 test('the screen indicates read-only mode', async () => {

@@ -11,7 +11,7 @@ import { healthySnapshot, now, stopped, withChanges } from '../helpers/snapshots
 import { progress } from '../screens/fake-drills.ts';
 import { viewOf } from '../screens/screen.ts';
 
-const themes = [{ LANG: 'C.UTF-8' }, { LANG: 'C', NO_COLOR: '1' }].map(createTheme);
+const themes = [{ LANG: 'C.UTF-8' }, { LANG: 'C', NO_COLOR: '1' }].map((env) => createTheme(env));
 const minute = 60_000;
 const events = Array.from({ length: 40 }, (_, index) =>
   eventOf({

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { createTextFilter, fuzzyScore } from '../../source/text/filter.ts';
 import { paintLeftAndRight, paintLine, span } from '../../source/text/spans.ts';
 import { sparkline } from '../../source/text/sparkline.ts';
-import { type Column, createTableSection, type SortOrder } from '../../source/text/table.ts';
+import { type Column, createTableSection, leftAlignedColumn, type SortOrder } from '../../source/text/table.ts';
 import { padToWidth, sanitizeText, truncateEnd, truncateStart, wrapText } from '../../source/text/text.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { layOutPanes } from '../../source/ui/overview/layout.ts';
@@ -223,4 +223,19 @@ test('the locale selects the glyphs: LC_ALL overrides LC_CTYPE, which overrides 
 test('a line keeps its width when converted to ASCII', () => {
   const { encode } = createTheme({ LANG: 'C' });
   expect(encode('│ ★ 数 ▁█ – …')).toBe('| * ?? _# - ~');
+});
+
+test('a narrow table drops an empty column before one of lower priority', () => {
+  const column = (id: 'name' | 'notes' | 'query', priority: number) =>
+    leftAlignedColumn<Record<typeof id, string>>(id, id, 8, priority, {
+      cell: (row) => row[id],
+      sort: (row) => row[id],
+    });
+  const columns = [column('name', 3), column('notes', 2), column('query', 1)];
+  const titlesWith = (notes: string) =>
+    createTableSection({ columns, rows: [{ name: 'a', notes, query: 'b' }], key: ({ name }) => name })
+      .header(20)
+      .map(({ text }) => text.trim());
+  expect(titlesWith('')).toEqual(['name', 'query']);
+  expect(titlesWith('locked')).toEqual(['name', 'notes']);
 });

@@ -6,6 +6,8 @@ import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import type { DrillFileResolver } from '../../drills/drill-file.ts';
 import { isKubernetesAddress } from '../../platform/address.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { formatFlagName } from '../flag-line.ts';
+import { conflictingFlagsError } from '../flags.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { formatDrillList, listOfferedDrills, runDrills } from './drill.ts';
 import { createTerminalPrompt } from './drill-confirm.ts';
@@ -16,6 +18,12 @@ import { printDrillHistory } from './drill-runs-text.ts';
 /** Implements `paws-top drill`: lists the drills, prints past results, or runs drills. Returns the exit code. */
 export async function drillCommand(options: CommandDependencies): Promise<number> {
   const { flags, args, env, program, openDrillMonitor, stdout, createMutationSignal } = options;
+  const suiteFlag = (['baseline', 'maxDowntime', 'maxLost', 'markdown'] as const).find(
+    (name) => (flags[name] ?? false) !== false,
+  );
+  if (suiteFlag !== undefined && (args[0] !== 'suite' || flags.list || flags.history || flags.from !== undefined))
+    throw conflictingFlagsError(`${formatFlagName(suiteFlag, 'drill')} applies only to a run of "drill suite"`);
+  if (flags.markdown && flags.json) throw conflictingFlagsError('cannot use both --markdown and --json');
   if (flags.list) {
     // On Kubernetes, the drills depend on the stack's systems and nodes.
     const offered = isKubernetesAddress(flags.host)

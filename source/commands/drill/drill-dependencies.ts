@@ -1,8 +1,13 @@
 import { applicableDrills } from '../../drills/choose.ts';
 import type { DrillControllerDependencies } from '../../drills/controller.ts';
+import { formatDrillDuration } from '../../drills/format-durations.ts';
 import { healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
 import { openJournal } from '../../drills/journal/journal.ts';
+import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
+import { readDrillHistory } from '../../drills/report/history.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
+
+const maxComparedRuns = 20;
 
 export function createDrillControllerDependencies(
   options: Pick<DrillControllerDependencies, 'runner' | 'apps'> & Parameters<typeof openJournal>[0],
@@ -13,6 +18,19 @@ export function createDrillControllerDependencies(
     runner,
     apps,
     plans: (state) => applicableDrills(state).map((drill) => runner.plan(drill, state)),
+    async compare(report) {
+      // A state directory that cannot be read has already been reported, when the drill tried to save its report there.
+      const history = await readDrillHistory(env, project, report.drill, maxComparedRuns).catch(() => null);
+      const earlier = (history?.reports ?? []).filter(({ startedAt }) => startedAt < report.startedAt);
+      const downtimes = compareWithEarlierRuns([...earlier, report]).filter(({ metric }) => metric === 'outageMs');
+      const entries = downtimes.map(({ system, description, beforeMs }) => [
+        system,
+        beforeMs === null
+          ? description
+          : `${description}; the median of earlier runs is ${formatDrillDuration(beforeMs)}`,
+      ]);
+      return Object.fromEntries(entries);
+    },
     async heal() {
       const messages: string[] = [];
       const print = (message: string) => messages.push(message);

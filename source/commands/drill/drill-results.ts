@@ -2,11 +2,14 @@ import { writeFile } from 'node:fs/promises';
 import { StackError } from '../../base/errors.ts';
 import { reasonCodes, reasonTexts } from '../../drills/judge.ts';
 import { combineRuns, type StepProblem } from '../../drills/repeat.ts';
+import { formatScorecardMarkdown } from '../../drills/suite/markup.ts';
+import { buildScorecard, type Scorecard, type SuiteSetup } from '../../drills/suite/scorecard.ts';
 import type { DrillReason, DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import type { Flags } from '../flags.ts';
 import { formatRepeatedRuns } from './drill-runs-text.ts';
 import { formatDrillReport, formatDrillVerdictLine } from './drill-text.ts';
+import { formatScorecard } from './suite.ts';
 
 /** The results of all drills in one invocation. */
 export type DrillRunResults = {
@@ -19,6 +22,7 @@ export type DrillRunResults = {
   readonly stopped: boolean;
   /** The run was interrupted before its last step ended. */
   readonly unfinished?: boolean;
+  readonly suite?: SuiteSetup;
 };
 
 export const drillExitCodes: Record<DrillVerdict, number> = { passed: 0, failed: 1, 'not-run': 2, inconclusive: 3 };
@@ -35,8 +39,9 @@ export async function printDrillResults(
   const problems = stepFailures.map(({ text }): StepProblem => ({ verdict: 'failed', why: text }));
   if (unfinished && runs.length > 0)
     problems.push({ verdict: 'inconclusive', why: 'interrupted before all steps ended' });
+  const scorecard = outcome.suite && buildScorecard(runs, outcome.suite);
   // Write the files first, because the reader of stdout may be slow or gone.
-  const writeError = await writeReportFiles(runs, problems, flags).then(
+  const writeError = await writeReportFiles(runs, problems, flags, scorecard).then(
     () => null,
     (error: unknown) => error,
   );
@@ -44,9 +49,12 @@ export async function printDrillResults(
   const failureFields = { broken: reasonTexts(stepFailures), brokenCodes: reasonCodes(stepFailures) };
   const all = { ...combineRuns(name, runs, problems), ...(stepFailures.length === 0 ? {} : failureFields) };
   const { verdict } = all.summary;
-  const isSingle = runs.length === 1 && stepFailures.length === 0 && only?.verdict === verdict;
-  if (flags.json) await output.write(`${JSON.stringify(isSingle ? only : all, null, 2)}\n`);
-  else {
+  const isSingle = !scorecard && runs.length === 1 && stepFailures.length === 0 && only?.verdict === verdict;
+  if (flags.json) await output.write(`${JSON.stringify(isSingle ? only : { ...all, scorecard }, null, 2)}\n`);
+  else if (scorecard !== undefined) {
+    await output.write((flags.markdown ? formatScorecardMarkdown : formatScorecard)(runs, scorecard, verdict, output));
+    for (const { why } of problems) await output.write(`${why}\n`);
+  } else {
     for (const report of runs) await output.write(`${formatDrillReport(report, output)}\n\n`);
     const isRepeat = runs.every(({ drill }) => drill === only?.drill);
     if (runs.length > 1) await output.write(`${isRepeat ? formatRepeatedRuns(all, output) : listVerdicts(runs)}\n`);
@@ -57,14 +65,22 @@ export async function printDrillResults(
   return stopped ? interruptedExit : drillExitCodes[verdict];
 }
 
-async function writeReportFiles(runs: readonly DrillReport[], problems: readonly StepProblem[], flags: Flags) {
+async function writeReportFiles(
+  runs: readonly DrillReport[],
+  problems: readonly StepProblem[],
+  flags: Flags,
+  scorecard: Scorecard | undefined,
+) {
   if (flags.junit !== undefined) {
     const { formatJunit } = await import('../../drills/report/report-junit.ts');
-    await writeReportFile(flags.junit, formatJunit(runs, problems));
+    const skipped = (scorecard?.skipped ?? []).map(
+      ({ drill, why }): StepProblem => ({ verdict: 'not-run', why: `${drill}: ${why}` }),
+    );
+    await writeReportFile(flags.junit, formatJunit(runs, [...problems, ...skipped]));
   }
   if (flags.html !== undefined) {
     const { renderHtmlReport } = await import('../../drills/report/report-html.ts');
-    await writeReportFile(flags.html, renderHtmlReport(runs, problems));
+    await writeReportFile(flags.html, renderHtmlReport(runs, problems, scorecard));
   }
 }
 

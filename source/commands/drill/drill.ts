@@ -17,6 +17,7 @@ import type { Flags } from '../flags.ts';
 import { promptToConfirmDrill, type TerminalPrompt } from './drill-confirm.ts';
 import type { DrillRunResults } from './drill-results.ts';
 import { formatDrillPlan } from './drill-text.ts';
+import { planSuite } from './suite.ts';
 
 export type RunDrillsOptions = {
   readonly flags: Flags;
@@ -42,14 +43,18 @@ export function formatDrillList(json: boolean, drills: readonly Drill[] = drillC
   if (json) return `${JSON.stringify(drills, null, 2)}\n`;
   const width = Math.max(...[...drills, { id: 'random' }].map(({ id }) => id.length));
   const rows = drills.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
-  return `${rows.join('')}${'random'.padEnd(width)}  Runs random drills that the stack can tolerate (see --steps and --seed).\n`;
+  return [
+    ...rows,
+    `${'random'.padEnd(width)}  Runs random drills that the stack can tolerate (see --steps and --seed).\n`,
+    `${'suite'.padEnd(width)}  Runs every drill that applies to the stack, and prints one scorecard.\n`,
+  ].join('');
 }
 
 /** Runs the drills that the command line selects, one by one. @throws StackError `usage` if it selects none */
 export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResults> {
   const { flags, runner, monitor, stdout, stderr, signal } = options;
   const state = await waitForFirstState(monitor, signal);
-  const { name, steps, stopOnFailure, apps: fileApps = [] } = await selectSteps(options, state);
+  const { name, steps, stopOnFailure, suite, apps: fileApps = [] } = await selectSteps(options, state);
   const apps = [...fileApps, ...parseAppFlags(flags)];
   const listedApps = apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? []);
   const probed = listedApps.map(redactedAppName);
@@ -97,7 +102,8 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
   // If the last step is a drill, its own report shows the interruption, so the sequence counts as complete.
   const isComplete =
     steps.at(-1)?.kind === 'drill' && runs.length === steps.filter(({ kind }) => kind === 'drill').length;
-  return { name, runs, stepFailures, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
+  const ending = { stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
+  return { name, runs, stepFailures, runnable, ...ending, ...(suite && { suite }) };
 }
 
 function parseAppFlags({ app, appCommand, appHeader, ...flags }: Flags): readonly HealthCheckedApp[] {
@@ -115,7 +121,7 @@ function parseAppFlags({ app, appCommand, appHeader, ...flags }: Flags): readonl
   return parseApps([...app.map((url) => ({ url, ...request })), ...commands], fail);
 }
 
-type SelectedSteps = {
+type SelectedSteps = Pick<DrillRunResults, 'suite'> & {
   readonly name: string;
   readonly steps: readonly DrillSequenceStep[];
   /** Stop at the first failure, because each step of a drill file depends on the previous one. */
@@ -124,10 +130,8 @@ type SelectedSteps = {
   readonly apps?: readonly HealthCheckedApp[];
 };
 
-async function selectSteps(
-  { flags, args, file, projectApps }: RunDrillsOptions,
-  state: StackState,
-): Promise<SelectedSteps> {
+async function selectSteps(options: RunDrillsOptions, state: StackState): Promise<SelectedSteps> {
+  const { flags, args, file, projectApps } = options;
   const [id] = args;
   const repeat = (drills: readonly (string | Drill)[]): readonly DrillSequenceStep[] =>
     Array.from({ length: flags.repeat }, () =>
@@ -142,8 +146,12 @@ async function selectSteps(
     return { ...sequence, steps, stopOnFailure: true };
   }
   if (id === undefined) {
-    const ids = [...drillCatalogue.map((drill) => drill.id), 'random'].join(', ');
+    const ids = [...drillCatalogue.map((drill) => drill.id), 'random', 'suite'].join(', ');
     throw new StackError('usage.missing-argument', `missing drill name (valid: ${ids})`);
+  }
+  if (id === 'suite') {
+    const { drills, suite } = await planSuite(options, state, readyTimeoutMs);
+    return { name: id, steps: Array.from({ length: flags.repeat }, () => drills).flat(), stopOnFailure: false, suite };
   }
   if (id === 'random') {
     const drills = pickRandomDrills({ seed: flags.seed, steps: flags.steps, drills: applicableDrills(state) });

@@ -1,6 +1,6 @@
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
-import type { AppDrillResult, DrillReason } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillReason, WriteAttempt } from '../../systems/kit/drills/types.ts';
 import { median } from '../format-durations.ts';
 import { type CheckApp, checkApp, redactedAppName } from './app.ts';
 
@@ -37,6 +37,12 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp)
     name: redactedAppName(app),
     isDiscovered: 'isDiscovered' in app,
     samples: (): readonly AppCheckSample[] => samples,
+    /** The checks in the form that the charts of writes take. */
+    attempts: (): readonly WriteAttempt[] =>
+      samples.map(({ at, endedAt, failure }) => {
+        const outcome = failure === null ? 'acked' : 'failed';
+        return { id: '', member: '', sentAt: at, endedAt, outcome, isToOldPrimary: false, why: null };
+      }),
     /** Returns the failure reason of the latest check, or null if it succeeded. */
     error: (): string | null => (samples.length === 0 ? 'no answer yet' : (latest(samples).failure?.text ?? null)),
     stop: () => stopping.abort(),

@@ -99,6 +99,9 @@ tr.odd th, tr.odd td.n { color: var(--failed-ink); font-weight: 650; }
 .spread .band { background: var(--band); opacity: .16; top: -4px; bottom: -4px; }
 .spread .range { top: 9.5px; bottom: auto; height: 1px; background: var(--mark); opacity: .4; }
 .spread .plot > .dot { top: 6px; bottom: auto; opacity: .55; } .spread .middle { top: 2px; bottom: 2px; width: 2px; margin-left: -1px; background: var(--mark); }
+.topology figure { margin: 14px 0 0; break-inside: avoid; } .topology figcaption { color: var(--soft); font-size: 12.5px; }
+.topology pre { margin: 4px 0 0; overflow-x: auto; font: 13px/1.15 "DejaVu Sans Mono", Menlo, Consolas, monospace; }
+.topology .faint { color: var(--soft); } .topology .strong { font-weight: 700; } .topology .warning { color: var(--unclear); }
 .runs table { margin-top: 10px; } .runs td { line-height: 1.4; } .runs td span { white-space: nowrap; }
 
 @media (max-width: 760px) {

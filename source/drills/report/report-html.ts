@@ -4,12 +4,15 @@ import { formatRemedies } from '../app/judge.ts';
 import { describeLostWrites, formatDrillDuration } from '../format-durations.ts';
 import { writeTargetTitleOf } from '../measured-systems.ts';
 import { type StepProblem, worstVerdict } from '../repeat.ts';
+import { renderScorecardHtml } from '../suite/markup.ts';
+import type { Scorecard } from '../suite/scorecard.ts';
 import { overloadNotes } from './host-load.ts';
 import { escapeMarkup } from './markup.ts';
 import { computeChartScale, renderRecoveryChart } from './report-html-chart.ts';
 import { renderMetricTables } from './report-html-metrics.ts';
 import { renderMetricSpreads, renderRunsTable } from './report-html-runs.ts';
 import { reportStylesheet } from './report-html-style.ts';
+import { renderTopologies } from './report-html-topology.ts';
 import { appFiguresOf, describeWritable, drillDurationMs, formatFaultOffset, formatUtcTime } from './result-view.ts';
 
 const verdicts: Readonly<Record<DrillVerdict, string>> = {
@@ -23,10 +26,14 @@ const verdicts: Readonly<Record<DrillVerdict, string>> = {
  * Renders drill reports as one self-contained HTML page, with no scripts, fonts or external images. Several runs of one
  * drill get a min/median/max summary; different drills get a list.
  */
-export function renderHtmlReport(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
+export function renderHtmlReport(
+  reports: readonly DrillReport[],
+  problems: readonly StepProblem[] = [],
+  scorecard?: Scorecard,
+): string {
   const [first] = reports;
   const verdict = worstVerdict([...reports, ...problems]);
-  const single = reports.length === 1 && first !== undefined && problems.length === 0;
+  const single = reports.length === 1 && first !== undefined && problems.length === 0 && scorecard === undefined;
   const drills = [...new Set(reports.map(({ drill }) => drill))];
   const summary = drills.length === 1 ? `${drills[0]}, ${plural(reports.length, 'run')}` : `${reports.length} drills`;
   const title = single ? first.drill : summary;
@@ -34,7 +41,7 @@ export function renderHtmlReport(reports: readonly DrillReport[], problems: read
   const body = single
     ? `${renderHeader(first, 'h1')}${renderRun(first, 'h2')}`
     : `<header><p class="eyebrow">Drills on ${escapeMarkup(stacks)}</p><div class="title"><h1>${escapeMarkup(title)}</h1>${badge(verdict)}</div>${problems.map(reason).join('')}</header>
-${drills.length === 1 ? renderMetricSpreads(reports) : ''}${renderRunsTable(reports, verdicts)}
+${drills.length === 1 ? renderMetricSpreads(reports) : ''}${scorecard ? renderScorecardHtml(reports, scorecard) : renderRunsTable(reports, verdicts)}
 ${reports.map((report, index) => `<article id="run-${index + 1}">${renderHeader(report, 'h2', `Run ${index + 1}`)}${renderRun(report, 'h3')}</article>`).join('\n')}`;
   return `<!doctype html>
 <html lang="en">
@@ -113,5 +120,5 @@ ${renderMetricTables(result)}
     remedies.length === 0
       ? ''
       : `<section class="system"><${heading}>Suggested fixes for clients</${heading}>${remedies.join('')}</section>`;
-  return `${appsTable(report, heading)}${remediesSection}${sections.join('\n')}${eventsSection}`;
+  return `${appsTable(report, heading)}${remediesSection}${sections.join('\n')}${renderTopologies(report, heading)}${eventsSection}`;
 }

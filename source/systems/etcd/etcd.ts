@@ -82,6 +82,7 @@ export const etcd: System<Etcd> = {
   changes: diffEtcdReports,
   interpretFact: interpretEtcdFact,
   status: async () => (await import('./status.ts')).etcdStatusTable,
+  topology: () => import('./topology.ts'),
   metrics: etcdMetrics,
   counters: ['raftIndex', 'appliedIndex'],
   pane: etcdPane,

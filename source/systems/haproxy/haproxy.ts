@@ -70,6 +70,7 @@ export const haproxy: System<Haproxy> = {
   metrics: haproxyMetrics,
   pane: haproxyPane,
   status: async () => (await import('./status.ts')).haproxyStatusTable,
+  topology: () => import('./topology.ts'),
   probes: { haproxy: async () => (await import('./stats-page.ts')).openHaproxyProbe },
   writes: {
     backends: postgresSystemNames,

@@ -1,8 +1,10 @@
 import {
   formatSecondsRange,
+  governedBy,
   type PredictionInput,
   predictionStep,
   sumPredictionSteps,
+  upstreamStep,
 } from '../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction } from '../kit/drills/types.ts';
 
@@ -17,7 +19,12 @@ export function predictHaproxyDowntime(
   const maxWaitMs = Math.max(...waits);
   const why = `HAProxy’s health checks detect the new leader within ${formatSecondsRange(maxWaitMs)}`;
   return sumPredictionSteps([
-    predictionStep(databasePrediction.minMs, databasePrediction.boundMs, databasePrediction.why),
-    predictionStep(0, maxWaitMs, why),
+    upstreamStep(databasePrediction),
+    governedBy(
+      predictionStep(0, maxWaitMs, why),
+      'rise × inter',
+      maxWaitMs,
+      'Fewer or more frequent health checks find the new leader sooner, but load the members more and let a flapping one back in.',
+    ),
   ]);
 }

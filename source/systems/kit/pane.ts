@@ -104,7 +104,7 @@ const memberCell = (name: string, isLeader: boolean): TextSpan =>
   isLeader ? span(`${sanitizeText(name)} ★`, 'strong') : span(sanitizeText(name));
 
 /** Returns a unique row key. It includes the cluster only if an earlier cluster has the same key, so keys stay stable. */
-function memberKey(system: SystemName, name: string, cluster: PaneOptions['cluster']): string {
+export function memberKey(system: SystemName, name: string, cluster: PaneOptions['cluster']): string {
   const key = `${system}:${name}`;
   return cluster?.above.includes(key) ? `${key}${clusterSeparator}${cluster.name}` : key;
 }

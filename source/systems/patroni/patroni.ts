@@ -76,6 +76,7 @@ export const patroni: System<Patroni> = {
   interpretFact: interpretPrimaryFact,
   pastEvents: patroniPastEvents,
   status: async () => (await import('./status.ts')).patroniStatusTable,
+  topology: () => import('./topology.ts'),
   metrics: patroniMetrics,
   pane: patroniPane,
   peerReports: patroniPeerReports,

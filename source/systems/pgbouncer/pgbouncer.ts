@@ -42,6 +42,7 @@ export const pgbouncer: System<Pgbouncer> = {
   metrics: pgbouncerMetrics,
   pane: pgbouncerPane,
   status: async () => (await import('./status.ts')).pgbouncerStatusTable,
+  topology: () => import('./topology.ts'),
   probes: { pgbouncer: async () => (await import('./console.ts')).openPgbouncerProbe },
   clients: async () => (await import('./clients.ts')).pgbouncerClientQueries,
   writes: {

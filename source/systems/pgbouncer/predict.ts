@@ -1,9 +1,11 @@
 import { findMemberByAddress } from '../../base/members.ts';
 import {
   formatSecondsRange,
+  governedBy,
   type PredictionInput,
   predictionStep,
   sumPredictionSteps,
+  upstreamStep,
 } from '../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction } from '../kit/drills/types.ts';
 import { postgresServersIn } from '../postgres/index.ts';
@@ -30,7 +32,12 @@ export function predictPgbouncerDowntime(input: PredictionInput, direct: Downtim
   const waitMs = Math.max(hangMs, retryMs);
   const causes = `server_connect_timeout ${formatSecondsRange(hangMs)}, server_login_retry ${formatSecondsRange(retryMs)}`;
   return sumPredictionSteps([
-    predictionStep(upstream.minMs, upstream.boundMs, upstream.why),
-    predictionStep(0, waitMs, `PgBouncer reconnects within ${formatSecondsRange(waitMs)} (${causes})`),
+    upstreamStep(upstream),
+    governedBy(
+      predictionStep(0, waitMs, `PgBouncer reconnects within ${formatSecondsRange(waitMs)} (${causes})`),
+      hangMs > retryMs ? 'server_connect_timeout' : 'server_login_retry',
+      waitMs,
+      'Lower values of server_connect_timeout and server_login_retry reconnect sooner, but give up on a slow server and retry it more often.',
+    ),
   ]);
 }

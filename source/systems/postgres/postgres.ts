@@ -78,6 +78,7 @@ export function createPostgresSystem(
     ],
     interpretFact: interpretPrimaryFact,
     status: async () => (await import('./status.ts')).postgresStatusTable,
+    topology: () => import('./topology.ts'),
     metrics,
     pane: postgresPane,
     probes: { postgres: loadProbe },

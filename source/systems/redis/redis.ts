@@ -43,6 +43,7 @@ export const redis: System<Redis> = {
   changes: diffRedisReports,
   interpretFact: interpretRedisFact,
   status: async () => (await import('./status.ts')).redisStatusTable,
+  topology: () => import('./topology.ts'),
   metrics: redisMetrics,
   counters: ['offset'],
   pane: redisPane,

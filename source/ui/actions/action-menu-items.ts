@@ -3,7 +3,7 @@ import type { StackState } from '../../model/view.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import type { Action, ActionScope, ActionTarget } from '../../systems/kit/types.ts';
 import { systemByName } from '../../systems/systems.ts';
-import { fuzzySearch } from '../../text/filter.ts';
+import { searchByWords } from '../../text/filter.ts';
 import type { ActionMenuItem, RowTarget } from './action-types.ts';
 
 const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack'];
@@ -119,4 +119,6 @@ export function listActionTargetPairs(
 
 /** Returns the items that match the typed text, best first. Empty text returns all items in their original order. */
 export const filterActionMenuItems = (items: readonly ActionMenuItem[], typed: string): readonly ActionMenuItem[] =>
-  typed === '' ? items : fuzzySearch(typed, items, ({ action }) => `${action.label} ${action.scope}`);
+  typed === ''
+    ? items
+    : searchByWords(typed, items, ({ action }) => ({ name: action.label, description: action.scope }));

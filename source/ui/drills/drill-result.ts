@@ -3,7 +3,7 @@ import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '..
 import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
 import { appFiguresOf, hasMissedTarget, verdictLabelOf } from '../../drills/report/result-view.ts';
-import type { AppDrillResult, DrillReport, SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillProgress, DrillReport, SystemDrillResult } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
@@ -27,10 +27,14 @@ export function drawDrillVerdict(report: DrillReport, columns: number): readonly
 }
 
 /** Describes the measurements of each application and system, followed by the suggested fixes. */
-export const drawDrillResults = (report: DrillReport, columns: number): readonly Spans[] => [
+export const drawDrillResults = (
+  report: DrillReport,
+  columns: number,
+  comparisons: DrillProgress['comparisons'] = {},
+): readonly Spans[] => [
   ...factLines('App', (report.apps ?? []).map(appFact), columns),
   ...report.systems.flatMap((result) =>
-    factLines(systemTitle(result.system), systemFacts(result, report.why), columns),
+    factLines(systemTitle(result.system), systemFacts(result, report.why, comparisons[result.system]), columns),
   ),
   ...factLines('Fix', formatRemedies(report).map(neutralFact), columns),
 ];
@@ -56,7 +60,7 @@ function appFact(app: AppDrillResult): Fact {
 }
 
 /** Lists the results of one system, omitting failures that the verdict's reason already mentions. */
-function systemFacts(result: SystemDrillResult, verdictReason: string): readonly Fact[] {
+function systemFacts(result: SystemDrillResult, verdictReason: string, comparison?: string): readonly Fact[] {
   const { leaderBefore, leaderAfter, twoPrimariesMs, failures } = result;
   const { attempted, acked, failed, indeterminate } = result.writes.viaOldPrimary;
   const splitBrain = `split brain: two members accepted writes for ${formatDrillDuration(twoPrimariesMs)}`;
@@ -66,6 +70,7 @@ function systemFacts(result: SystemDrillResult, verdictReason: string): readonly
     ...failures.filter((text) => !verdictReason.includes(text)).map(failedFact),
     downtimeFact(result),
     dataLossFact(result),
+    ...(comparison === undefined ? [] : [neutralFact(comparison)]),
     ...(twoPrimariesMs > 0 ? [failedFact(splitBrain)] : []),
     ...(attempted > 0 ? [neutralFact(oldPrimary)] : []),
     neutralFact(`leader: ${leaderBefore ?? 'none'} ${change}`),

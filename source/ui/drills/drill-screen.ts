@@ -1,5 +1,8 @@
 import { formatCount, plural } from '../../base/format.ts';
 import { formatFaultOffset } from '../../drills/report/result-view.ts';
+import { drillTopologyOf } from '../../drills/report/topology-history.ts';
+import type { Topology } from '../../model/topology.ts';
+import { drawTopology } from '../../stack/topology/draw.ts';
 import type { DrillProgress, DrillReport, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { drawFrame, frameInnerSize } from '../../text/box.ts';
@@ -30,13 +33,16 @@ export function drawDrillScreen(layer: DrillScreenLayer, model: ScreenModel, bod
   const report = progress === null ? (model.recordedDrillReport?.() ?? null) : progress.report;
   const frame = frameStyleFor(model);
   const inside = frameInnerSize(frame, body.columns, body.lines);
-  const parts =
+  const figures =
     report !== null
-      ? reportParts(report, inside.columns)
+      ? reportParts(report, inside.columns, progress)
       : progress === null
         ? [[[span('no drill is running', 'faint')]]]
         : progressParts(progress, model.now, inside);
   const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
+  const topology =
+    progress && model.view ? drillTopologyOf(progress.plan, model.view) : (report?.topology?.after ?? []);
+  const parts = withTopology(figures, topology, inside, report === null ? 1 : figures.length);
 
   // Separate the sections with blank lines if that still leaves room for part of the timeline.
   const compact = parts.flat();
@@ -63,6 +69,22 @@ export function drawDrillScreen(layer: DrillScreenLayer, model: ScreenModel, bod
   };
 }
 
+/** The timeline's heading and newest entries, and the blank lines between the sections. */
+const reservedLines = 9;
+const minTimelineLines = 3;
+
+/** Inserts the topology at `index`, in the largest form that leaves room for the timeline, if any does. */
+function withTopology(
+  parts: readonly (readonly Spans[])[],
+  topology: Topology,
+  { columns, lines }: AreaSize,
+  index: number,
+) {
+  const free = lines - parts.flat().length;
+  const diagram = drawTopology(topology, columns, free - Math.min(reservedLines, Math.floor(lines / 5)));
+  return diagram.length === 0 || diagram.length > free - minTimelineLines ? parts : parts.toSpliced(index, 0, diagram);
+}
+
 /** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
 function progressParts(progress: DrillProgress, now: number, { columns, lines }: AreaSize): (readonly Spans[])[] {
   const rows = drillRowsFromProgress(progress, now);
@@ -70,19 +92,23 @@ function progressParts(progress: DrillProgress, now: number, { columns, lines }:
     headLines(progress, now, columns),
     [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
   ];
-  const lanes = laneLines(rows, columns, progress.injectedAt !== null);
+  const lanes = [...laneLines(rows, columns, progress.injectedAt !== null), ...clientLaneLines(progress, columns)];
   const fits = before.flat().length + lanes.length < lines;
   return [...before, fits ? lanes : lanes.slice(1)].filter((part) => part.length > 0);
 }
 
 /** Builds the sections of a finished drill. Nothing is dropped, because the result can be scrolled. */
-function reportParts(report: DrillReport, columns: number): readonly (readonly Spans[])[] {
+function reportParts(
+  report: DrillReport,
+  columns: number,
+  progress: DrillProgress | null,
+): readonly (readonly Spans[])[] {
   const rows = drillRowsFromReport(report);
   return [
     drawDrillVerdict(report, columns),
-    drawDrillResults(report, columns),
+    drawDrillResults(report, columns, progress?.comparisons),
     [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
-    laneLines(rows, columns, report.injectedAt !== null),
+    [...laneLines(rows, columns, report.injectedAt !== null), ...(progress ? clientLaneLines(progress, columns) : [])],
   ].filter((part) => part.length > 0);
 }
 
@@ -117,6 +143,13 @@ function laneLines(rows: readonly DrillSystemRow[], columns: number, injected: b
     }),
   ];
 }
+
+/** Draws a strip for each Service and each application. */
+const clientLaneLines = ({ clientLanes = [], injectedAt, stage }: DrillProgress, columns: number): readonly Spans[] =>
+  clientLanes.flatMap(({ name, lane }) => [
+    [span(sanitizeText(name), 'strong')],
+    drawWriteChart(lane, { columns, injected: injectedAt !== null, whole: stage === 'done' }),
+  ]);
 
 function legend(columns: number): Spans {
   const items = (isWide: boolean) =>

@@ -19,7 +19,10 @@ import {
 /** Runs failure drills and heals their faults. */
 export const drillsFeature: Feature = {
   keys: {
-    break: { isAvailable: ({ drills }) => drills, reduce: (state, _, layout) => toggleDrillScreen(state, layout) },
+    break: {
+      isAvailable: ({ drills }) => drills,
+      reduce: (state, { drill }, layout) => toggleDrillScreen(state, layout, drill),
+    },
     choose: {
       isAvailable: ({ drills }) => drills,
       isEnabled: ({ layers }) => layers.at(-1)?.kind === 'drills',
@@ -128,7 +131,12 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
     afterIntent(before: UiState, after: UiState, drill: ScreenLayout['drill']): void {
       const [from, to] = [before.layers.at(-1)?.kind, after.layers.at(-1)?.kind];
       if (from === to) return;
-      if (from === 'drill' && to === 'drills' && drill === 'done') drills?.dismiss();
+      if (
+        to === 'drills' &&
+        drill === 'done' &&
+        (from === 'drill' || !before.layers.some(({ kind }) => kind === 'drills'))
+      )
+        drills?.dismiss();
       if (to === 'drills' || to === 'heal') refresh();
     },
   };
@@ -165,7 +173,7 @@ function useProgress(drills: DrillController | null, clock: Clock, isVisible: bo
     };
     const onProgress = (): void => {
       const next = drills.progress.get();
-      if (next?.stage !== current?.stage || next?.injectedAt !== current?.injectedAt) draw();
+      if ((['stage', 'injectedAt', 'comparisons'] as const).some((key) => next?.[key] !== current?.[key])) draw();
       current = next;
       const running = next !== null && next.stage !== 'done';
       if (running && cancel === null) wait(intervalMs);

@@ -27,9 +27,11 @@ export const drillBusyReason = (drills: Pick<DrillController, 'progress'> | null
     ? `the drill ${drills?.progress.get()?.plan.drill.id} is still running; wait for it to finish, or press H to heal it now`
     : null;
 
-/** Handles `!`: opens the running or just finished drill, or else the drill menu. A second press closes it. */
-export function toggleDrillScreen(state: UiState, layout: ScreenLayout): UiState {
+/** Handles `!`: opens the running or just finished drill, or else the drill menu. A second press closes it. `drill` selects an entry of the menu. */
+export function toggleDrillScreen(state: UiState, layout: ScreenLayout, drill: string | null = null): UiState {
   const top = state.layers.at(-1)?.kind;
+  if (drill !== null && layout.drill !== 'running')
+    return toggleLayer(withoutDrillLayers(state, undefined), { kind: 'drills', drill, filter: '' });
   if (layout.drill === null)
     return toggleLayer(withoutDrillLayers(state, top), { kind: 'drills', drill: null, filter: '' });
   if (top === 'drill') return closeDrillScreen(state, layout);

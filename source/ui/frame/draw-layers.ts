@@ -8,11 +8,12 @@ import { drawDoctorScreen } from '../doctor/doctor.ts';
 import { drawDrillMenu } from '../drills/drill-menu.ts';
 import { drawDrillScreen } from '../drills/drill-screen.ts';
 import { drawEventsScreen } from '../events/events.ts';
-import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
+import { closeTopLayer, type ScreenLayout, topologyPane, type UiState } from '../layers.ts';
 import { drawOverview } from '../overview/overview.ts';
 import { drawHelpScreen } from '../palette/help.ts';
 import { drawCommandPalette, drawSortMenu } from '../palette/menu.ts';
 import { drawSessionDetails, drawSessionsScreen } from '../sessions/sessions.ts';
+import { drawTopologyScreen } from '../topology/topology.ts';
 import { drawDialog } from './dialogs.ts';
 import type { AreaSize, Menu, RenderedScreen, ScreenModel } from './screen.ts';
 
@@ -41,7 +42,7 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
   };
   switch (top?.kind) {
     case undefined:
-      return drawOverview(model, body);
+      return (model.state.pane === topologyPane ? drawTopologyScreen : drawOverview)(model, body);
     case 'detail':
       return drawDetailScreen(top, model, body);
     case 'events':

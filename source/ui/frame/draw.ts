@@ -7,7 +7,7 @@ import { sanitizeText, truncateStart, widthOf, wrapText } from '../../text/text.
 import { actionRunStatus } from '../actions/state-actions.ts';
 import { drillRunStatus } from '../drills/state-drills.ts';
 import { blockedIntentReason } from '../history/state-history.ts';
-import { activeFilterText, emptyLayout, type Layer, type ScreenLayout } from '../layers.ts';
+import { activeFilterText, emptyLayout, type Layer, type ScreenLayout, topologyPane } from '../layers.ts';
 import { minTerminalSize } from '../overview/layout.ts';
 import { drawOverview } from '../overview/overview.ts';
 import { isBindingUnsupported, panesInStack } from '../overview/panes.ts';
@@ -30,8 +30,8 @@ export function drawScreen(model: ScreenModel): RenderedScreen {
   const header = drawHeader(view, { columns, refreshing, readOnly, ...status }, theme);
   const reasons = [...noticeLines(model), ...drawVerdictReasons(view, columns, rows >= 50 ? 3 : 1, now, theme)];
   const body: AreaSize = { columns, lines: rows - 2 - reasons.length };
-  const { lines, layout } =
-    (state.layers.length > 0 ? model.drawLayers?.(model, body) : null) ?? drawOverview(model, body);
+  const isOverview = state.layers.length === 0 && state.pane !== topologyPane;
+  const { lines, layout } = (isOverview ? null : model.drawLayers?.(model, body)) ?? drawOverview(model, body);
   const all = [header, ...reasons, ...lines.slice(0, body.lines), footerOf(model)];
   const above = 1 + reasons.length;
   const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row, column) =>

@@ -9,7 +9,7 @@ import type { FeatureContext, FeatureEffects, ScreenEnvironment } from '../featu
 import { features } from '../features.ts';
 import { displayedHistoryTime, playbackStateOf } from '../history/feature.ts';
 import { withDisplayedTime } from '../history/state-history.ts';
-import { initialUiState, type ScreenLayout, type UiState } from '../layers.ts';
+import { initialUiState, type ScreenLayout, topologyPane, type UiState } from '../layers.ts';
 import type { ExitPendingStore } from '../terminal/terminal.ts';
 import { drawScreen } from './draw.ts';
 import type { LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
@@ -18,6 +18,7 @@ import { useClockRedraw, useStackView } from './use-view.ts';
 export type ScreenProps = ScreenEnvironment & {
   readonly readOnly: boolean;
   readonly theme: Theme;
+  readonly opensOnTopology?: boolean;
   readonly exitPending: ExitPendingStore;
   readonly handOver: TerminalHandover['handOver'];
 };
@@ -33,6 +34,7 @@ export function useScreen(props: ScreenProps): {
   const [storedState, setState] = useState<UiState>(() => ({
     ...initialUiState,
     ...featureAvailability(dependencies),
+    ...(props.opensOnTopology && { pane: topologyPane }),
   }));
   const latest = useRef(storedState);
   const loaded = useRef<LazyUiParts>({ drawLayers: null, logs: null });
@@ -124,12 +126,13 @@ export function useScreen(props: ScreenProps): {
 }
 
 /** After the first frame, loads the code for drawing layers. All keys except the quit keys wait for it. */
-function layerLoaderEffects({ loaded }: FeatureContext): FeatureEffects {
+function layerLoaderEffects({ loaded, state, redraw }: FeatureContext): FeatureEffects {
   let loading: Promise<void> | null = null;
   const load = async (): Promise<void> => {
     try {
       const { drawLayers } = await import('./draw-layers.ts');
       loaded.current = { ...loaded.current, drawLayers };
+      if (state().pane === topologyPane) redraw();
     } finally {
       loading = null;
     }

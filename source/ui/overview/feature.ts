@@ -4,12 +4,27 @@ import type { Monitor } from '../../monitor/types.ts';
 import { pruneRowMarks } from '../actions/state-marks.ts';
 import { withoutStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
-import { ensureFocusedPaneExists, pinRowSelection } from '../layers.ts';
+import { ensureFocusedPaneExists, moveRowSelection, pinRowSelection, topologyPane } from '../layers.ts';
 
 const statusMessageMs = 15_000;
 
-/** Handles manual refresh, clears status messages, and keeps the selection and marks consistent with the data. */
+/** Handles the topology's keys and manual refresh, clears status messages, and keeps the selection and marks consistent with the data. */
 export const overviewFeature: Feature = {
+  keys: {
+    topology: {
+      isAvailable: () => true,
+      isEnabled: ({ layers }) => layers.length === 0,
+      reduce: (state) => {
+        const pane = state.pane === topologyPane && state.layers.length === 0 ? 'containers' : topologyPane;
+        return { ...state, pane, layers: [], typing: false, zoomed: false };
+      },
+    },
+    'node-step': {
+      isAvailable: () => true,
+      isEnabled: ({ pane, layers }) => pane === topologyPane && layers.length === 0,
+      reduce: (state, { by }, layout) => moveRowSelection(state, by, layout),
+    },
+  },
   scopes: { sort: () => ['dialog', 'list', 'global'] },
   createEffects: ({ monitor, clock, state, setState, view }) => ({
     perform({ ui }) {

@@ -62,7 +62,7 @@ export function drawOverview(model: ScreenModel, body: AreaSize): RenderedScreen
           continue;
         }
         if (slot.pane === focused) page = frameInnerSize(layout.frame, width, slot.lines).lines - 1;
-        const drawn = paneLines(slot, content, { width, frame: layout.frame, focused: slot.pane === focused, model });
+        const drawn = drawPane(slot, content, { width, frame: layout.frame, focused: slot.pane === focused, model });
         if (slot.pane === 'containers') containers = drawn.keys.filter((key) => key !== null);
         places.push({ ...place, keys: drawn.keys });
         stack.push(...drawn.lines);
@@ -171,7 +171,7 @@ type PaneDrawing = {
   readonly model: ScreenModel;
 };
 
-function paneLines(
+export function drawPane(
   slot: PaneSlot,
   content: PaneContent | null,
   { width, frame, focused, model }: PaneDrawing,

@@ -1,8 +1,12 @@
+import { applicableDrills } from '../../drills/choose.ts';
 import { keyBindings } from '../../keys/bindings.ts';
 import { formatBindingKeys, isLogBinding } from '../../keys/key-reference.ts';
 import type { KeyIntent, KeyScope } from '../../keys/types.ts';
 import type { StackChoice } from '../../platform/orchestrator.ts';
-import { fuzzySearch } from '../../text/filter.ts';
+import { membersIn } from '../../stack/clusters.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import { memberKey } from '../../systems/kit/pane.ts';
+import { searchByWords } from '../../text/filter.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { nextSortOrder } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
@@ -21,7 +25,7 @@ type Command = { readonly name: string; readonly help: string; readonly keys: st
 
 /**
  * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
- * appear only above a log. Per-target actions appear only once something is typed, because there are so many.
+ * appear only above a log. Drills, members and actions appear only once something is typed, because there are so many.
  */
 function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
   const { state, theme } = model;
@@ -44,10 +48,37 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
       intent: binding.intent,
     }));
   if (typed === '') return commands;
-  return fuzzySearch(typed, [...commands, ...actionCommands(model)], ({ name, help }) => `${name} ${help}`);
+  const all = [...commands, ...drillCommands(model), ...memberCommands(model), ...actionCommands(model)];
+  return searchByWords(typed, all, ({ name, help }) => ({ name, description: help }));
 }
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
-const unlisted: ReadonlySet<KeyIntent['ui']> = new Set(['move', 'page', 'palette', 'back', 'quit-now']);
+const unlisted: ReadonlySet<KeyIntent['ui']> = new Set(['move', 'node-step', 'page', 'palette', 'back', 'quit-now']);
+
+function drillCommands({ drills, view }: ScreenModel): readonly Command[] {
+  if (drills === null || view === null) return [];
+  return applicableDrills(view).map(({ id, label, does }) => ({
+    name: sanitizeText(id),
+    help: sanitizeText(`${label}: ${does}`),
+    keys: '',
+    intent: { ui: 'break', drill: id },
+  }));
+}
+
+function memberCommands({ view }: ScreenModel): readonly Command[] {
+  if (view === null) return [];
+  const members = systemNames.flatMap((system) =>
+    membersIn(view.report, system).map(({ name }) => ({ name, pane: system, key: memberKey(system, name, undefined) })),
+  );
+  const others = allContainerTargets(view).flatMap(({ name, member, container }) =>
+    member === null && container !== null ? [{ name, pane: 'containers', key: container }] : [],
+  );
+  return [...members, ...others].map(({ name, pane, key }) => ({
+    name: sanitizeText(name),
+    help: 'Show its details',
+    keys: '',
+    intent: { ui: 'show', pane, key },
+  }));
+}
 
 function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
   if (actions === null || view === null) return [];
@@ -63,7 +94,7 @@ function stackChoices(typed: string, stacks: readonly StackChoice[] | string): r
   const all = (typeof stacks === 'string' ? [] : stacks).map(
     ({ label, flags }): Command => ({ name: sanitizeText(label), help: '', keys: '', intent: { ui: 'switch', flags } }),
   );
-  return typed === '' ? all : fuzzySearch(typed, all, ({ name }) => name);
+  return typed === '' ? all : searchByWords(typed, all, ({ name }) => ({ name }));
 }
 
 export function drawCommandPalette(

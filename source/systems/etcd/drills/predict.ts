@@ -1,6 +1,7 @@
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
+  governedBy,
   healingPredictionStep,
   type PredictionInput,
   type PredictionStep,
@@ -35,7 +36,9 @@ export function assessEtcdFaultImpact({ faultedMembers, stackState, facts }: Pre
 function etcdElectionStep(electionMs: number): PredictionStep {
   const [minMs, maxMs] = [0.9 * electionMs, 2 * electionMs];
   const text = `followers wait ${formatSecondsRange(minMs, maxMs)} for a heartbeat, then vote within 0.5 s`;
-  return predictionStep(minMs, maxMs + 500, text);
+  const tradeOff =
+    'A lower timeout elects a leader sooner, but lets a slow disk or network cause elections; keep it above ten round trips.';
+  return governedBy(predictionStep(minMs, maxMs + 500, text), 'election-timeout', electionMs, tradeOff);
 }
 
 /** The step in which restarted members elect a leader after a quorum loss. */

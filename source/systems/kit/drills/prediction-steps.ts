@@ -1,7 +1,7 @@
 import type { SystemName } from '../../../base/topology.ts';
 import type { StackState } from '../../../model/view.ts';
 import { isNetworkDegradation } from './fault-kinds.ts';
-import type { DowntimePrediction, Drill, DrillFacts, Fault } from './types.ts';
+import type { DominantSetting, DowntimePrediction, Drill, DrillFacts, Fault } from './types.ts';
 
 /** One step that must finish before writes resume. Steps are sequential, so their times (ms) add up. */
 export type PredictionStep = {
@@ -9,9 +9,22 @@ export type PredictionStep = {
   readonly maxMs: number;
   readonly text: string;
   readonly isHealing?: true;
+  readonly setting?: DominantSetting | undefined;
 };
 
 export const predictionStep = (minMs: number, maxMs: number, text: string): PredictionStep => ({ minMs, maxMs, text });
+
+/** Marks a step as governed by a setting, whose value is a time. */
+export const governedBy = (step: PredictionStep, name: string, valueMs: number, tradeOff: string): PredictionStep => ({
+  ...step,
+  setting: { name, value: formatSecondsRange(valueMs), tradeOff },
+});
+
+/** Turns the prediction for a proxy's backend into the first step of the proxy's own. */
+export const upstreamStep = ({ minMs, boundMs, why, dominantSetting }: DowntimePrediction): PredictionStep => ({
+  ...predictionStep(minMs, boundMs, why),
+  setting: dominantSetting,
+});
 
 /** Extra time in ms for a client to find the new primary and for delays on a busy machine. */
 const clientAllowanceMs = 1000;
@@ -20,11 +33,13 @@ const clientAllowanceMs = 1000;
 export function sumPredictionSteps(steps: readonly PredictionStep[]): DowntimePrediction {
   const sum = (key: 'minMs' | 'maxMs') => Math.round(steps.reduce((total, step) => total + step[key], 0));
   const boundMs = sum('maxMs');
+  const [longest] = steps.toSorted((a, b) => b.minMs + b.maxMs - a.minMs - a.maxMs);
   return {
     minMs: sum('minMs'),
     maxMs: Math.floor(Math.min(boundMs * 1.5, boundMs + clientAllowanceMs)),
     boundMs,
     why: steps.flatMap(({ text }) => text || []).join('; '),
+    ...(longest?.setting && { dominantSetting: longest.setting }),
     ...(steps.some(({ isHealing }) => isHealing) ? { untilHealed: true } : {}),
   };
 }

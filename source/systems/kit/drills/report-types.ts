@@ -1,4 +1,5 @@
 import type { StrandedClient } from '../../../model/snapshot.ts';
+import type { Topology } from '../../../model/topology.ts';
 import type { ClientRemedy } from '../sessions.ts';
 import type { WriteCounts } from './ledger-types.ts';
 import type { DowntimePrediction, DrillPlan, MeasuredSystem } from './types.ts';
@@ -141,6 +142,8 @@ export type DrillReport = {
   readonly configurations?: Readonly<Record<string, string>>;
   /** Known remedies for stranded clients and slow-to-recover applications; absent if there is nothing to fix. */
   readonly cures?: readonly ClientRemedy[];
+  /** The affected clusters. `during` is the moment at which most was broken; null if nothing was seen to break. */
+  readonly topology?: Readonly<{ before: Topology; during: Topology | null; after: Topology | null }>;
   /** Absent if the drill ended before it wrote anything. */
   readonly hostLoad?: HostLoad;
   readonly timeline: readonly { readonly atMs: number; readonly source: string; readonly text: string }[];
@@ -165,6 +168,10 @@ export type DrillProgress = {
   readonly counts: Readonly<Record<MeasuredSystem, WriteCounts>>;
   /** Each system's write attempts, in slices of 250 ms. */
   readonly lanes: Readonly<Record<MeasuredSystem, WriteHistogram>>;
+  /** The same for each Service, and for the health checks of each application. */
+  readonly clientLanes?: readonly { readonly name: string; readonly lane: WriteHistogram }[];
+  /** How each system's downtime compares with earlier runs; set shortly after `report`. */
+  readonly comparisons?: Readonly<Record<MeasuredSystem, string>>;
   /** Times are ms from injection, and negative before it. */
   readonly timeline: DrillReport['timeline'];
   readonly report: DrillReport | null;

@@ -77,6 +77,9 @@ export type DrillTarget = {
   readonly containerId: string;
 };
 
+/** `tradeOff` is one sentence on what a lower value costs. */
+export type DominantSetting = { readonly name: string; readonly value: string; readonly tradeOff: string };
+
 export type DowntimePrediction = {
   /** The range of times from injection to the first durable write. `minMs` and `maxMs` are 0 if no downtime is expected. */
   readonly minMs: number;
@@ -85,6 +88,8 @@ export type DowntimePrediction = {
   readonly boundMs: number;
   /** An explanation of the prediction, with the values that it is based on. */
   readonly why: string;
+  /** The setting behind the longest step; absent if no setting governs that step. */
+  readonly dominantSetting?: DominantSetting;
   /** No failover is possible, so writes resume only after healing. */
   readonly untilHealed?: true;
 };

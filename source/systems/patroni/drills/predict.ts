@@ -2,6 +2,7 @@ import { plural } from '../../../base/format.ts';
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
+  governedBy,
   healingPredictionStep,
   type PredictionInput,
   type PredictionStep,
@@ -31,6 +32,13 @@ const leaseCheckMsOf = ({ kind }: DcsImpact): number => (kind === 'zookeeper' ||
 /** A candidate queries the other members' state and waits this long for an unresponsive one (patroni/ha.py). */
 const peerQueryTimeoutMs = 2000;
 const note = (text: string): PredictionStep => predictionStep(0, 0, text);
+const byTtl = (step: PredictionStep, ttlMs: number): PredictionStep =>
+  governedBy(
+    step,
+    'ttl',
+    ttlMs,
+    'A lower ttl fails over sooner, but lets a short stall of the leader or the DCS cause a failover; it must be at least 20 s and at least loop_wait + 2 × retry_timeout.',
+  );
 const promote = predictionStep(500, 2000, '0.5–2 s to promote');
 
 /** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
@@ -141,7 +149,10 @@ function leaseExpiryStep(
   const rule = `the lease of ${formatSecondsRange(ttlMs)} is renewed every ${formatSecondsRange(loopWaitMs)}`;
   const known =
     from === fullRange[0] && to === fullRange[1] ? '' : `and has ${formatSecondsRange(facts.leaseLeftMs ?? 0)} left, `;
-  return predictionStep(from, to, `${rule}, ${known}so it expires ${formatSecondsRange(from, to)} ${after}`);
+  return byTtl(
+    predictionStep(from, to, `${rule}, ${known}so it expires ${formatSecondsRange(from, to)} ${after}`),
+    ttlMs,
+  );
 }
 
 /** Narrows the expiry range using the lease time left (whole seconds), unless the lease may be renewed before the fault. */
@@ -156,7 +167,7 @@ function renewedLeaseSteps(
   { election, electionTimeoutMs }: QuorumImpact,
 ): readonly PredictionStep[] {
   const text = `the new etcd leader resets the lease to its full ${formatSecondsRange(ttlMs)}, plus an election timeout of ${formatSecondsRange(electionTimeoutMs)}`;
-  return [election, predictionStep(ttlMs, ttlMs + electionTimeoutMs, text)];
+  return [election, byTtl(predictionStep(ttlMs, ttlMs + electionTimeoutMs, text), ttlMs)];
 }
 
 /** Patroni restarts Postgres in place in its next cycle (patroni/ha.py, recover), unless primary_start_timeout is 0. */
@@ -174,7 +185,15 @@ function predictCrash(settings: PredictionSettings, { stackState }: PredictionIn
 }
 
 const nextCycleStep = ({ loopWaitMs }: PredictionSettings, event: string): PredictionStep =>
-  predictionStep(0, loopWaitMs, `Patroni detects ${event} in its next cycle, within ${formatSecondsRange(loopWaitMs)}`);
+  cycleStep(loopWaitMs, `Patroni detects ${event}`);
+
+const cycleStep = (loopWaitMs: number, what: string): PredictionStep =>
+  governedBy(
+    predictionStep(0, loopWaitMs, `${what} in its next cycle, within ${formatSecondsRange(loopWaitMs)}`),
+    'loop_wait',
+    loopWaitMs,
+    'A lower loop_wait reacts sooner, but every member then queries the DCS and PostgreSQL more often.',
+  );
 
 const restartStep = predictionStep(500, 5000, 'then Patroni reacquires the leader key and starts Postgres within 5 s');
 
@@ -234,11 +253,13 @@ function predictSyncStandbyLoss(
   const { ttlMs, loopWaitMs } = settings;
   const expiry = `its lease expires after ${formatSecondsRange(ttlMs - loopWaitMs, ttlMs)}`;
   const isSilent = lost.some(({ fault }) => causesPeerTimeouts(fault));
-  const detection = isSilent ? [predictionStep(Math.max(0, ttlMs - loopWaitMs), ttlMs + 500, expiry)] : [];
+  const detection = isSilent
+    ? [byTtl(predictionStep(Math.max(0, ttlMs - loopWaitMs), ttlMs + 500, expiry), ttlMs)]
+    : [];
   return sumPredictionSteps([
     predictionStep(0, 0, 'commits wait for the sync standby'),
     ...detection,
-    predictionStep(0, loopWaitMs, `Patroni drops it in its next cycle, within ${formatSecondsRange(loopWaitMs)}`),
+    cycleStep(loopWaitMs, 'Patroni drops it'),
     predictionStep(0, 1000, 'Postgres applies the change within 1 s'),
   ]);
 }

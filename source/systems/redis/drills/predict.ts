@@ -1,6 +1,7 @@
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
+  governedBy,
   healingPredictionStep,
   type PredictionInput,
   predictDegradedNetworkDowntime,
@@ -55,11 +56,14 @@ function predictFailover(fault: Fault, { stackState }: PredictionInput): Downtim
   const silent = `the next PING, within ${formatSecondsRange(ping)}, gets no answer, and the master is marked down ${down} later`;
   const closed = `connections to the master close at once, and it is marked down after ${down} without an answer`;
   const tie = `a tied vote is rare and adds ${formatSecondsRange(2 * failoverTimeoutMs)}`;
+  const detection = causesPeerTimeouts(fault)
+    ? predictionStep(downAfterMs, downAfterMs + ping + timerMs, silent)
+    : predictionStep(restart ? 0 : downAfterMs, downAfterMs + timerMs, closed);
+  const tradeOff =
+    'A lower value fails over sooner, but lets one slow command or a short network stall cause a failover, which can lose writes.';
   return sumPredictionSteps([
     ...(restart ? [predictionStep(0, 0, 'the master keeps its role if it restarts before it is marked down')] : []),
-    causesPeerTimeouts(fault)
-      ? predictionStep(downAfterMs, downAfterMs + ping + timerMs, silent)
-      : predictionStep(restart ? 0 : downAfterMs, downAfterMs + timerMs, closed),
+    governedBy(detection, 'down-after-milliseconds', downAfterMs, tradeOff),
     predictionStep(0, sentinelQueryIntervalMs, 'the Sentinels query each other once a second and agree within 1 s'),
     predictionStep(0, 1000, `the vote and the promotion take up to 1 s (${tie})`),
   ]);

@@ -33,6 +33,7 @@ export const sentinel: System<Sentinel> = {
   changes: diffSentinelReports,
   interpretFact: interpretSentinelFact,
   status: async () => (await import('./status.ts')).sentinelStatusTable,
+  topology: () => import('./topology.ts'),
   metrics: [latencyMetric('sentinel')],
   peerReports: sentinelPeerReports,
   probes: { sentinel: async () => (await import('./probe.ts')).openSentinelProbe },

@@ -1,0 +1,157 @@
+/** `drill suite`: runs every drill that applies, and prints one scorecard. */
+import { readFile, stat } from 'node:fs/promises';
+import { StackError } from '../../base/errors.ts';
+import { plural } from '../../base/format.ts';
+import { applicableDrills } from '../../drills/choose.ts';
+import type { DrillSequenceStep } from '../../drills/drill-file.ts';
+import { measuredSystems, membersOf } from '../../drills/measured-systems.ts';
+import { isDrillReport } from '../../drills/report/history.ts';
+import type { DrillRunner } from '../../drills/runner.ts';
+import { type SuiteTarget, suiteLimitsOf } from '../../drills/suite/limits.ts';
+import {
+  type Scorecard,
+  type SuiteSetup,
+  scorecardNotes,
+  scorecardTable,
+  summarizeScorecard,
+} from '../../drills/suite/scorecard.ts';
+import type { StackState } from '../../model/view.ts';
+import type { DrillMonitor, DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
+import { isUnknownRecord } from '../../systems/kit/fields.ts';
+import {
+  cell,
+  formatTable,
+  joinBlocks,
+  rightAlignedCell,
+  type TextOptions,
+  wrapWithHangingIndent,
+} from '../../text/plain-table.ts';
+import { type Flags, invalidValueError } from '../flags.ts';
+import { formatDrillVerdictLine } from './drill-text.ts';
+
+type SuiteOptions = {
+  readonly flags: Flags;
+  readonly runner: DrillRunner;
+  readonly monitor: DrillMonitor;
+  readonly stderr: { write(text: string): unknown };
+  readonly signal: AbortSignal;
+};
+
+/** Selects the drills and their limits. One that cannot run on the healthy stack is skipped. @throws StackError */
+export async function planSuite(
+  { flags, runner, monitor, stderr, signal }: SuiteOptions,
+  first: StackState,
+  readyTimeoutMs: number,
+): Promise<{ readonly drills: readonly DrillSequenceStep[]; readonly suite: SuiteSetup }> {
+  const targets = parseTargets(flags, first);
+  const baseline = flags.baseline === undefined ? [] : await readBaseline(flags.baseline);
+  await runner.refresh(false);
+  const isOk = ({ report }: StackState) => report.verdict.level === 'ok';
+  const state = (await monitor.until(isOk, readyTimeoutMs, signal)) ?? monitor.latest() ?? first;
+  const drills = applicableDrills(state);
+  if (drills.some(({ breaks }) => breaks.some(({ fault }) => fault.kind === 'delay')))
+    await runner.refresh(true, (text) => stderr.write(`${text}\n`));
+
+  const plans = drills.map((drill) => ({ drill, plan: runner.plan(drill, state) }));
+  const ready = plans.filter(({ plan }) => plan.missing.length === 0);
+  const skipped = plans.flatMap(({ drill, plan }) =>
+    plan.missing.length === 0 ? [] : { drill: drill.id, why: plan.missing.join('; ') },
+  );
+  // On a stack that is not healthy, the few drills that can still run would pass for the whole suite.
+  const obstacle =
+    state.report.verdict.reasons[0]?.text ??
+    (ready.length === 0 ? (skipped[0]?.why ?? 'no drill applies to this stack') : null);
+  if (obstacle !== null) throw new StackError('precondition.not-ready', `cannot run the suite: ${obstacle}`);
+  const compared = ready.filter(({ drill }) => baseline.some((run) => run.drill === drill.id)).length;
+  if (flags.baseline !== undefined && compared === 0)
+    throw invalidValueError(`the baseline ${flags.baseline} has no run of a drill that applies to this stack`);
+
+  const options = { targets, baseline, writesPerSecond: flags.rate };
+  const limits = Object.fromEntries(ready.map(({ plan }) => [plan.drill.id, suiteLimitsOf(plan.drill, options)]));
+  stderr.write(`The suite has ${plural(ready.length, 'drill')}: ${ready.map(({ drill }) => drill.id).join(', ')}\n`);
+  for (const { drill, why } of skipped) stderr.write(`Skipping ${drill}: ${why}\n`);
+  return {
+    drills: ready.map(({ drill }) => ({ kind: 'drill', drill, limits: limits[drill.id] ?? {} })),
+    suite: { limits, baseline, skipped },
+  };
+}
+
+const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
+
+function parseTargets({ maxDowntime, maxLost }: Flags, { snapshot }: StackState): readonly SuiteTarget[] {
+  const systems = measuredSystems().filter((system) => membersOf(snapshot, system).length > 0);
+  const parse = (
+    flag: string,
+    list: string | undefined,
+    example: string,
+    read: (value: string) => SuiteTarget['limits'] | null,
+  ) =>
+    (list?.split(',') ?? []).map((entry): SuiteTarget => {
+      const [, system = null, value = ''] = /^(?:([^=]*)=)?(.*)$/s.exec(entry.trim()) ?? [];
+      if (system !== null && !systems.includes(system))
+        throw invalidValueError(`${flag} must name a system of this stack: ${systems.join(', ')}`);
+      const limits = read(value);
+      if (limits === null)
+        throw invalidValueError(
+          `${flag} must be a value such as ${example}, or a list such as ${systems[0]}=${example}`,
+        );
+      return { system, limits };
+    });
+  return [
+    ...parse('--max-downtime', maxDowntime, '30s', (value) => {
+      const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m)$/.exec(value) ?? [];
+      return amount === undefined ? null : { outageMs: Number(amount) * (unitsMs[unit] ?? 1) };
+    }),
+    ...parse('--max-lost', maxLost, '0', (value) => (/^\d+$/.test(value) ? { lost: Number(value) } : null)),
+  ];
+}
+
+const maxBaselineBytes = 64 * 2 ** 20;
+
+/** Reads the output of `drill --json`, for a suite or a single drill. @throws StackError `usage` */
+async function readBaseline(path: string): Promise<readonly DrillReport[]> {
+  const unreadable = (cause: unknown): never => {
+    throw new StackError('usage.invalid-value', `cannot read the baseline ${path}`, { cause });
+  };
+  const invalid = (why: string) =>
+    invalidValueError(`the baseline ${path} ${why}; create one with: paws-top drill suite --json > FILE`);
+  const file = await stat(path).catch(unreadable);
+  if (!file.isFile() || file.size > maxBaselineBytes) throw invalid('is not a file of at most 64 MiB');
+  const bytes = await readFile(path).catch(unreadable);
+  let value: unknown;
+  try {
+    // Windows PowerShell 5 redirects output as UTF-16. The decoder drops a byte order mark.
+    value = JSON.parse(new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes));
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw invalid('is not valid JSON');
+  }
+  const runs: unknown = isUnknownRecord(value) ? (value.runs ?? [value]) : null;
+  const isMeasured = ({ systems }: DrillReport) =>
+    systems.every(({ outageMs, writes, predicted }) =>
+      [outageMs ?? 0, writes.lost ?? 0, predicted.minMs, predicted.maxMs].every(Number.isFinite),
+    );
+  if (!Array.isArray(runs) || !runs.every(isDrillReport) || !runs.every(isMeasured))
+    throw invalid('does not contain drill results');
+  return runs;
+}
+
+const verdictColours = { passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'dim' } as const;
+
+export function formatScorecard(
+  runs: readonly DrillReport[],
+  scorecard: Scorecard,
+  verdict: DrillVerdict,
+  options: TextOptions,
+): string {
+  const { titles, isFigure, rows } = scorecardTable(scorecard);
+  const toCell = (text: string, column: number) => (isFigure(column) ? rightAlignedCell(text) : cell(text));
+  const table = formatTable(
+    titles.map((title, column) => toCell(title.toUpperCase(), column)),
+    rows.map((row) => [...row.cells.slice(0, -1).map(toCell), cell(row.verdict, verdictColours[row.verdict])]),
+    options,
+  );
+  const notes = scorecardNotes(runs, scorecard).flatMap((text) => wrapWithHangingIndent('- ', text, options.width));
+  const heading = formatDrillVerdictLine(verdict, ['suite', summarizeScorecard(runs, scorecard)], options);
+  return `${joinBlocks([[heading], table, ...(notes.length === 0 ? [] : [notes])], options)}\n`;
+}

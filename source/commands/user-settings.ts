@@ -1,0 +1,56 @@
+/** The user's own settings for the screen: additional keys, the theme, and defaults for flags. */
+import * as z from 'zod';
+import { StackError } from '../base/errors.ts';
+import { isMapping, parseUserYaml } from '../config/files/document.ts';
+import { oneOrManySchema, validateYamlDocument } from '../config/files/validate.ts';
+import { readText } from '../config/text-file.ts';
+import { addUserKeys } from '../keys/user-keys.ts';
+import { ansiColours } from '../text/theme.ts';
+import { toKebabCase } from './flag-line.ts';
+import type { Flags, ScreenFlags } from './flags.ts';
+
+const colour = z.enum(ansiColours).optional();
+export const userSettingsSchema = z.strictObject({
+  keys: z.record(z.string(), oneOrManySchema(z.string())).nullish(),
+  theme: z.strictObject({ ascii: z.boolean().optional(), good: colour, warning: colour, bad: colour }).nullish(),
+  defaults: z
+    .strictObject({
+      view: z.enum(['tables', 'topology']).optional(),
+      interval: z.number().min(100, 'must be at least 100').max(3_600_000, 'must be at most 3600000').optional(),
+      'read-only': z.boolean().optional(),
+      mouse: z.boolean().optional(),
+      color: z.boolean().optional(),
+    })
+    .nullish(),
+});
+
+/**
+ * Adds the file's keys, and returns the flags with its preferences and defaults. A flag in `argv` wins.
+ * @throws StackError `usage` with the line and the problem
+ */
+export async function applyUserSettings(path: string, flags: Flags, argv: readonly string[]): Promise<ScreenFlags> {
+  const document = parseUserYaml(await readText(path), path, ([key]) => key === 'keys');
+  const [duplicate] = document.duplicates;
+  if (duplicate !== undefined) throw new StackError('usage.invalid-value', duplicate);
+  const { keys, theme, defaults } = validateYamlDocument(
+    userSettingsSchema,
+    document,
+    withoutEmptyKeys(document.value ?? {}),
+  );
+  const conflict = addUserKeys(keys ?? {});
+  if (conflict !== null) document.fail(['keys', conflict.id], conflict.problem);
+  const { view, 'read-only': readOnly, ...others } = defaults ?? {};
+  const isGiven = (name: string) => argv.some((arg) => new RegExp(`^--(no-)?${toKebabCase(name)}(=|$)`).test(arg));
+  const applied = Object.entries({ ...others, readOnly }).filter(
+    ([name, value]) => value !== undefined && !isGiven(name),
+  );
+  return {
+    ...flags,
+    ...Object.fromEntries(applied),
+    preferences: { theme: theme ?? {}, opensOnTopology: view === 'topology' },
+  };
+}
+
+/** Keys are read as typed, so `keys:` without entries is an empty text instead of null. */
+const withoutEmptyKeys = (value: unknown): unknown =>
+  isMapping(value) && value.keys === '' ? { ...value, keys: null } : value;

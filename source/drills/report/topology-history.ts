@@ -1,0 +1,42 @@
+import type { Topology } from '../../model/topology.ts';
+import type { StackState } from '../../model/view.ts';
+import { groupsWithSystems, topologyOf } from '../../stack/topology/topology.ts';
+import type { DrillMonitor, DrillPlan, DrillReport } from '../../systems/kit/drills/types.ts';
+
+/** Returns the part of the stack's topology that a drill breaks or measures. */
+export const drillTopologyOf = ({ drill, breaks }: DrillPlan, state: StackState): Topology =>
+  groupsWithSystems(topologyOf(state), [
+    ...Object.keys(drill.expects),
+    ...breaks.flatMap(({ targets }) => targets.map(({ system }) => system)),
+  ]);
+
+/** Failing writes outweigh any number of failed members and links. */
+const damageOf = (topology: Topology): number =>
+  topology.reduce((sum, { level, members, coordinators, routes, replication }) => {
+    const nodes = [...members, ...coordinators.flatMap((cluster) => cluster.members)].filter(
+      (node) => node.level === 'down',
+    );
+    const links = [...routes, ...replication].filter(({ state }) => state !== 'ok');
+    return sum + (level === 'down' ? 1_000 : 0) + nodes.length + links.length;
+  }, 0);
+
+/** Watches for the moment of a drill at which most is broken. */
+export function trackTopology(plan: DrillPlan, monitor: DrillMonitor, start: StackState) {
+  const ended = new AbortController();
+  const before = drillTopologyOf(plan, start);
+  let during: Topology | null = null;
+  function keepIfWorse(state: StackState): false {
+    const topology = drillTopologyOf(plan, state);
+    if (damageOf(topology) > damageOf(during ?? before)) during = topology;
+    return false;
+  }
+  monitor.until(keepIfWorse, 2 ** 31 - 1, ended.signal).catch((error: unknown) => {
+    if (!ended.signal.aborted) throw error;
+  });
+  return {
+    stop: (): void => ended.abort(),
+    result: (end: StackState | null): NonNullable<DrillReport['topology']> => {
+      return { before, during, after: end && drillTopologyOf(plan, end) };
+    },
+  };
+}

@@ -1,0 +1,110 @@
+/** What the scorecard of a suite shows, for the terminal, Markdown, HTML and JSON. They decide only how it looks. */
+import { formatCount, formatList, missingValue } from '../../base/format.ts';
+import type { DominantSetting, DrillReport, DrillVerdict, LimitsBySystem } from '../../systems/kit/drills/types.ts';
+import { formatDrillDuration, formatTimeLimit, median } from '../format-durations.ts';
+import { baselineResults } from './limits.ts';
+
+/** The inputs of a suite that its reports do not contain. */
+export type SuiteSetup = {
+  readonly limits: Readonly<Record<string, LimitsBySystem>>;
+  readonly baseline: readonly DrillReport[];
+  /** The drills that apply to the stack, but whose preconditions were not met at the start. */
+  readonly skipped: readonly { readonly drill: string; readonly why: string }[];
+};
+
+/** One system in one run. `system` is null if the run measured none. */
+export type ScorecardRow = {
+  readonly drill: string;
+  readonly system: string | null;
+  readonly verdict: DrillVerdict;
+  readonly downtimeMs: number | null;
+  readonly limitMs: number | null;
+  readonly baselineMs: number | null;
+  readonly lost: number | null;
+};
+
+/** A setting that accounts for most of the downtime in `drills`. `was` is its value in the baseline, if that differs. */
+export type ScorecardAdvice = DominantSetting & { readonly drills: readonly string[]; readonly was?: string };
+
+export type Scorecard = Pick<SuiteSetup, 'skipped'> & {
+  readonly rows: readonly ScorecardRow[];
+  readonly advice: readonly ScorecardAdvice[];
+};
+
+/** Clients with common timeouts and one retry do not notice a shorter outage. */
+const slowMs = 2_000;
+
+export function buildScorecard(runs: readonly DrillReport[], { limits, baseline, skipped }: SuiteSetup): Scorecard {
+  const rows = runs.flatMap(({ drill, verdict, systems }): ScorecardRow[] => {
+    if (systems.length === 0)
+      return [{ drill, system: null, verdict, downtimeMs: null, limitMs: null, baselineMs: null, lost: null }];
+    const isBlamedOnSystem = systems.some(({ failures }) => failures.length > 0);
+    return systems.map(({ system, outageMs, writes, failures, targetMs, predicted }) => ({
+      drill,
+      system,
+      verdict: isBlamedOnSystem && failures.length === 0 && writes.lost !== null ? 'passed' : verdict,
+      downtimeMs: outageMs,
+      limitMs: limits[drill]?.[system]?.outageMs ?? (predicted.untilHealed ? null : targetMs),
+      baselineMs: median(baselineResults(baseline, drill, system).flatMap((result) => result.outageMs ?? [])),
+      lost: writes.lost,
+    }));
+  });
+  const slow = runs.flatMap(({ drill, systems }) =>
+    systems.flatMap(({ system, outageMs, failures, predicted: { dominantSetting: setting } }) => {
+      if (setting === undefined || ((outageMs ?? Infinity) < slowMs && failures.length === 0)) return [];
+      const earlier = baselineResults(baseline, drill, system).at(-1)?.predicted.dominantSetting;
+      return [
+        {
+          drill,
+          setting,
+          was: earlier?.name === setting.name && earlier.value !== setting.value ? earlier.value : undefined,
+        },
+      ];
+    }),
+  );
+  const advice = [...Map.groupBy(slow, ({ setting }) => `${setting.name} ${setting.value}`).values()].flatMap(
+    (alike) => {
+      const was = alike.find((each) => each.was !== undefined)?.was;
+      const drills = [...new Set(alike.map(({ drill }) => drill))];
+      return alike.slice(0, 1).map(({ setting }) => ({ ...setting, ...(was !== undefined && { was }), drills }));
+    },
+  );
+  return { rows, advice, skipped };
+}
+
+/** The scorecard's table. The columns at `figures` hold numbers. */
+export function scorecardTable({ rows }: Scorecard) {
+  const hasBaseline = rows.some(({ baselineMs }) => baselineMs !== null);
+  const titles = ['drill', 'system', 'downtime', 'lost', 'limit', ...(hasBaseline ? ['baseline'] : []), 'verdict'];
+  return {
+    titles,
+    isFigure: (column: number): boolean => column >= 2 && column < titles.length - 1,
+    rows: rows.map(({ drill, system, verdict, downtimeMs, limitMs, baselineMs, lost }) => ({
+      verdict,
+      cells: [
+        drill,
+        system ?? missingValue,
+        formatDrillDuration(downtimeMs),
+        lost === null && system !== null ? 'unknown' : formatCount(lost),
+        limitMs === null ? missingValue : formatTimeLimit(limitMs),
+        ...(hasBaseline ? [formatDrillDuration(baselineMs)] : []),
+        verdict,
+      ],
+    })),
+  };
+}
+
+/** The sentences below the table: why drills did not pass or were skipped, and which settings to look at. */
+export const scorecardNotes = (runs: readonly DrillReport[], { advice, skipped }: Scorecard): readonly string[] => [
+  ...runs.filter(({ verdict }) => verdict !== 'passed').map(({ drill, why }) => `${drill}: ${why}`),
+  ...skipped.map(({ drill, why }) => `${drill} was skipped: ${why}`),
+  ...advice.map(({ name, value, was, drills, tradeOff }) => {
+    const change = was === undefined ? '' : `, ${was} in the baseline`;
+    return `${name} (${value}${change}) dominates the downtime of ${formatList(drills)}. ${tradeOff}`;
+  }),
+];
+
+export function summarizeScorecard(runs: readonly DrillReport[], { skipped }: Scorecard): string {
+  const passed = runs.filter(({ verdict }) => verdict === 'passed').length;
+  return `${passed} of ${runs.length} passed${skipped.length === 0 ? '' : `, ${skipped.length} skipped`}`;
+}

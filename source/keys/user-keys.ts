@@ -1,0 +1,57 @@
+import { didYouMeanSuffix } from '../base/nearest.ts';
+import { keyBindings } from './bindings.ts';
+import { isNamedChord, printableCharOf } from './chord.ts';
+import type { KeyBinding, KeyScope } from './types.ts';
+
+/** Habits from other tools make these navigate or delete text, so they must never change the stack. */
+const harmlessChords: readonly string[] = ['k', 'K', 'ctrl+k', 'd', 'ctrl+d'];
+/** Terminals send these as Backspace, Tab and Enter. */
+const ambiguousChords: readonly string[] = ['ctrl+h', 'ctrl+i', 'ctrl+j', 'ctrl+m'];
+/** These scopes are active together with the others. */
+const outerScopes: readonly KeyScope[] = ['global', 'list', 'past'];
+
+function findProblem(binding: KeyBinding, chord: string, all: readonly KeyBinding[]): string | null {
+  const isPrintable = printableCharOf(chord) !== null && chord !== ' ';
+  const isControl = /^ctrl\+[a-z]$/.test(chord) && !ambiguousChords.includes(chord);
+  if (!isPrintable && !isControl && !isNamedChord(chord))
+    return `${binding.id} needs one character, ctrl+LETTER (except h, i, j and m), or a name such as pagedown`;
+  if (isPrintable && binding.scope === 'text')
+    return `"${chord}" would be typed as text; use ctrl+LETTER for ${binding.id}`;
+  if ((binding.changesStack || binding.intent.ui === 'accept') && harmlessChords.includes(chord))
+    return `"${chord}" never changes the stack; choose another key for ${binding.id}`;
+  const overlaps = ({ scope }: KeyBinding) =>
+    scope === binding.scope || [scope, binding.scope].some((each) => outerScopes.includes(each));
+  const other = all.find((each) => each.id !== binding.id && each.chords.includes(chord) && overlaps(each));
+  return other === undefined
+    ? null
+    : `"${chord}" is already the key of ${other.id} (${other.label}); choose another for ${binding.id}`;
+}
+
+/**
+ * Adds the user's keys to the table, ahead of the built-in ones, which messages and the manual name and which therefore
+ * stay. Returns the first problem, and then changes nothing.
+ */
+export function addUserKeys(
+  keys: Readonly<Record<string, readonly string[]>>,
+  table: KeyBinding[] = keyBindings as KeyBinding[],
+): { readonly id: string; readonly problem: string } | null {
+  const changed = [...table];
+  for (const [id, chords] of Object.entries(keys)) {
+    const index = changed.findIndex((binding) => binding.id === id);
+    const binding = changed[index];
+    if (binding === undefined) {
+      const suggestion = /^[\w.-]{1,60}$/.test(id)
+        ? didYouMeanSuffix(
+            id,
+            table.map((each) => each.id),
+          )
+        : '';
+      return { id, problem: `unknown key binding${suggestion}` };
+    }
+    const problem = chords.map((chord) => findProblem(binding, chord, changed)).find((each) => each !== null);
+    if (problem !== undefined) return { id, problem };
+    changed[index] = { ...binding, chords: [...new Set([...chords, ...binding.chords])] };
+  }
+  table.splice(0, table.length, ...changed);
+  return null;
+}

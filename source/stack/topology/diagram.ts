@@ -1,0 +1,176 @@
+/** Draws a group as a diagram: clients and proxies on top, members side by side, and replication below them. */
+import type { TopologyGroup, TopologyLink, TopologyNode } from '../../model/topology.ts';
+import { span, spansWidth } from '../../text/spans.ts';
+import { truncateEnd, widthOf } from '../../text/text.ts';
+import { type DiagramLine, factCell, linkCells, nameCells, placeCells, titleCells } from './cells.ts';
+import { bundleWires, drawWires } from './wires.ts';
+
+/** A node and the columns that it and the labels of its links may use. */
+type Slot = { readonly node: TopologyNode; readonly left: number; readonly width: number };
+
+const [minSlotWidth, maxSlotWidth] = [18, 28];
+const [minSideWidth, maxSideWidth] = [23, 34];
+/** Links attach where a node's name starts. */
+const portOf = ({ left }: Slot): number => left + 2;
+
+const minWidthOf = (node: TopologyNode): number => spansWidth(nameCells(node)) + (node.kind === 'proxy' ? 5 : 3);
+
+/** Returns null if the members do not fit side by side. */
+export function drawDiagram(group: TopologyGroup, columns: number, isBoxed: boolean): readonly DiagramLine[] | null {
+  const count = Math.max(1, group.members.length);
+  const spare = columns - count * (minSlotWidth + 6);
+  const sideWidth = group.coordinators.length === 0 ? 0 : Math.max(minSideWidth, Math.min(maxSideWidth, spare));
+  const mainWidth = columns - sideWidth;
+  const width = Math.min(count === 1 ? 2 * maxSlotWidth : maxSlotWidth, Math.floor(mainWidth / count));
+  if (width < minSlotWidth) return null;
+
+  const members = group.members.map((node, index): Slot => ({ node, left: index * width, width }));
+  const tiers: (readonly Slot[])[] = [members];
+  for (const nodes of group.tiers.toReversed())
+    tiers.unshift(placeTier(nodes, tiers[0] ?? [], group.routes, mainWidth));
+  const upper = tiers.slice(0, -1);
+  if (upper.flat().some((slot) => slot.width < minWidthOf(slot.node))) return null;
+
+  const above = upper.flatMap((slots, index) => [
+    placeCells(slots.map((slot) => [slot.left, drawUpperNode(slot)])),
+    ...drawRoutes(slots, tiers[index + 1] ?? [], group),
+  ]);
+  const cards = members.map((slot) =>
+    drawCard(
+      slot,
+      isBoxed,
+      group.members.some(({ host }) => host !== null),
+    ),
+  );
+  const main = [
+    ...above,
+    ...(cards[0] ?? []).map((_, row) =>
+      placeCells(members.map(({ left }, index) => [left, cards[index]?.[row] ?? []])),
+    ),
+    ...drawReplication(members, group),
+  ];
+  const side = drawCoordinators(group, sideWidth - 1);
+  const sideTop = Math.max(0, Math.min(above.length - 1, main.length - side.length));
+  const sideLeft = Math.min(mainWidth, Math.max(2 * maxSlotWidth, count * width, ...main.map(spansWidth)) + 2) + 1;
+  const body = Array.from({ length: Math.max(main.length, side.length) }, (_, row) =>
+    placeCells([
+      [0, main[row] ?? []],
+      [sideLeft, side[row - sideTop] ?? []],
+    ]),
+  );
+  return [titleCells(group, columns), ...body];
+}
+
+/** Places a tier's nodes from left to right. A client stands above its only target, which saves a bend. */
+function placeTier(
+  nodes: readonly TopologyNode[],
+  below: readonly Slot[],
+  routes: readonly TopologyLink[],
+  columns: number,
+) {
+  const wanted = nodes.map((node) => {
+    const targets = below.filter((slot) => routes.some(({ from, to }) => from === node.key && to === slot.node.key));
+    return { node, at: node.kind === 'client' && targets.length === 1 ? (targets[0]?.left ?? 0) : 0 };
+  });
+  const share = Math.min(maxSlotWidth + 12, Math.floor(columns / nodes.length));
+  const sorted = wanted.sort((a, b) => a.at - b.at);
+  let end = 0;
+  return sorted.map(({ node, at }, index): Slot => {
+    const needed = node.kind === 'client' ? Math.min(share, minWidthOf(node)) : share;
+    const left = Math.max(end, Math.min(at, columns - needed - share * (sorted.length - index - 1)));
+    end = left + needed;
+    return { node, left, width: needed };
+  });
+}
+
+function drawUpperNode({ node, width }: Slot): DiagramLine {
+  const name = nameCells(node);
+  if (node.kind === 'client') return [span('  '), ...name];
+  const facts = [...node.facts, ...(node.host === null ? [] : [`on ${node.host}`])];
+  const room = width - spansWidth(name) - 7;
+  const details = room < 4 || facts.length === 0 ? [] : [span('  '), factCell({ ...node, facts }, room)];
+  return [span('[ '), ...name, ...details, span(' ]')];
+}
+
+function drawRoutes(sources: readonly Slot[], targets: readonly Slot[], group: TopologyGroup): readonly DiagramLine[] {
+  const ends = group.routes.flatMap(({ from, to, state }) => {
+    const [source, target] = [slotOf(sources, from), slotOf(targets, to)];
+    return source && target && state !== 'broken' ? [{ from: portOf(source), to: portOf(target) }] : [];
+  });
+  // A proxy's row of wires stays while it has no route, so that the members do not move.
+  const canBend = targets.length > 1 && sources.some(({ node }) => node.kind === 'proxy');
+  const isStraight = !canBend && ends.every(({ from, to }) => from === to);
+  const wires = isStraight ? [] : drawWires(bundleWires(ends), 'below', 1);
+  const labels = targets.map((slot): readonly [number, DiagramLine] => {
+    const link = summarizeLinks(group.routes.filter(({ to }) => to === slot.node.key));
+    if (link === null) return [0, []];
+    const unwired = group.tiers.flat().filter(({ key }) => !slotOf(sources, key) && link.sources.includes(key));
+    const facts = [...link.facts, ...unwired.map(({ name }) => `from ${name}`)];
+    return [portOf(slot), linkCells({ ...link, facts }, '↓', slot.width - 3)];
+  });
+  return [...wires.map((text) => [span(text)]), placeCells(labels)];
+}
+
+/** Merges the links into one node. A problem hides the links that work. */
+function summarizeLinks(links: readonly TopologyLink[]) {
+  const bad = links.filter(({ state }) => state !== 'ok');
+  const shown = bad.length > 0 ? bad : links;
+  const [first] = shown;
+  if (first === undefined) return null;
+  const facts = shown.length === 1 ? first.facts : [...new Set(shown.flatMap((link) => link.facts.slice(0, 1)))];
+  return { state: first.state, facts, sources: shown.map(({ from }) => from) };
+}
+
+const slotOf = (slots: readonly Slot[], key: string | null): Slot | undefined =>
+  slots.find(({ node }) => node.key === key);
+
+function drawCard({ node, width }: Slot, isBoxed: boolean, showsHost: boolean): readonly DiagramLine[] {
+  const inner = width - (isBoxed ? 5 : 3);
+  const content = [nameCells(node, inner), [factCell(node, inner)]];
+  const host = truncateEnd(node.host === null ? '' : `on ${node.host}`, inner);
+  if (!isBoxed) return [...content, ...(showsHost ? [[span(host, 'faint')]] : [])].map((line) => [span('  '), ...line]);
+  const [topLeft, rule, topRight, side, bottomLeft, bottomRight] = node.isLeader ? '╔═╗║╚╝' : '╭─╮│╰╯';
+  const style = node.level === 'down' ? 'bad' : node.isLeader ? 'plain' : 'faint';
+  const border = (text: string) => span(text, style);
+  const ruleOf = (length: number): string => (rule ?? '').repeat(length);
+  return [
+    [border(`${topLeft}${rule}`), span(host, 'faint'), border(`${ruleOf(inner + 1 - widthOf(host))}${topRight}`)],
+    ...content.map((line) => [
+      border(`${side} `),
+      ...line,
+      span(' '.repeat(inner - spansWidth(line))),
+      border(` ${side}`),
+    ]),
+    [border(`${bottomLeft}${ruleOf(inner + 2)}${bottomRight}`)],
+  ];
+}
+
+function drawReplication(members: readonly Slot[], { replication, tiers }: TopologyGroup): readonly DiagramLine[] {
+  if (replication.length === 0 && (members.length < 2 || tiers.length === 0)) return [];
+  const incoming = ({ node }: Slot) => replication.find(({ to }) => to === node.key);
+  // A cascading replica sends from its right edge, because its own upstream's link takes the usual place.
+  const outletOf = (slot: Slot): number => (incoming(slot) ? slot.left + slot.width - 3 : portOf(slot));
+  const ends = replication.flatMap(({ from, to, state }) => {
+    const [source, target] = [slotOf(members, from), slotOf(members, to)];
+    return source && target && state === 'ok' ? [{ from: outletOf(source), to: portOf(target) }] : [];
+  });
+  const labels = members.flatMap((slot): (readonly [number, DiagramLine])[] => {
+    const link = incoming(slot);
+    const sends = ends.some(({ from }) => from === outletOf(slot));
+    return [
+      [portOf(slot), link ? linkCells(link, '↑', slot.width - (sends ? 6 : 3)) : []],
+      [outletOf(slot), sends ? [span('│')] : []],
+    ];
+  });
+  return [placeCells(labels), ...drawWires(bundleWires(ends), 'above', 1).map((text) => [span(text)])];
+}
+
+const drawCoordinators = ({ coordinators }: TopologyGroup, columns: number): readonly DiagramLine[] =>
+  coordinators.flatMap((cluster) => [
+    titleCells(cluster, columns),
+    ...cluster.members.map((node): DiagramLine => {
+      const name = nameCells(node, columns - 8);
+      const facts = [...node.facts, ...(node.host === null ? [] : [`on ${node.host}`])];
+      return [span(' '), ...name, span(' '), factCell({ ...node, facts }, columns - spansWidth(name) - 2)];
+    }),
+  ]);

@@ -1,0 +1,85 @@
+import { sanitizeLine } from '../../base/format.ts';
+import { type Level, worstLevelOf } from '../../base/levels.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { MemberRowBase, Reason } from '../../model/report.ts';
+import type { TopologyNode } from '../../model/topology.ts';
+import type { StackState } from '../../model/view.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import { memberKey } from '../../systems/kit/pane.ts';
+import type { DescribedCluster, DescribedMember } from '../../systems/kit/topology.ts';
+import type { System, SystemTypes } from '../../systems/system.ts';
+import { systems } from '../../systems/systems.ts';
+import { clustersIn } from '../clusters.ts';
+
+const listMembers = ({ members }: SystemTypes['report']): DescribedCluster => ({
+  kind: 'coordinator',
+  members: members.map(({ name }) => ({ name, facts: [] })),
+});
+
+const describers = await Promise.all(
+  systemNames.map(async (system) => ({
+    system,
+    describeTopology: listMembers,
+    ...(await (systems[system] as System).topology?.()),
+  })),
+);
+
+/** A member with its system's description, its node, and the names by which others refer to it. */
+export type PlacedMember = DescribedMember & {
+  readonly node: TopologyNode;
+  readonly aliases: readonly string[];
+  /** It does not run or does not answer, so its last known links say nothing. */
+  readonly isGone: boolean;
+};
+
+export type PlacedCluster = Omit<DescribedCluster, 'members'> & {
+  readonly system: SystemName;
+  readonly name: string;
+  readonly report: SystemTypes['report'];
+  readonly reasons: readonly Reason[];
+  readonly members: readonly PlacedMember[];
+};
+
+const collator = new Intl.Collator('en', { numeric: true });
+/** The order must not depend on roles, so that members keep their place in a failover. */
+const byHostAndName = ({ node: a }: PlacedMember, { node: b }: PlacedMember): number =>
+  collator.compare(a.host ?? '', b.host ?? '') || collator.compare(a.name, b.name);
+
+/** Has every system describe its clusters, and adds what is common to all members: host, availability and problems. */
+export function describeClusters(state: StackState): readonly PlacedCluster[] {
+  const { report: stack, snapshot } = state;
+  const hosts = new Map(stack.containers.map(({ name, host }) => [name, host]));
+  const above: string[] = [];
+  return describers.flatMap(({ system, describeTopology }) =>
+    clustersIn(stack, system).map(({ name, report }): PlacedCluster => {
+      const described = describeTopology(report, state);
+      const reasons = stack.verdict.reasons.filter((each) => each.system === system && (each.cluster ?? name) === name);
+      const rows: readonly MemberRowBase[] = report.members;
+      const members = described.members.flatMap((member): PlacedMember[] => {
+        const row = rows.find((each) => each.name === member.name);
+        if (row === undefined) return [];
+        const absence = absenceOf(row);
+        const problem = absence ?? member.problem;
+        const level: Level = row.reading === 'stale' ? 'unknown' : 'ok';
+        const node: TopologyNode = {
+          key: memberKey(system, row.name, { system, name, above }),
+          kind: described.kind === 'proxy' ? 'proxy' : 'member',
+          name: sanitizeLine(row.name),
+          host: sanitizeLine(hosts.get(row.container) ?? '') || null,
+          isLeader: member.isLeader === true && absence === null,
+          level: problem ? 'down' : worstLevelOf([{ level }, ...reasons.filter((each) => each.member === row.name)]),
+          facts: (problem === undefined ? member.facts : [problem]).map(sanitizeLine),
+        };
+        const probed = snapshot[system]?.find((each) => each.name === row.name && each.container === row.container);
+        return [{ ...member, node, aliases: probed?.aliases ?? [], isGone: absence !== null }];
+      });
+      above.push(...members.map(({ node }) => node.key));
+      return { ...described, system, name, report, reasons, members: members.sort(byHostAndName) };
+    }),
+  );
+}
+
+function absenceOf({ reading }: MemberRowBase): string | null {
+  if (reading === 'absent') return 'not running';
+  return reading === 'failed' ? 'no answer' : null;
+}

@@ -1,0 +1,98 @@
+import { formatList, sanitizeLine } from '../../base/format.ts';
+import type { Level } from '../../base/levels.ts';
+import type { Report } from '../../model/report.ts';
+import type { Topology, TopologyCluster, TopologyGroup, TopologyLink } from '../../model/topology.ts';
+import type { StackState } from '../../model/view.ts';
+import { systemByName, systemTitle } from '../../systems/systems.ts';
+import { describeClusters, type PlacedCluster, type PlacedMember } from './nodes.ts';
+import { proxyTiersOf, routeClients } from './routes.ts';
+
+const cache = new WeakMap<Report, Topology>();
+
+/** Returns a group for each database cluster, and one for each other cluster that belongs to none. Computed once per report. */
+export function topologyOf(state: StackState): Topology {
+  const topology = cache.get(state.report) ?? buildTopology(state);
+  cache.set(state.report, topology);
+  return topology;
+}
+
+/** Returns the groups in which any of these systems has a part. */
+export const groupsWithSystems = (topology: Topology, systems: readonly string[]): Topology =>
+  topology.filter((group) => [group, ...group.coordinators].some(({ system }) => systems.includes(system)));
+
+function buildTopology(state: StackState): Topology {
+  const clusters = describeClusters(state);
+  const databases = clusters.filter(({ kind }) => kind === 'database');
+  const proxies = clusters.flatMap(({ kind, members }) => (kind === 'proxy' ? members : []));
+  const placed = new Set<PlacedMember>(databases.flatMap(({ members }) => members));
+
+  const groups = databases.map((database): TopologyGroup => {
+    const { system, name, members } = database;
+    const proxyTiers = proxyTiersOf(members, proxies);
+    // A coordinator with the name of another database cluster is that one's. A shared one is drawn once.
+    const isForeign = (other: PlacedCluster) =>
+      other.name !== name && databases.some((each) => each.system === system && each.name === other.name);
+    const coordinators = clusters.filter(
+      (other) =>
+        systemByName(system)?.dependsOn?.includes(other.system) &&
+        !database.hasOwnCoordinator &&
+        !isForeign(other) &&
+        !other.members.some((member) => placed.has(member)),
+    );
+    for (const member of [...proxyTiers.flat(), ...coordinators.flatMap((each) => each.members)]) placed.add(member);
+    const stranded = (state.report.stranded ?? []).filter((client) => client.system === system);
+    const { tiers, routes, blockedAt } = routeClients(members, proxyTiers, stranded);
+    const cluster = toTopologyCluster(database);
+    const [level, writes] = judgeWrites(database, blockedAt);
+    const around = {
+      tiers,
+      routes,
+      replication: replicationOf(members),
+      coordinators: coordinators.map(toTopologyCluster),
+    };
+    return { ...cluster, level, facts: [writes, ...cluster.facts], ...around };
+  });
+
+  const unattached = clusters.flatMap((cluster): TopologyGroup[] => {
+    const members = cluster.members.filter((member) => !placed.has(member));
+    const nothingAround = { tiers: [], routes: [], replication: [], coordinators: [] };
+    return members.length === 0 ? [] : [{ ...toTopologyCluster({ ...cluster, members }), ...nothingAround }];
+  });
+  return [...groups, ...unattached];
+}
+
+const toTopologyCluster = ({ system, name, report, facts = [], members }: PlacedCluster): TopologyCluster => ({
+  system,
+  title: sanitizeLine(`${systemTitle(system)} ${name}`.trim()),
+  level: report.verdict,
+  facts: facts.map(sanitizeLine),
+  members: members.map(({ node }) => node),
+});
+
+/** Says whether clients can write. The level is about that alone; a lost replica shows on the replica. */
+function judgeWrites(database: PlacedCluster, blockedAt: string | null): readonly [Level, string] {
+  const { report, reasons, members, isReadOnly } = database;
+  const leaders = members.filter(({ node }) => node.isLeader).map(({ node }) => node.name);
+  if (reasons.some(({ code }) => code.endsWith('.split-brain')))
+    return ['down', `SPLIT BRAIN: ${formatList(leaders)} accept writes`];
+  if (report.verdict === 'down') return ['down', leaders.length === 0 ? 'writes fail: no primary' : 'writes fail'];
+  if (isReadOnly) return [report.verdict, 'read-only standby cluster'];
+  if (report.writable === false) return ['down', 'writes fail'];
+  if (report.verdict === 'unknown' || report.writable === null || leaders.length === 0)
+    return ['unknown', 'writes unconfirmed'];
+  return blockedAt === null ? ['ok', 'accepts writes'] : ['down', `writes fail at ${blockedAt}`];
+}
+
+function replicationOf(members: readonly PlacedMember[]): readonly TopologyLink[] {
+  return members.flatMap(({ node, upstream, isGone }): TopologyLink[] => {
+    if (upstream === undefined || isGone) return [];
+    const source = members.find((member) => member.name === upstream.name && member.node !== node);
+    const link = { from: source?.node.key ?? null, to: node.key };
+    // A replica still reports its stream for some seconds after its upstream has died.
+    if (source?.isGone && !upstream.isBroken) return [{ ...link, state: 'broken', facts: ['upstream lost'] }];
+    const origin = source === undefined && upstream.name !== null ? [`from ${upstream.name}`] : [];
+    return [
+      { ...link, state: upstream.isBroken ? 'broken' : 'ok', facts: [...upstream.facts, ...origin].map(sanitizeLine) },
+    ];
+  });
+}

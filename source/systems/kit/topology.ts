@@ -1,0 +1,44 @@
+import { formatLag, formatRate } from '../../base/format.ts';
+import type { StackState } from '../../model/view.ts';
+
+/** A member as its system sees it. Whether it runs and answers is added generically. */
+export type DescribedMember = {
+  readonly name: string;
+  /** Its role and traffic, most important first. */
+  readonly facts: readonly string[];
+  readonly isLeader?: boolean;
+  /** It answers, but cannot do its work. */
+  readonly problem?: string | undefined;
+  /** For a replica. `name` is null if the upstream is unknown. */
+  readonly upstream?: DescribedLink & { readonly name: string | null };
+  /** For a proxy: the names or addresses of all servers that it may use, and its current routes. */
+  readonly servers?: readonly string[];
+  readonly routes?: readonly (DescribedLink & { readonly name: string; readonly carries?: 'writes' | 'reads' })[];
+};
+
+type DescribedLink = { readonly facts: readonly string[]; readonly isBroken?: boolean };
+
+export type DescribedCluster = {
+  /** A coordinator is drawn beside the database that depends on it. */
+  readonly kind: 'database' | 'proxy' | 'coordinator';
+  readonly facts?: readonly string[];
+  /** It uses a coordinator that is not monitored, so one that its system depends on is unrelated. */
+  readonly hasOwnCoordinator?: boolean;
+  /** It is not meant to accept writes. */
+  readonly isReadOnly?: boolean;
+  readonly members: readonly DescribedMember[];
+};
+
+/** Describes one cluster for the topology view. Pure. */
+export type DescribeTopology<Report> = {
+  describe(report: Report, state: StackState): DescribedCluster;
+}['describe'];
+
+export const lagFacts = (bytes: number | null): readonly string[] =>
+  bytes === null ? [] : [`lag ${formatLag(bytes)}`];
+
+export const rateFacts = (rate: number | null, unit: string): readonly string[] =>
+  rate === null ? [] : [`${formatRate(rate)} ${unit}`];
+
+/** Names a PostgreSQL standby's kind of replication, from its role. */
+export const syncModeOf = (role: string | null): string => /^(sync|quorum)_standby$/.exec(role ?? '')?.[1] ?? 'async';

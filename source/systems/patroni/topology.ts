@@ -1,0 +1,37 @@
+import { roleDisplayName } from '../../base/format.ts';
+import { findMemberByAddress } from '../../base/members.ts';
+import { type DescribedMember, type DescribeTopology, lagFacts, rateFacts, syncModeOf } from '../kit/topology.ts';
+import { dcsTitleOf, otherDcsOf } from './dcs/assess.ts';
+import type { PatroniReport, PatroniRow } from './types.ts';
+
+export const describeTopology: DescribeTopology<PatroniReport> = ({ leader, paused, members }, { snapshot }) => {
+  const probed = (snapshot.patroni ?? []).filter(({ container }) => members.some((row) => row.container === container));
+  const dcs = otherDcsOf(probed);
+
+  function describeMember(row: PatroniRow): DescribedMember {
+    const { name, role, state, tags, lagBytes, postgres } = row;
+    const isUnmanagedPrimary = name !== leader && postgres.reading === 'ok' && postgres.inRecovery === false;
+    const member = {
+      name,
+      facts: [isUnmanagedPrimary ? 'primary' : roleDisplayName(role), ...rateFacts(postgres.tps, 'tps')],
+      problem: postgres.reading === 'failed' ? 'postgres: no answer' : undefined,
+    };
+    if (name === leader || isUnmanagedPrimary) return { ...member, isLeader: true };
+    // Patroni falls back to the leader if the member in `replicatefrom` is gone (patroni/ha.py, get_node_to_follow).
+    const tagged = typeof tags.replicatefrom === 'string' ? findMemberByAddress(probed, tags.replicatefrom) : null;
+    const from = tagged === null || tagged.reading.status === 'absent' ? leader : tagged.name;
+    // A replica still reports its stream for some seconds after the leader has died.
+    if (state === 'streaming' && from !== null)
+      return { ...member, upstream: { name: from, facts: [syncModeOf(role), ...lagFacts(lagBytes)] } };
+    const why = state === null || state === 'running' || state === 'streaming' ? 'not streaming' : state;
+    return { ...member, upstream: { name: from, isBroken: true, facts: [why] } };
+  }
+
+  return {
+    kind: 'database',
+    facts: [...(paused ? ['paused'] : []), ...(dcs === null ? [] : [`DCS ${dcsTitleOf(dcs)}`])],
+    hasOwnCoordinator: dcs !== null,
+    isReadOnly: members.some(({ role }) => role === 'standby_leader'),
+    members: members.map(describeMember),
+  };
+};

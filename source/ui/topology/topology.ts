@@ -1,0 +1,97 @@
+import { plural } from '../../base/format.ts';
+import type { Topology } from '../../model/topology.ts';
+import type { DiagramLine } from '../../stack/topology/cells.ts';
+import { drawTopology } from '../../stack/topology/draw.ts';
+import { topologyOf } from '../../stack/topology/topology.ts';
+import { levelMark } from '../../systems/kit/pane.ts';
+import { drawFrame, frameInnerSize } from '../../text/box.ts';
+import { paintLine, span, titleSpans } from '../../text/spans.ts';
+import { sanitizeText, widthOf } from '../../text/text.ts';
+import { markedRowSymbol } from '../actions/state-marks.ts';
+import { verdictReasonsOf } from '../frame/header.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
+import { emptyLayout, type ScreenLayout, selectedRowKey, topologyPane } from '../layers.ts';
+import { frameStyleFor } from '../overview/layout.ts';
+import { buildPaneContent, drawPane } from '../overview/overview.ts';
+import { paneById } from '../overview/panes.ts';
+
+const maxReasons = 4;
+const minTimelineLines = 4;
+
+/** Draws the topology. Space that it leaves goes to the verdict's other reasons and the timeline. */
+export function drawTopologyScreen(model: ScreenModel, body: AreaSize): RenderedScreen {
+  const { view, state, theme, now } = model;
+  const frame = frameStyleFor(model);
+  const inside = frameInnerSize(frame, body.columns, body.lines);
+  const reasons = view === null ? [] : verdictReasonsOf(view, now);
+  // Allow for the line of the first reason even if there is none, so that the form does not change with the verdict.
+  const room = state.zoomed ? Number.POSITIVE_INFINITY : inside.lines - (reasons.length === 0 ? 1 : 0);
+  const { lines: diagram, keys } = layOut(view === null ? [] : topologyOf(view), inside.columns, room);
+  const selected = selectedRowKey(state, keys);
+
+  const at = diagram.findIndex((line) => line.some(({ key }) => key !== undefined && key === selected));
+  const top = Math.max(0, Math.min(diagram.length - inside.lines, at - inside.lines + 3));
+  const notes = reasons
+    .slice(1, 1 + maxReasons)
+    .map(({ level, text }) => [levelMark(level), span(` ${sanitizeText(text)}`)]);
+  const empty = [span(view === null ? 'looking for the stack' : 'no database found', 'faint')];
+  const all = [...(diagram.length === 0 ? [empty] : diagram), ...(notes.length === 0 ? [] : [[], ...notes])];
+  const shown: readonly DiagramLine[] = all.slice(top, top + inside.lines);
+
+  const spare = state.zoomed ? 0 : inside.lines - shown.length;
+  const timelineLines = spare >= minTimelineLines ? spare : 0;
+  const marks = state.marks[topologyPane] ?? [];
+  const painted = shown.map((line) => {
+    const cells = line.map(({ key, ...cell }) => {
+      if (key === undefined) return cell;
+      return span(cell.text, key === selected ? 'inverse' : marks.includes(key) ? 'warning' : cell.style);
+    });
+    return paintLine(cells, inside.columns, theme);
+  });
+  const gutter = shown.map((line) => (line.some(({ key = '' }) => marks.includes(key)) ? markedRowSymbol : ' '));
+  const hidden = diagram.length - inside.lines;
+  const notices = [marks.length > 0 && `${marks.length} marked`, hidden > 0 && plural(hidden, 'more line')].filter(
+    Boolean,
+  );
+  const corner = notices.length === 0 ? [] : [span(notices.join(' · '), 'faint')];
+  const size = { columns: body.columns, lines: body.lines - timelineLines };
+  const framed = drawFrame(
+    { ...size, frame, focused: true, title: titleSpans('Topology'), corner, gutter },
+    painted,
+    theme,
+  );
+
+  const events = view === null || timelineLines === 0 ? null : buildPaneContent(paneById('timeline'), model, view);
+  const slot = { pane: 'timeline', lines: timelineLines, form: 'pane' } as const;
+  const timeline =
+    timelineLines === 0 ? [] : drawPane(slot, events, { width: body.columns, frame, focused: false, model }).lines;
+
+  const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row, column) => {
+    let end = frame === 'boxed' ? 2 : 1;
+    for (const { text, key } of shown[row - 1] ?? []) {
+      end += widthOf(text);
+      if (column < end) return { pane: topologyPane, key: key ?? null, summary: false };
+    }
+    return { pane: topologyPane, key: null, summary: false };
+  };
+  return { lines: [...framed, ...timeline], layout: { ...emptyLayout, keys, page: 3, mouseTargetAt } };
+}
+
+type LaidOut = { readonly size: string; readonly lines: readonly DiagramLine[]; readonly keys: readonly string[] };
+const laidOut = new WeakMap<Topology, LaidOut>();
+
+/** Draws the diagram once per poll and size. `keys` are those of the nodes that it shows, in the order of selection. */
+function layOut(topology: Topology, columns: number, room: number): LaidOut {
+  const size = `${columns}x${room}`;
+  const known = laidOut.get(topology);
+  if (known?.size === size) return known;
+  const lines = drawTopology(topology, columns, room);
+  const drawn = new Set(lines.flat().map(({ key }) => key));
+  const nodes = topology.flatMap((group) => [
+    ...group.tiers.flat(),
+    ...[group, ...group.coordinators].flatMap(({ members }) => members),
+  ]);
+  const result = { size, lines, keys: [...new Set(nodes.map(({ key }) => key))].filter((key) => drawn.has(key)) };
+  laidOut.set(topology, result);
+  return result;
+}

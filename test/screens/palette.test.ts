@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import { fakeDrills } from './fake-drills.ts';
+import { openScreen } from './screen.ts';
+
+/** Returns the names of the palette's entries for the typed text. */
+async function entriesFor(typed: string): Promise<string[]> {
+  const screen = await openScreen({ drills: fakeDrills() });
+  screen.type(`:${typed}`);
+  const text = await screen.until((shown) => shown.includes(`: ${typed}▏`));
+  return text
+    .slice(text.indexOf('▏'))
+    .split('\n')
+    .slice(1, -1)
+    .map((line) => line.trim().split(/ {2,}/)[0] ?? '');
+}
+
+test.each([
+  ['kill leader', 'patroni-leader-kill'],
+  ['patroni-leader-kill', 'patroni-leader-kill'],
+  ['failover', 'patroni-failover'],
+  ['sentinel2', 'sentinel2'],
+  ['backend', 'backend'],
+])('"%s" finds %s first', async (typed, name) => {
+  expect((await entriesFor(typed))[0]).toBe(name);
+});
+
+test('scattered letters of a description do not match', async () => {
+  expect((await entriesFor('kill')).filter((name) => !/kill|cascade|crash|quorum-loss/.test(name))).toEqual([]);
+});
+
+test('choosing a drill selects it in the menu, and starts nothing', async () => {
+  const drills = fakeDrills();
+  const screen = await openScreen({ drills });
+  screen.type(':kill redis master\r');
+  await screen.until(/kill master ── redis-master-kill/);
+  expect(drills.calls.filter((call) => call.startsWith('start'))).toEqual([]);
+});
+
+test('choosing a member opens its details', async () => {
+  const screen = await openScreen();
+  screen.type(':redis3\r');
+  await screen.until(/^╭.*redis3/m);
+});
+
+test('text that arrives in one read with Esc and the colon is typed into the palette', async () => {
+  const screen = await openScreen({ drills: fakeDrills() });
+  screen.type('\x1b:kill leader');
+  await screen.until(/: kill leader▏/);
+});
