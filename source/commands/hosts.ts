@@ -62,7 +62,7 @@ async function mayUseKubernetes(flags: Flags): Promise<boolean> {
   if ((flags.kubeContext ?? flags.namespace ?? flags.kubeconfig) !== undefined) return true;
   const path = selectingFileOf(flags);
   if (path === undefined) return false;
-  // An unreadable file is reported by whoever needs it next.
+  // The code that loads the project file reports a read error.
   const text = await (await import('../config/text-file.ts')).readText(path).catch(fallbackOnStackError(''));
   return /^[^#\r\n]*\bkubernetes["']?\s*:/m.test(text);
 }

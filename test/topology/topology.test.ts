@@ -61,6 +61,15 @@ test('a proxy that leads to no known member, and an etcd without Patroni, are gr
   expect(groupsOf(snapshot).map(({ system }) => system)).toEqual(['redis', 'etcd', 'pgbouncer']);
 });
 
+test('a pooler with only an unused wildcard database keeps its place, and has no route', () => {
+  const busy = behindProxies('patroni2');
+  const idle = { ...busy, pgbouncer: [pgbouncerMember({}, { databases: [], pools: [], open: {} })] };
+  const tiersOf = (snapshot: Snapshot) => groupsOf(snapshot).map(({ tiers }) => tiers.flat().map(({ key }) => key));
+  expect(tiersOf(idle)).toEqual(tiersOf(busy));
+  expect(groupsOf(idle)[0]?.routes.filter(({ from }) => from === 'pgbouncer:pgbouncer')).toEqual([]);
+  expect(factsOf(idle)).toEqual(fine);
+});
+
 test('a cascading standby is linked to its own upstream', () => {
   const links = groupsOf(situations['cascading standby'])[0]?.replication.map(({ from, to }) => [from, to]);
   expect(links).toEqual([

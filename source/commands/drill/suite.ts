@@ -4,6 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { applicableDrills } from '../../drills/choose.ts';
 import type { DrillSequenceStep } from '../../drills/drill-file.ts';
+import { durationPattern, parseDurationMs } from '../../drills/format-durations.ts';
 import { measuredSystems, membersOf } from '../../drills/measured-systems.ts';
 import { isDrillReport } from '../../drills/report/history.ts';
 import type { DrillRunner } from '../../drills/runner.ts';
@@ -76,8 +77,6 @@ export async function planSuite(
   };
 }
 
-const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
-
 function parseTargets({ maxDowntime, maxLost }: Flags, { snapshot }: StackState): readonly SuiteTarget[] {
   const systems = measuredSystems().filter((system) => membersOf(snapshot, system).length > 0);
   const parse = (
@@ -98,10 +97,9 @@ function parseTargets({ maxDowntime, maxLost }: Flags, { snapshot }: StackState)
       return { system, limits };
     });
   return [
-    ...parse('--max-downtime', maxDowntime, '30s', (value) => {
-      const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m)$/.exec(value) ?? [];
-      return amount === undefined ? null : { outageMs: Number(amount) * (unitsMs[unit] ?? 1) };
-    }),
+    ...parse('--max-downtime', maxDowntime, '30s', (value) =>
+      durationPattern.test(value) ? { outageMs: parseDurationMs(value) } : null,
+    ),
     ...parse('--max-lost', maxLost, '0', (value) => (/^\d+$/.test(value) ? { lost: Number(value) } : null)),
   ];
 }

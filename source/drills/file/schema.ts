@@ -5,6 +5,7 @@ import { unionChosenBy } from '../../config/files/validate.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { Fault, LimitsBySystem, MeasuredSystem } from '../../systems/kit/drills/types.ts';
 import { drillCatalogue } from '../catalogue.ts';
+import { durationPattern, parseDurationMs } from '../format-durations.ts';
 import { measuredSystems, proxyWriteSupportOf } from '../measured-systems.ts';
 import { requestFaultNames } from '../request-faults.ts';
 import { roleSelectors } from '../targets.ts';
@@ -24,14 +25,8 @@ function between(min: number, max: number, error = `must be a number from ${min}
   return z.number(error).min(min, error).max(max, error);
 }
 
-const durationPattern = /^(\d+(?:\.\d+)?)\s*(ms|s|m)$/;
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
-
 function durationSchema(error = 'must be a duration with a unit, such as 800ms, 25s or 2m') {
-  return z.preprocess(normalise, z.string(error).regex(durationPattern, error)).transform((typed) => {
-    const [, amount, unit = ''] = durationPattern.exec(typed) ?? [];
-    return Math.round(Number(amount) * (unitMs[unit] ?? 0));
-  });
+  return z.preprocess(normalise, z.string(error).regex(durationPattern, error)).transform(parseDurationMs);
 }
 const duration = durationSchema();
 

@@ -101,7 +101,7 @@ function impersonationHeaders(user: KubeconfigEntry): Credentials['headers'] {
 
 const escapeByte = (character: string): string => `%${Buffer.from(character).toString('hex')}`;
 
-/** What a plugin with `provideClusterInfo` is told (client.authentication.k8s.io/v1, "Cluster"). */
+/** Builds the cluster details for a plugin with `provideClusterInfo` (client.authentication.k8s.io/v1, "Cluster"). */
 async function describeCluster({ cluster, server }: Target): Promise<object> {
   const ca = await readPem(cluster, 'certificate-authority');
   const extensions = listOf(cluster.values.extensions).filter(isRecord);
