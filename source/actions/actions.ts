@@ -112,6 +112,8 @@ export function createActionController(options: ActionControllerOptions): Action
   ): Promise<ActionContext> {
     const reason = await findBlocker(dependencies);
     if (reason !== null) throw new StackError('precondition.busy', reason);
+    // The preview was made from the screen's state, which may be newer than this connection's last poll.
+    await dependencies.refresh();
     const stackState = dependencies.stackState();
     if (stackState === null)
       throw new StackError('precondition.not-polled', 'the stack has not been polled yet; try again');

@@ -52,6 +52,7 @@ export async function openActionDependencies(
     },
     containers,
     stackState: () => monitor.latest(),
+    refresh: () => monitor.refresh(),
     async waitUntil(predicate, { timeoutMs, what, signal }) {
       const state = await monitor.until(predicate, timeoutMs, signal);
       if (state !== null) return state;

@@ -115,6 +115,17 @@ test('an action sends nothing and reports it if the leader changed since the pre
   expect(timeline).toEqual([expect.stringMatching(/^action\.not-started info /)]);
 });
 
+test('an action is checked against a new poll, because the last one may be older than the preview', async () => {
+  const { actions, action, world, release } = setUpAction();
+  const current = healthySnapshot({}, { patroniLeader: 'patroni3', syncStandbys: ['patroni1'] });
+  Object.assign(world.dependencies, { refresh: async () => world.change(current) });
+  const targets = [serviceTarget('patroni2')];
+  const preview = await actions.preview(action, targets, '', fakeActionDependencies(current).runContext([]).stackState);
+  release.resolve('succeeded');
+  actions.start(action, { targets, input: '', choice: 'go', preview });
+  expect(await waitForEnd(actions)).toMatchObject({ stage: 'done' });
+});
+
 test('an action is refused while the journal holds a fault', async () => {
   const { actions, start } = setUpAction({ obstacle: 'patroni-leader-kill is running' });
   await start();

@@ -58,6 +58,7 @@ export function fakeActionDependencies(
     access: async () => access,
     containers: async () => containers,
     stackState: () => world,
+    refresh: async () => {},
     waitUntil: (fulfilled, { timeoutMs, what, signal }) =>
       new Promise((resolve, reject) => {
         const check = () => {

@@ -125,6 +125,8 @@ export type ActionDependencies = {
   /** Lists the project's containers, including stopped ones. */
   readonly containers: () => Promise<readonly ContainerDetails[]>;
   readonly stackState: () => StackState | null;
+  /** Polls every member now. Resolves when `stackState` has each member's response or timeout. */
+  readonly refresh: () => Promise<void>;
   /** Resolves with the first state that meets the condition. @throws StackError `timeout`, whose message includes `what` */
   readonly waitUntil: (
     condition: (state: StackState) => boolean,

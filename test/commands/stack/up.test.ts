@@ -177,6 +177,7 @@ function noSwitchoverDependencies(fake: FakeDocker) {
       access: async () => [],
       containers: engine.list as ActionDependencies['containers'],
       stackState: () => state,
+      refresh: async () => {},
       async waitUntil(predicate, { what }) {
         if (predicate(state)) return state;
         throw new StackError('timeout', what);
