@@ -79,7 +79,8 @@ async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[
     monitor.start();
   };
   const { readOnly, color, preferences } = flags;
-  const code = await runTerminalUi({ monitor, ...features, readOnly, color, preferences, onFirstFrame });
+  const slowDownWhen = flags.hasFixedInterval ? undefined : monitor.slowDownWhen;
+  const code = await runTerminalUi({ monitor, ...features, readOnly, color, preferences, onFirstFrame, slowDownWhen });
   await close(printNotice);
   await monitor.stop();
   return code;

@@ -62,7 +62,11 @@ export const globalFlagNames = [
 export const screenFlagNames = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
 
 /** The flags, and those of the user's settings that have no flag. */
-export type ScreenFlags = Flags & { readonly preferences?: ScreenPreferences };
+export type ScreenFlags = Flags & {
+  readonly preferences?: ScreenPreferences;
+  /** True if the user chose the poll interval, which then holds even when nobody is looking. */
+  readonly hasFixedInterval?: boolean;
+};
 
 /** Applies the user's settings file, if there is one. Only the screen does, so that scripts behave alike for everyone. */
 export async function withSettings(
@@ -71,7 +75,8 @@ export async function withSettings(
   env: NodeJS.ProcessEnv,
 ): Promise<ScreenFlags> {
   const path = findUserSettingsFile(env);
-  return path === null ? flags : (await import('./user-settings.ts')).applyUserSettings(path, flags, argv);
+  const given = { ...flags, hasFixedInterval: argv.some((arg) => /^--interval(=|$)/.test(arg)) };
+  return path === null ? given : (await import('./user-settings.ts')).applyUserSettings(path, given, argv);
 }
 
 export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);

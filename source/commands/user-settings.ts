@@ -47,6 +47,7 @@ export async function applyUserSettings(path: string, flags: Flags, argv: readon
   return {
     ...flags,
     ...Object.fromEntries(applied),
+    ...(others.interval === undefined ? {} : { hasFixedInterval: true }),
     preferences: { theme: theme ?? {}, opensOnTopology: view === 'topology' },
   };
 }

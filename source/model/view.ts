@@ -13,6 +13,8 @@ export type StackView = {
   /** Oldest first and bounded like the events. The array is replaced when an incident changes. */
   readonly incidents: readonly Incident[];
   readonly history: MetricHistory;
+  /** True while polling has slowed down because nobody is looking. */
+  readonly isIdle?: boolean;
 };
 
 /** Bounded series of metric averages, oldest first; null means no data. Keys: `cpu:NAME`, `tps:NAME`, `ops:NAME` … */

@@ -3,6 +3,7 @@ import type { Container } from '../base/topology.ts';
 import { containerEventSourceOf, type EngineConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerEvent, ContainerEventType } from '../platform/container.ts';
 import { runningActionOn } from '../stack/announced-actions.ts';
+import { engineEventToChangeEvent } from '../stack/container-differences.ts';
 import { containerLabelOf } from '../stack/container-rules.ts';
 import type { createShutdownTracker } from './engine-times.ts';
 
@@ -31,7 +32,15 @@ export function createMonitorEventAttributor({
   log,
   engine,
 }: AttributionDependencies) {
-  return {
+  const attributor = {
+    /** Returns the timeline's entry for an engine event, or null if it deserves none. */
+    toTimelineEvent(event: ContainerEvent): EventInput | null {
+      const container = containers().get(event.name);
+      // Ignore the network disconnect that accompanies a container's exit.
+      if (container === undefined || (event.type.startsWith('network-') && shutdowns.hasEnded(event))) return null;
+      const change = engineEventToChangeEvent(container, event);
+      return change && attributor.attributeContainerEvent({ ...change, at: event.at }, [event]);
+    },
     /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
     attributeContainerEvent(given: EventInput, events: readonly ContainerEvent[]): EventInput {
       if (given.source !== 'docker') return given;
@@ -51,4 +60,5 @@ export function createMonitorEventAttributor({
       return { ...event, by: findInitiator(null, event.at) };
     },
   };
+  return attributor;
 }

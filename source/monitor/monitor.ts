@@ -7,9 +7,8 @@ import { startCountdown } from '../base/wait.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
-import type { ContainerDetails, ContainerEvent } from '../platform/container.ts';
+import type { ContainerEvent } from '../platform/container.ts';
 import { assessSnapshot } from '../stack/assess.ts';
-import { engineEventToChangeEvent } from '../stack/container-differences.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
 import { type PollTrigger, reportFingerprint, triggerOfEngineEvents, triggerOfEvents } from './adaptive-polling.ts';
@@ -21,6 +20,7 @@ import { createEventLog } from './event-log.ts';
 import { restrictAccessToCluster, selectClusterInSnapshot } from './focus.ts';
 import { createHeartbeatController } from './heartbeat.ts';
 import { createMetricHistory } from './history.ts';
+import { createIdlePolling } from './idle-polling.ts';
 import { loadInspectorLazily } from './lazy-inspector.ts';
 import { createMemberPollers, isContainerUp } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/poller.ts';
@@ -44,7 +44,8 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const history = createMetricHistory(intervalMs);
   const log = createEventLog();
   const past = createSnapshotHistory();
-  const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick), options.mayPollFast);
+  const idle = createIdlePolling(intervalMs, now);
+  const scheduler = createPollScheduler(intervalMs, pollUnlessIdle, options.mayPollFast);
   const pushes = createPushReceiver(
     loadSubscriptions,
     (pushed) => {
@@ -57,10 +58,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
   );
   const tunnelProblemOf = createTunnelProblemCheck(() => ({ view: watch?.view, containers }));
   const heartbeat = createHeartbeatController(options.heartbeat ?? null, addEvent, tunnelProblemOf);
-  const members = createMemberPollers(openProbe, timeoutMs, now, tunnelProblemOf);
-  const usage = createResourceUsageTracker(now);
+  const members = createMemberPollers(openProbe, timeoutMs, now, tunnelProblemOf, idle.skippedTime);
+  const usage = createResourceUsageTracker(now, idle.skippedTime);
   const shutdowns = createShutdownTracker();
-  const { attributeContainerEvent, attributePushedEvent } = createMonitorEventAttributor({
+  const { attributeContainerEvent, attributePushedEvent, toTimelineEvent } = createMonitorEventAttributor({
     findInitiator: options.findInitiator ?? (() => null),
     shutdowns,
     ...{ containers: () => containers, log: () => log.events, engine: () => watch?.view },
@@ -141,7 +142,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     return {
       schema: 1,
       at,
-      intervalMs,
+      intervalMs: idle.intervalMs(),
       engine: discoveryError === null ? view : { ...view, problem: toProblem(discoveryError) },
       stack: topology?.stack ?? '',
       profile: topology?.profile ?? null,
@@ -180,9 +181,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
     const before = fingerprint;
     fingerprint = scheduler.isFast() ? reportFingerprint(report) : '';
     if (quick && fingerprint === before && log.events === known) return;
-    if (options.keepsMetrics !== false) history.record(report, at);
+    if (options.keepsMetrics !== false) history.record(report, at, store.get()?.snapshot.intervalMs);
     if (options.keepsSnapshots === true) past.keep(current, report);
-    store.publish({ snapshot: current, report, events: log.events, incidents: log.incidents, history });
+    const isIdle = idle.isIdle() && report.verdict.level === 'ok';
+    store.publish({ snapshot: current, report, events: log.events, incidents: log.incidents, history, isIdle });
   }
 
   /** Schedules an update for the moment a silent member times out, instead of waiting for the next poll. */
@@ -190,6 +192,11 @@ export function createMonitor(options: MonitorOptions): Monitor {
     cancelAging();
     const change = started ? members.nextChange(at, intervalMs * timeoutMultiplier()) : null;
     cancelAging = change === null ? () => {} : startCountdown(change - at, () => publish([]));
+  }
+
+  function pollUnlessIdle(quick: boolean): void {
+    if (!quick && idle.shouldSkip(store.get(), members.haveAllAnswered())) scheduleAging(now());
+    else void pollRound(quick);
   }
 
   /** Polls every member (if `quick`, those involved in a failure), and publishes when all have responded or on timeout. */
@@ -202,10 +209,11 @@ export function createMonitor(options: MonitorOptions): Monitor {
         (!quick || scheduler.isInvolved(system)) && (container === '' || isContainerUp(containers.get(container))),
       () => isRoundOver && publishLate.schedule(lateMs),
     );
+    const own = (watch?.details ?? []).filter(({ container }) => containers.has(container.name));
     // Sampling errors are ignored, because the engine watch reports a lost connection.
     const sampled =
       engine && watch?.view.state === 'connected'
-        ? usage.sample(engine, stackContainers(), (name) => sampledContainers?.has(name) ?? true).catch(() => {})
+        ? usage.sample(engine, own, (name) => sampledContainers?.has(name) ?? true).catch(() => {})
         : null;
     const stack = discovered?.topology.stack;
     if (engine && stack) unhealed = (await options.readUnhealed?.(stack, engine.address)) ?? [];
@@ -224,16 +232,8 @@ export function createMonitor(options: MonitorOptions): Monitor {
   /** Logs each container event as it arrives, because inspecting would show two exits in quick succession as one. */
   function onEvent(event: ContainerEvent): void {
     shutdowns.record([event]);
-    const container = containers.get(event.name);
-    if (container === undefined || !settled) return;
-    // Ignore the network disconnect that accompanies a container's exit.
-    if (event.type.startsWith('network-') && shutdowns.hasEnded(event)) return;
-    const change = engineEventToChangeEvent(container, event);
-    if (change !== null) log.add([attributeContainerEvent({ ...change, at: event.at }, [event])], now());
-  }
-
-  function stackContainers(): readonly ContainerDetails[] {
-    return (watch?.details ?? []).filter(({ container }) => containers.has(container.name));
+    const change = settled ? toTimelineEvent(event) : null;
+    if (change !== null) log.add([change], now());
   }
 
   /** Switches to fast polling, so that the next changes are timed accurately. */
@@ -277,6 +277,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       publish([]);
     },
     inspect: inspector.inspect,
+    slowDownWhen: idle.slowDownWhen,
     sampleOnly(names) {
       sampledContainers = names;
     },

@@ -4,9 +4,10 @@ import type { Container } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform, UsageSampler } from '../platform/platform.ts';
+import type { SkippedTime } from './idle-polling.ts';
 
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
-export function createResourceUsageTracker(now: () => number) {
+export function createResourceUsageTracker(now: () => number, skippedTime: SkippedTime) {
   const histories = new Map<string, LastProbeResult<ResourceUsageSample>>();
   let sampler: { engine: Platform; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
@@ -42,7 +43,7 @@ export function createResourceUsageTracker(now: () => number) {
     read(container: Container, at: number, intervalMs: number): Reading<ResourceUsageSample> {
       const known = histories.get(container.id);
       if (known === undefined) return emptyReading;
-      return toReading(known, at, intervalMs + everyMs(), container.state === 'running');
+      return toReading(known, at - skippedTime(known.at), intervalMs + everyMs(), container.state === 'running');
     },
     keepOnly(ids: ReadonlySet<string>): void {
       for (const id of histories.keys()) if (!ids.has(id)) histories.delete(id);

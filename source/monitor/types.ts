@@ -85,6 +85,8 @@ export type Monitor = {
   inspect(): Promise<void>;
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
+  /** Polls a healthy stack less often while `isUnattended` returns true. */
+  slowDownWhen(isUnattended: () => boolean): void;
   /** The snapshots retained since the start. */
   readonly past: SnapshotHistory;
   /** Adds one of paws-top's own events to the timeline. */

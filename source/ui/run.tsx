@@ -5,6 +5,7 @@ import { actionBusyReason, actionExitMessage } from './actions/state-actions.ts'
 import { noUiDependencies, type ScreenPreferences, type UiDependencies } from './dependencies.ts';
 import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
+import { createAttentionTracker } from './terminal/attention.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
 import type { NotificationMethod } from './terminal/notifications.ts';
 import { hangupExitReason, installExitHandlers } from './terminal/terminal.ts';
@@ -12,6 +13,8 @@ import { hangupExitReason, installExitHandlers } from './terminal/terminal.ts';
 export type TerminalUiOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly readOnly: boolean;
+  /** Receives the test for whether nobody is looking. If omitted, the poll interval never changes. */
+  readonly slowDownWhen?: Monitor['slowDownWhen'] | undefined;
   /** Optional services besides monitoring. Features whose service is omitted are unavailable. */
   readonly dependencies?: Partial<UiDependencies>;
   /** How to notify the terminal when the verdict changes. The default, null, disables notifications. */
@@ -57,6 +60,8 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   const bytes = () => (stdout as { bytesWritten?: number }).bytesWritten ?? null;
   const pacer = createFramePacer({ clock, write, bytes });
   const mouse = usesMouse ? createMouseEmitter() : null;
+  const attention = createAttentionTracker(clock);
+  options.slowDownWhen?.(() => attention.isUnattended() && dependencies.recording?.state() == null);
   let stopped = false;
   const terminal = installExitHandlers({
     stdin,
@@ -71,6 +76,7 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
     after: clock.after,
     pacer,
     mouse,
+    attention,
   });
   let stopNotifications = (): void => {};
   try {
@@ -89,7 +95,10 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
         opensOnTopology={options.preferences?.opensOnTopology === true}
         clock={clock}
         onQuit={() => terminal.exitGracefully({ code: 0 })}
-        onFirstFrame={onFirstFrame}
+        onFirstFrame={() => {
+          terminal.watchFocus();
+          onFirstFrame();
+        }}
       />,
       {
         stdin,

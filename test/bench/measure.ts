@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { cpuMeter, cpuMs, engineProcesses, memory } from './processes.ts';
+import { containersCpuMs, cpuMeter, cpuMs, engineProcesses, memory } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 /** A program to be measured in a terminal of 120×40. */
@@ -13,6 +13,10 @@ export type BenchmarkSubject = {
   /** Two keys that move the selection forward and back; null if the program takes no keys. */
   readonly keys: { readonly forward: string; readonly back: string } | null;
   readonly quit: string;
+  /** Brings the program into the state to be measured. */
+  readonly prepare?: (terminal: PtyTerminal) => Promise<unknown>;
+  /** Input that is sent every 20 s during the measurement. */
+  readonly repeatedInput?: string;
 };
 
 /** Times are in ms, rates per second, sizes in bytes and CPU in percent of one core. null means not applicable. */
@@ -21,6 +25,7 @@ export type BenchmarkMetrics = {
   readonly liveMs: number;
   readonly ownCpu: number;
   readonly engineCpu: number;
+  readonly containersCpu: number;
   readonly bytesPerSecond: number;
   readonly residentBytes: number;
   readonly peakBytes: number;
@@ -32,22 +37,25 @@ export type BenchmarkMetrics = {
 const settleMs = 3_000;
 const presses = 100;
 
-/** Measures the engine's CPU usage when it only runs the stack's own health checks. */
-export async function idleEngineCpu(seconds: number): Promise<number> {
-  const { percent } = await window(seconds, []);
-  return percent.engine;
+/** Measures the CPU usage of the engine and the containers while nothing watches them. */
+export async function idleCpu(seconds: number): Promise<{ engine: number; containers: number }> {
+  return (await window(seconds, [])).percent;
 }
 
-/** Starts the program, lets it settle, measures it for `seconds` without input, then measures key latency. */
+/** Starts the program, lets it settle, measures it for `seconds`, then measures key latency. */
 export async function measure(subject: BenchmarkSubject, seconds: number): Promise<BenchmarkMetrics> {
   const begun = now();
   const terminal = openTerminal({
     ...(subject.command === undefined ? {} : { command: subject.command }),
     args: subject.args ?? [],
   });
+  let repeating: NodeJS.Timeout | undefined;
   try {
     const firstFrameMs = (await terminal.waitFor(/\S/, 30_000)) - begun;
     const liveMs = (await terminal.waitFor(subject.live, 60_000)) - begun;
+    await subject.prepare?.(terminal);
+    const { repeatedInput } = subject;
+    if (repeatedInput !== undefined) repeating = setInterval(() => terminal.press(repeatedInput), 20_000);
     await pause(settleMs); // exclude the startup cost
     const bytesBefore = terminal.bytes();
     const { percent, seconds: measured } = await window(seconds, [terminal.pid]);
@@ -61,25 +69,31 @@ export async function measure(subject: BenchmarkSubject, seconds: number): Promi
       liveMs,
       ownCpu: percent.own,
       engineCpu: percent.engine,
+      containersCpu: percent.containers,
       bytesPerSecond,
       ...used,
       keyP50Ms: quantile(latencies, 0.5),
       keyP99Ms: quantile(latencies, 0.99),
     };
   } finally {
+    clearInterval(repeating);
     await terminal.close();
   }
 }
 
-/** Measures the CPU usage of the given processes and of the engine over a time window, in percent of one core. */
+/** Measures the CPU usage of the given processes, the engine and the containers over a time window, in percent of one core. */
 async function window(seconds: number, pids: readonly number[]) {
+  const containersBefore = await containersCpuMs();
   const begun = performance.now();
   const own = cpuMeter(pids);
   const engine = cpuMeter(engineProcesses());
   await pause(seconds * 1_000);
   const elapsed = performance.now() - begun;
   if (pids.some((pid) => cpuMs(pid) === null)) throw new Error('the program exited during the measurement');
-  return { seconds: elapsed / 1_000, percent: { own: (own() / elapsed) * 100, engine: (engine() / elapsed) * 100 } };
+  const toPercent = (ms: number) => (100 * ms) / elapsed;
+  const processes = { own: toPercent(own()), engine: toPercent(engine()) };
+  const containers = toPercent((await containersCpuMs()) - containersBefore);
+  return { seconds: elapsed / 1_000, percent: { ...processes, containers } };
 }
 
 /** Measures the latency from each key press to its output, at irregular times independent of the frame rate. */

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import Docker from 'dockerode';
 
 /** Kernel ticks per second, as /proc counts processor time; 100 on every Linux that Node runs on. */
 const ticksPerSecond = 100;
@@ -54,6 +55,16 @@ export function cpuMeter(pids: readonly number[]): () => number {
       const [earlier, now] = [before.get(pid) ?? null, cpuMs(pid)];
       return earlier === null || now === null ? sum : sum + now - earlier;
     }, 0);
+}
+
+/** The CPU time of all running containers, in ms. It includes exited processes, such as a probe's PostgreSQL backend. */
+export async function containersCpuMs(): Promise<number> {
+  const docker = new Docker();
+  const running = await docker.listContainers();
+  const stats = await Promise.all(
+    running.map(({ Id }) => docker.getContainer(Id).stats({ stream: false, 'one-shot': true })),
+  );
+  return stats.reduce((sum, { cpu_stats }) => sum + cpu_stats.cpu_usage.total_usage / 1e6, 0);
 }
 
 function read(path: string): string | null {

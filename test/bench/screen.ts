@@ -1,39 +1,59 @@
 import { parseArgs } from 'node:util';
 import { addIdleContainers } from './idle-containers.ts';
-import { type BenchmarkMetrics, type BenchmarkSubject, idleEngineCpu, measure } from './measure.ts';
+import { type BenchmarkMetrics, type BenchmarkSubject, idleCpu, measure } from './measure.ts';
+import { quantile } from './quantile.ts';
 
 /**
- * Measures the resource usage of paws-top and `docker stats` in one run and prints a Markdown table. The stack must be
- * up. `npm run bench -- --seconds 30 --idle 200`
+ * Measures paws-top and `docker stats` in alternating windows, and prints the medians as a Markdown table. The stack
+ * must be up. `npm run bench -- --seconds 60 --rounds 5 --idle 200`
  */
 const { values } = parseArgs({
-  options: { seconds: { type: 'string', default: '30' }, idle: { type: 'string', default: '0' } },
+  options: {
+    seconds: { type: 'string', default: '60' },
+    rounds: { type: 'string', default: '5' },
+    idle: { type: 'string', default: '0' },
+  },
 });
 
+const [focusIn, focusOut] = ['\x1b[I', '\x1b[O'];
+const screen = {
+  live: (text: string) => ['etcd1', 'patroni1', 'redis1', 'sentinel1'].every((member) => text.includes(member)),
+  keys: null,
+  quit: 'q',
+};
 const subjects: readonly BenchmarkSubject[] = [
+  { ...screen, name: 'tables, in use', repeatedInput: focusIn, keys: { forward: '↓', back: '↑' } },
+  { ...screen, name: 'topology, in use', repeatedInput: focusIn, prepare: async (terminal) => terminal.press('T') },
   {
-    name: 'paws-top',
-    live: (screen) => ['etcd1', 'patroni1', 'redis1', 'sentinel1'].every((member) => screen.includes(member)),
-    keys: { forward: '↓', back: '↑' },
-    quit: 'q',
+    ...screen,
+    name: 'tables, unattended',
+    prepare(terminal) {
+      terminal.press(focusOut);
+      return terminal.waitFor(/ idle /, 120_000);
+    },
   },
   {
     name: 'docker stats',
     command: 'docker',
     args: ['stats'],
-    live: (screen) => /\d\.\d\d%/.test(screen),
+    live: (text) => /\d\.\d\d%/.test(text),
     keys: null,
     quit: '^C',
   },
 ];
 
-const seconds = Number(values.seconds);
-const idle = Number(values.idle);
-if (!(seconds > 0 && idle >= 0)) {
-  process.stderr.write('bench: --seconds must be greater than 0, and --idle must be 0 or more\n');
+const [seconds, rounds, idle] = [Number(values.seconds), Number(values.rounds), Number(values.idle)];
+if (!(seconds > 0 && rounds > 0 && idle >= 0)) {
+  process.stderr.write('bench: --seconds and --rounds must be greater than 0, and --idle must be 0 or more\n');
   process.exit(64);
 }
 const log = (text: string) => process.stderr.write(`${text}\n`);
+const median = (numbers: readonly (number | null)[]) =>
+  quantile(
+    numbers.filter((number) => number !== null),
+    0.5,
+  ) ?? Number.NaN;
+const percent = (value: number) => `${value.toFixed(2)} %`;
 
 let removeIdle = async () => {};
 const interrupted = () => void removeIdle().finally(() => process.exit(130));
@@ -43,56 +63,44 @@ try {
     log(`starting ${idle} idle containers`);
     removeIdle = await addIdleContainers(idle);
   }
-  // Measure the idle engine before, between and after, because health checks make its load uneven.
-  const idles = [await measureIdleEngine()];
-  const measured: { name: string; metrics: BenchmarkMetrics }[] = [];
-  for (const subject of subjects) {
-    log(`${subject.name}, ${seconds} s`);
-    measured.push({ name: subject.name, metrics: await measure(subject, seconds) });
-    idles.push(await measureIdleEngine());
+  const measured = new Map(subjects.map((subject): [BenchmarkSubject, BenchmarkMetrics[]] => [subject, []]));
+  for (let round = 1; round <= rounds; round++) {
+    // Health checks make the baseline drift, so each round has its own. The order alternates for the same reason.
+    const base = await idleCpu(seconds);
+    log(`round ${round}, unwatched: engine ${percent(base.engine)}, containers ${percent(base.containers)}`);
+    for (const subject of round % 2 === 1 ? subjects : subjects.toReversed()) {
+      const raw = await measure(round === 1 ? subject : { ...subject, keys: null }, seconds);
+      const above = { engineCpu: raw.engineCpu - base.engine, containersCpu: raw.containersCpu - base.containers };
+      measured.get(subject)?.push({ ...raw, ...above });
+      log(row(subject.name, [{ ...raw, ...above }]));
+    }
   }
-  const idleEngine = idles.reduce((sum, percent) => sum + percent, 0) / idles.length;
-  const rows = measured.map(({ name, metrics }) => row(name, metrics, idleEngine));
-  process.stdout.write(`${[...head(idleEngine), ...rows].join('\n')}\n`);
+  const rows = [...measured].map(([{ name }, windows]) => row(name, windows));
+  process.stdout.write(`${[...head(), ...rows].join('\n')}\n`);
 } finally {
   await removeIdle();
 }
 
-function measureIdleEngine(): Promise<number> {
-  log(`idle engine, ${seconds} s`);
-  return idleEngineCpu(seconds);
-}
-
-function head(idleEngine: number): string[] {
+function head(): string[] {
   const columns = [
-    `${13 + idle} containers, ${seconds} s`,
-    'first frame',
-    'all data shown',
-    'own CPU',
-    `engine CPU above idle (${idleEngine.toFixed(1)} %)`,
-    'bytes to the tty',
-    'memory (RSS)',
-    'peak RSS',
-    'PSS',
-    'key p50 / p99',
+    `${13 + idle} containers, ${rounds} × ${seconds} s`,
+    ...['first frame', 'all data shown', 'own CPU', 'engine above idle', 'containers above idle', 'total (range)'],
+    ...['bytes to the tty', 'memory (RSS)', 'peak RSS', 'PSS', 'key p50 / p99'],
   ];
   return [`| ${columns.join(' | ')} |`, `|${' --- |'.repeat(columns.length)}`];
 }
 
-function row(name: string, metrics: BenchmarkMetrics, idleEngine: number): string {
-  const megabytes = (bytes: number) => `${(bytes / 1e6).toFixed(0)} MB`;
-  const { keyP50Ms, keyP99Ms } = metrics;
+function row(name: string, windows: readonly BenchmarkMetrics[]): string {
+  const of = (field: keyof BenchmarkMetrics) => median(windows.map((metrics) => metrics[field]));
+  const totals = windows.map(({ ownCpu, engineCpu, containersCpu }) => ownCpu + engineCpu + containersCpu);
   const cells = [
     name,
-    `${metrics.firstFrameMs.toFixed(0)} ms`,
-    `${metrics.liveMs.toFixed(0)} ms`,
-    `${metrics.ownCpu.toFixed(2)} %`,
-    `${(metrics.engineCpu - idleEngine).toFixed(2)} %`,
-    `${(metrics.bytesPerSecond / 1e3).toFixed(2)} kB/s`,
-    megabytes(metrics.residentBytes),
-    megabytes(metrics.peakBytes),
-    megabytes(metrics.shareBytes),
-    keyP50Ms === null || keyP99Ms === null ? '–' : `${keyP50Ms.toFixed(1)} / ${keyP99Ms.toFixed(1)} ms`,
+    ...[of('firstFrameMs'), of('liveMs')].map((ms) => `${ms.toFixed(0)} ms`),
+    ...[of('ownCpu'), of('engineCpu'), of('containersCpu')].map(percent),
+    `${percent(median(totals))} (${Math.min(...totals).toFixed(1)} to ${Math.max(...totals).toFixed(1)})`,
+    `${(of('bytesPerSecond') / 1e3).toFixed(2)} kB/s`,
+    ...[of('residentBytes'), of('peakBytes'), of('shareBytes')].map((bytes) => `${(bytes / 1e6).toFixed(0)} MB`),
+    Number.isNaN(of('keyP50Ms')) ? '–' : `${of('keyP50Ms').toFixed(1)} / ${of('keyP99Ms').toFixed(1)} ms`,
   ];
   return `| ${cells.join(' | ')} |`;
 }

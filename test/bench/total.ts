@@ -1,8 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import Docker from 'dockerode';
 import { cli, openTerminal } from '../helpers/pty.ts';
-import { cpuMeter, engineProcesses } from './processes.ts';
+import { containersCpuMs, cpuMeter, engineProcesses } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 /**
@@ -27,16 +26,6 @@ if (values.against === undefined || !(seconds > 0 && rounds > 0)) {
 
 /** Startup includes the first inspection, which is not a recurring cost. */
 const settleMs = 8_000;
-const docker = new Docker();
-
-/** Includes processes that have exited, such as the backend of a probe's connection. */
-async function containersCpuMs(): Promise<number> {
-  const running = await docker.listContainers();
-  const stats = await Promise.all(
-    running.map(({ Id }) => docker.getContainer(Id).stats({ stream: false, 'one-shot': true })),
-  );
-  return stats.reduce((sum, { cpu_stats }) => sum + cpu_stats.cpu_usage.total_usage / 1e6, 0);
-}
 
 /** Returns the CPU use in percent of one core: own, engine, containers and their sum. */
 async function measureBuild(path: string): Promise<readonly number[]> {

@@ -2,58 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { printLiveStatus } from '../../source/commands/status/status.ts';
-import type { DiscoveredStack, MemberAccess } from '../../source/model/access.ts';
-import type { OpenMemberProbe } from '../../source/monitor/members/members.ts';
-import { createMonitor } from '../../source/monitor/monitor.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
-import { details, type FakeEngine, fakeEngine } from '../helpers/fake-engine.ts';
-import { healthySnapshot } from '../helpers/snapshots.ts';
-
-const names = ['redis1', 'redis2', 'redis3'];
-const statuses = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
-
-/** Creates a monitor of Redis members only, each queried through `query`. */
-function watch(
-  engine: FakeEngine,
-  query: (name: string) => Promise<unknown>,
-  {
-    onDiscovery = () => {},
-    intervalMs = 200,
-  }: { onDiscovery?: (stack: string | null) => unknown; intervalMs?: number } = {},
-): Monitor {
-  return createMonitor({
-    connect: engine.connect,
-    discover: async (_, found, stack): Promise<DiscoveredStack> => {
-      await onDiscovery(stack);
-      const access = found.map(
-        ({ container }): MemberAccess => ({
-          member: { name: container.service ?? '', system: 'redis', container: container.name, aliases: [] },
-          endpoint: { via: 'published', host: '127.0.0.1', port: 1 },
-          credentials: { username: null, password: null },
-          postgres: null,
-          tls: false,
-        }),
-      );
-      const containers = found.map(({ container }) => ({ ...container, role: 'redis' as const }));
-      return {
-        topology: { stack: 'paws', profile: null, containers, members: access.map(({ member }) => member) },
-        access,
-      };
-    },
-    openProbe: (async (_system: string, access: MemberAccess) => ({
-      query: () => query(access.member.name),
-      close: () => {},
-    })) as unknown as OpenMemberProbe,
-    intervalMs,
-    timeoutMs: 200,
-    now: Date.now,
-  });
-}
+import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { answer, names, watch } from './redis-monitor.ts';
 
 let monitor: Monitor;
 afterEach(() => monitor.stop());
 
-const answer = async (name: string): Promise<unknown> => statuses.get(name);
 const redis = () => monitor.store.get()?.report.redis?.members ?? [];
 const reading = (name: string) => redis().find((member) => member.name === name)?.reading;
 

@@ -14,7 +14,14 @@ const openMs = 45_000;
 /** Starts paws-top and waits until every pane shows data. */
 const startWithData = (): Promise<PtyTerminal> => openScreen(/● OK.*│ redis\d +replica +up.*· writable · TL/s);
 
-const modes = ['alternate screen', 'hidden cursor', 'no line wrap', 'mouse reports', 'bracketed paste'];
+const modes = [
+  'alternate screen',
+  'hidden cursor',
+  'no line wrap',
+  'mouse reports',
+  'focus reports',
+  'bracketed paste',
+];
 const withoutAlive = (terminal: PtyTerminal) => terminal.leftovers().filter((what) => what !== 'still running');
 
 /** Returns the parts of a frame that do not depend on the stack's state: the panes' titles, the names and the footer. */

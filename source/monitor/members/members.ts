@@ -5,6 +5,7 @@ import type { MemberAccess } from '../../model/access.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
 import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/connection.ts';
+import type { SkippedTime } from '../idle-polling.ts';
 import type { openProbe, ProbeKind } from '../probes.ts';
 import { createPoller, type Poller, type TunnelProblemCheck } from './poller.ts';
 
@@ -20,6 +21,7 @@ export function createMemberPollers(
   timeoutMs: number,
   now: () => number,
   tunnelProblemOf: TunnelProblemCheck,
+  skippedTime: SkippedTime,
 ) {
   const entries = new Map<string, Entry>();
   const idOf = (member: Member): string => `${member.system}:${member.name}`;
@@ -92,8 +94,8 @@ export function createMemberPollers(
         const entry = entries.get(idOf(member));
         const present = member.container === '' || isContainerUp(containers.get(member.container));
         const readings = probeKeysOf(system).map(({ probe, key }): [string, Reading<unknown>] => {
-          const poller = entry?.pollers.get(probe);
-          return [key, poller === undefined ? emptyReading : toReading(poller.history, at, intervalMs, present)];
+          const last = entry?.pollers.get(probe)?.history;
+          return [key, last ? toReading(last, at - skippedTime(last.at), intervalMs, present) : emptyReading];
         });
         return {
           name: member.name,
@@ -110,6 +112,8 @@ export function createMemberPollers(
     /** Whether any member's first poll is still pending. On a remote stack it can take longer than the poll interval. */
     isAnyFirstPollPending: (): boolean =>
       allPollers().some(({ history, pendingPoll }) => pendingPoll && history.at === null && history.problem === null),
+    haveAllAnswered: (): boolean =>
+      allPollers().every(({ history, pendingPoll }) => pendingPoll === null && history.problem?.kind !== 'timeout'),
     /** Whether a member behind a tunnel has not responded, which may mean that the tunnel is down. */
     isTunnelSilent: (): boolean =>
       [...entries.values()].some(
@@ -119,7 +123,11 @@ export function createMemberPollers(
       ),
     /** Returns the next time (epoch ms) at which a reading will become stale or failed through age; null if none will. */
     nextChange(at: number, intervalMs: number): number | null {
-      const changes = allPollers().flatMap((poller) => nextStatusChangeAt(poller.history, at, intervalMs) ?? []);
+      const changes = allPollers().flatMap(({ history }) => {
+        const skippedMs = skippedTime(history.at);
+        const change = nextStatusChangeAt(history, at - skippedMs, intervalMs);
+        return change === null ? [] : change + skippedMs;
+      });
       return changes.length === 0 ? null : Math.min(...changes);
     },
     close(): void {

@@ -44,7 +44,7 @@ export function* computePerSecondMetrics(
   // Include snapshots just before and after the minute, which are needed to compute its first and last seconds.
   for (const snapshot of past.between(from - 2 * intervalMs, past.adjacentTime(to - 0.5, 1) ?? to)) {
     const report = assessSnapshot(snapshot);
-    history.record(report, snapshot.at);
+    history.record(report, snapshot.at, Math.max(intervalMs, snapshot.intervalMs));
     for (const key of metricKeysOf(report)) keys.add(key);
     yield;
   }

@@ -52,6 +52,9 @@ const reclaimTimeoutMs = 1_500;
  */
 export const disableMouseAndFocusReports = '\x1b[?9;1000;1001;1002;1003;1004;1005;1006;1015;1016l';
 
+/** Send this only in raw mode: some terminals report their focus at once, and the report would be echoed. */
+export const enableFocusReports = '\x1b[?1004h';
+
 /** Restores the terminal modes that the next program expects. */
 export const defaultTerminalModes = `${disableMouseAndFocusReports}\x1b[?7h`;
 /**
@@ -139,6 +142,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
             restore();
           }
         });
+        if (!abort.signal.aborted) stdout.write(enableFocusReports);
       } finally {
         session = null;
         pacer?.resume();

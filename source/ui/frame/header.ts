@@ -43,7 +43,10 @@ export function drawHeader(view: StackView | null, options: HeaderOptions, theme
       : [],
     options.refreshing ? [span('polling', 'strong')] : [],
   ];
-  const marks = [...marksWith((wordings) => wordings[0]), options.readOnly ? [span('read-only', 'faint')] : []];
+  const modes = [view.isIdle && 'idle', options.readOnly && 'read-only'].map((mode) =>
+    mode ? [span(mode, 'faint')] : [],
+  );
+  const marks = [...marksWith((wordings) => wordings[0]), ...modes];
   const shorter = marksWith((wordings) => wordings[1] ?? wordings[0]);
   const brief = marksWith((wordings) => wordings.at(-1));
   const verdict = levelSpans(report.verdict.level);

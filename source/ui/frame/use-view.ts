@@ -26,7 +26,7 @@ export const systemClock: Clock = {
 
 /**
  * Redraws once per second while the store sends no updates, so that ages and the clock keep running. Normally the
- * store's own updates cause a redraw every second, and this hook adds none.
+ * store's own updates cause a redraw every second, or at the idle interval, and this hook adds none.
  */
 export function useClockRedraw(clock: Clock, store: MonitorStore): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
@@ -38,7 +38,8 @@ export function useClockRedraw(clock: Clock, store: MonitorStore): void {
     };
     const wait = () => {
       cancel();
-      cancel = clock.after(1300, tick);
+      const view = store.get();
+      cancel = clock.after((view?.isIdle ? view.snapshot.intervalMs : 1000) + 300, tick);
     };
     wait();
     const unsubscribe = store.subscribe(wait);

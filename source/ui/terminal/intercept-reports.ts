@@ -8,6 +8,7 @@ import { createTerminalInputParser, type InputChunk } from '../../keys/input.ts'
 export function interceptTerminalReports(
   stdin: NodeJS.ReadStream,
   onReport: (report: string, times: number) => void,
+  onKeys: () => void = () => {},
 ): () => void {
   const input = createTerminalInputParser();
   const read = stdin.read;
@@ -34,7 +35,10 @@ export function interceptTerminalReports(
   /** Returns the next keys, after passing any preceding reports to `onReport`. */
   const next = (): string | null => {
     for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
-      if ('keys' in piece) return piece.keys;
+      if ('keys' in piece) {
+        onKeys();
+        return piece.keys;
+      }
       const { report } = piece;
       const others = pieces.findIndex((other) => !('report' in other) || other.report !== report);
       const same = pieces.splice(0, others < 0 ? pieces.length : others);

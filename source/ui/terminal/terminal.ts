@@ -5,9 +5,11 @@ import {
   createTerminalHandover,
   defaultTerminalModes,
   disableMouseAndFocusReports,
+  enableFocusReports,
   type TerminalHandover,
   uiTerminalModes,
 } from '../connections/terminal-handover.ts';
+import type { AttentionTracker } from './attention.ts';
 import type { FramePacer } from './frame-pacer.ts';
 import { interceptTerminalReports } from './intercept-reports.ts';
 
@@ -27,6 +29,7 @@ type Streams = {
   readonly pacer?: Pick<FramePacer, 'handleReport' | 'drain' | 'resume'>;
   /** Receives mouse reports. By default the terminal handles the mouse itself. */
   readonly mouse?: Pick<MouseEmitter, 'handleReport'> | null;
+  readonly attention?: AttentionTracker;
   /** Defaults to an implementation that uses stty. */
   readonly handover?: TerminalHandover;
 };
@@ -40,6 +43,8 @@ const healTimeoutMs = 15_000;
 export type TerminalExitHandler = {
   /** Attaches the running Ink app. The UI ends when the app exits, and the app is unmounted when the UI ends. */
   attach(app: Pick<Instance, 'unmount' | 'waitUntilExit'>): void;
+  /** Call this once Ink has put the terminal in raw mode. */
+  watchFocus(): void;
   end(reason: ExitReason): void;
   /** Exits once any running drill is healed. A second call exits immediately. */
   exitGracefully(reason: ExitReason): void;
@@ -57,7 +62,7 @@ const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM
  * restored only once, even if several of these occur.
  */
 export function installExitHandlers(streams: Streams): TerminalExitHandler {
-  const { stdin, stdout, stderr, exit, healOrStop, after, pacer, mouse = null } = streams;
+  const { stdin, stdout, stderr, exit, healOrStop, after, pacer, mouse = null, attention } = streams;
   const modes = uiTerminalModes(mouse !== null);
   const handover =
     streams.handover ?? createTerminalHandover({ stdin, stdout, modes, ...(pacer === undefined ? {} : { pacer }) });
@@ -166,7 +171,7 @@ export function installExitHandlers(streams: Streams): TerminalExitHandler {
       stdin.setRawMode(false);
       stdin.setRawMode(true);
     }
-    stdout.write(`\x1b[?1049h\x1b[?25l\x1b[?2004h${modes}\x1b[2J\x1b[H`);
+    stdout.write(`\x1b[?1049h\x1b[?25l\x1b[?2004h${modes}${enableFocusReports}\x1b[2J\x1b[H`);
     const { columns } = stdout;
     // Briefly narrowing by one column makes Ink discard its record of the screen contents.
     stdout.columns = columns - 1;
@@ -181,6 +186,9 @@ export function installExitHandlers(streams: Streams): TerminalExitHandler {
     end,
     exitGracefully,
     handOver: handover.handOver,
+    watchFocus() {
+      if (!hasExited && !isDraining) stdout.write(enableFocusReports);
+    },
     exitPending: {
       get: () => waiting,
       subscribe(listener) {
@@ -192,10 +200,12 @@ export function installExitHandlers(streams: Streams): TerminalExitHandler {
       app = instance;
       if (hasExited) instance.unmount();
       else {
-        stopIntercepting = interceptTerminalReports(stdin, (report, times) => {
+        const onReport = (report: string, times: number): void => {
           for (let each = 0; each < times; each += 1) pacer?.handleReport(report);
+          attention?.handleReport(report);
           if (!isDraining) mouse?.handleReport(report, times);
-        });
+        };
+        stopIntercepting = interceptTerminalReports(stdin, onReport, attention?.handleKeys);
       }
       instance.waitUntilExit().then(() => end({ code: 0 }), fail);
     },

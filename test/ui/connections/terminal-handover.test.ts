@@ -76,9 +76,9 @@ test('enables line wrap and disables the mouse during a handover, then restores 
   });
   await new Promise<void>((resolve) => screen.write('', resolve));
   expect(during).toEqual([]);
-  expect(screen.leftovers()).toEqual(['no line wrap', 'mouse reports']);
+  expect(screen.leftovers()).toEqual(['no line wrap', 'mouse reports', 'focus reports']);
   // The next frame starts in the first column, and the scroll region covers the whole screen again.
-  expect(written().endsWith('\x1b[?7l\r\n')).toBe(true);
+  expect(written().endsWith('\x1b[?7l\r\n\x1b[?1004h')).toBe(true);
   screen.write('\n'.repeat(12), () => {});
   await new Promise<void>((resolve) => screen.write('', resolve));
   expect(screen.text()).toBe('');

@@ -1,0 +1,85 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { StackError } from '../../source/base/errors.ts';
+import type { Monitor } from '../../source/monitor/types.ts';
+import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { answer, names, watch } from './redis-monitor.ts';
+
+let monitor: Monitor;
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] }));
+afterEach(async () => {
+  await monitor.stop();
+  vi.useRealTimers();
+});
+
+/** Starts a monitor that nobody looks at, and runs it until it has just made an idle poll. */
+async function startIdle() {
+  const world = { isUnattended: true, isHung: false, polls: 0, engine: fakeEngine(names.map((name) => details(name))) };
+  const query = (name: string) => {
+    if (name !== 'redis2') return answer(name);
+    world.polls += 1;
+    if (!world.isHung) return answer(name);
+    return new Promise((_, reject) => setTimeout(() => reject(new StackError('timeout', 'no answer')), 900));
+  };
+  monitor = watch(world.engine, query, { intervalMs: 1_000 });
+  monitor.slowDownWhen(() => world.isUnattended);
+  monitor.start();
+  await vi.advanceTimersByTimeAsync(30_500);
+  const pollsIn = async (ms: number) => {
+    const before = world.polls;
+    await vi.advanceTimersByTimeAsync(ms);
+    return world.polls - before;
+  };
+  while ((await pollsIn(1_000)) === 0);
+  const seen: (string | undefined)[] = [];
+  monitor.store.subscribe(() => seen.push(monitor.store.get()?.report.redis?.members[1]?.reading));
+  return { world, pollsIn, seen };
+}
+
+test('an unattended, healthy stack is polled every 5 s, without stale readings or gaps in its graphs', async () => {
+  const { pollsIn, seen } = await startIdle();
+  expect(await pollsIn(20_000)).toBe(4);
+  expect(seen).toEqual(['ok', 'ok', 'ok', 'ok']);
+  const view = monitor.store.get();
+  expect(view).toMatchObject({ isIdle: true, snapshot: { intervalMs: 5_000 } });
+  expect(view?.history.graph('ops:redis2', '10m').points.slice(-20)).not.toContain(null);
+});
+
+test('attention restores the normal interval at the next poll, and no reading becomes stale', async () => {
+  const { world, pollsIn, seen } = await startIdle();
+  expect(await pollsIn(3_000)).toBe(0);
+  world.isUnattended = false;
+  expect(await pollsIn(5_000)).toBe(5);
+  expect(new Set(seen)).toEqual(new Set(['ok']));
+  expect(monitor.store.get()).toMatchObject({ isIdle: false, snapshot: { intervalMs: 1_000 } });
+});
+
+test('an event restores the normal interval for 15 s', async () => {
+  const { pollsIn, seen } = await startIdle();
+  await pollsIn(3_000);
+  monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level: 'info', code: 'action.step', text: '' });
+  expect(await pollsIn(15_000)).toBe(15);
+  expect(new Set(seen)).toEqual(new Set(['ok']));
+  await pollsIn(1_000);
+  expect(await pollsIn(10_000)).toBe(2);
+});
+
+test('a container that exits is shown before the next poll, and only that member is blamed', async () => {
+  const { world, pollsIn, seen } = await startIdle();
+  await pollsIn(3_000);
+  world.engine.put(details('redis3', 'exited'));
+  world.engine.emit({ containerId: 'redis3', type: 'exited' });
+  await pollsIn(100);
+  expect(monitor.store.get()?.report.redis?.members.map(({ reading }) => reading)).toEqual(['ok', 'ok', 'absent']);
+  expect(monitor.store.get()?.isIdle).toBe(false);
+  expect(await pollsIn(5_000)).toBeGreaterThanOrEqual(5);
+  expect(new Set(seen)).toEqual(new Set(['ok']));
+});
+
+test('a member that hangs gets the usual time to answer, counted from the poll', async () => {
+  const { world, pollsIn, seen } = await startIdle();
+  world.isHung = true;
+  expect(await pollsIn(5_500)).toBeGreaterThanOrEqual(1);
+  expect(seen.at(-1)).toBe('stale');
+  await pollsIn(1_000);
+  expect(seen.at(-1)).toBe('failed');
+});
