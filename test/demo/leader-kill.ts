@@ -1,13 +1,15 @@
 import type { Stage } from './stage.ts';
 
 const drill = 'patroni-leader-kill';
+const topology = /^╭.{0,4}Topology/m;
 
-/** The demo script: shows the overview, kills the Patroni leader from the UI, then shows the failover and the report. */
+/** The demo script: opens on the topology, kills the Patroni leader from the UI, and shows the failover and the report. */
 export async function leaderKill(stage: Stage): Promise<void> {
   const { cue, press, type, watch, waitFor, screen } = stage;
   await waitFor((shown) => isAllHealthy(shown) && / cpu +\d/.test(shown), 30_000);
+  await press('T', topology);
   cue('cut');
-  cue('say The whole stack at a glance');
+  cue('say Who replicates from whom, and where the writes go');
   await watch(4);
 
   cue('say Kill the Patroni leader, for real');
@@ -32,7 +34,7 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue(`say ${target} has been killed`);
   await waitFor(/ recovering · [2-9]\.\d s since the fault/, 30_000);
 
-  await press('Esc', /1 (▲ )?Containers/);
+  await press('Esc', topology);
   cue(`say No member accepts writes until the lease of ${target} expires`);
   await watch(3);
   cue('speed 5');
@@ -48,9 +50,13 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue('say The report: database and application downtime, and data loss');
   cue('hold 5000');
 
-  await press('Esc', /Failure drills|1 (▲ )?Containers/);
-  if (/Failure drills/.test(screen())) await press('Esc', /1 (▲ )?Containers/);
-  cue('say Back at the overview: the stack is healthy again');
+  await press('Esc', (shown) => /Failure drills/.test(shown) || topology.test(shown));
+  if (/Failure drills/.test(screen())) await press('Esc', topology);
+  await waitFor(/ ● OK /, 30_000);
+  cue(`say ${target} is back as a replica of the new leader`);
+  cue('hold 3500');
+  await press('T', /1 (▲ )?Containers/);
+  cue('say The tables have the details');
   await waitFor(isAllHealthy, 30_000);
   cue('hold 2500');
   await press('v', /╭Events ── [\s\S]*● patroni/);

@@ -16,6 +16,7 @@ const lines: Readonly<Record<string, number>> = {
   '┴': 0b1110,
   '┼': 0b1111,
 };
+const doubleLines: Readonly<Record<string, string>> = { '═': '─', '║': '│', '╔': '┌', '╗': '┐', '╚': '└', '╝': '┘' };
 /** Rounded corners: the direction from the middle of the cell to the arc's centre, as [right, down]. */
 const arcs: Readonly<Record<string, readonly [number, number]>> = {
   '╭': [1, 1],
@@ -47,6 +48,11 @@ function insideOf(character: string, width: number, height: number): Inside | nu
   const line = lines[character];
   const arc = arcs[character];
   if (line !== undefined) return lineShape(line, width, height);
+  const doubled = lines[doubleLines[character] ?? ''];
+  if (doubled !== undefined) {
+    const [outer, gap] = [lineShape(doubled, width, height, 4), lineShape(doubled, width, height, 2)];
+    return (x, y) => outer(x, y) && !gap(x, y);
+  }
   if (arc !== undefined) return arcShape(arc, width, height);
   // ▁ to █ fill from the bottom and ▉ to ▏ from the left, in steps of one eighth.
   if (code >= 0x2581 && code <= 0x2588) return (_, y) => y >= height - Math.round(((code - 0x2580) * height) / 8);
@@ -64,9 +70,9 @@ function stroke(length: number, cellWidth: number): readonly [number, number] {
   return [from, from + thickness];
 }
 
-function lineShape(sides: number, width: number, height: number): Inside {
-  const [left, right] = stroke(width, width);
-  const [top, bottom] = stroke(height, width);
+function lineShape(sides: number, width: number, height: number, weight = 1): Inside {
+  const [left, right] = stroke(width, weight * width);
+  const [top, bottom] = stroke(height, weight * width);
   return (x, y) => {
     const across = y >= top && y < bottom && ((sides & 0b1000 && x < right) || (sides & 0b0010 && x >= left));
     const down = x >= left && x < right && ((sides & 0b0100 && y < bottom) || (sides & 0b0001 && y >= top));
