@@ -6,7 +6,7 @@ import type { FakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
 export const names = ['redis1', 'redis2', 'redis3'];
-export const statuses = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
+const statuses = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
 
 const aliasesOf = (name: string | null) => healthySnapshot().redis?.find((each) => each.name === name)?.aliases ?? [];
 
