@@ -76,7 +76,7 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
     after: clock.after,
     pacer,
     mouse,
-    attention,
+    attention: options.slowDownWhen && attention,
   });
   let stopNotifications = (): void => {};
   try {

@@ -40,6 +40,8 @@ type Options = {
   readonly pacer?: Pick<FramePacer, 'drain' | 'resume'>;
   /** Escape sequences that set the terminal modes the UI needs. */
   readonly modes: string;
+  /** The modes to restore only after Ink is back in raw mode. */
+  readonly rawModes?: string;
   readonly settings?: TtySettingsAccessor;
   readonly openInput?: () => ReadStream;
 };
@@ -87,7 +89,7 @@ const stty: TtySettingsAccessor = {
 
 /** Creates an object that hands the terminal over to other programs, one at a time. */
 export function createTerminalHandover(options: Options): TerminalHandover {
-  const { stdin, stdout, pacer, modes, settings = stty } = options;
+  const { stdin, stdout, pacer, modes, rawModes = '', settings = stty } = options;
   let session: { readonly abort: AbortController; readonly ended: Promise<void>; restore(): void } | null = null;
   let endEnterWait: (() => void) | null = null;
 
@@ -142,7 +144,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
             restore();
           }
         });
-        if (!abort.signal.aborted) stdout.write(enableFocusReports);
+        if (!abort.signal.aborted) stdout.write(rawModes);
       } finally {
         session = null;
         pacer?.resume();

@@ -29,7 +29,8 @@ type Streams = {
   readonly pacer?: Pick<FramePacer, 'handleReport' | 'drain' | 'resume'>;
   /** Receives mouse reports. By default the terminal handles the mouse itself. */
   readonly mouse?: Pick<MouseEmitter, 'handleReport'> | null;
-  readonly attention?: AttentionTracker;
+  /** Receives keys and reports. Focus reports are enabled only if it is given. */
+  readonly attention?: AttentionTracker | undefined;
   /** Defaults to an implementation that uses stty. */
   readonly handover?: TerminalHandover;
 };
@@ -64,8 +65,10 @@ const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM
 export function installExitHandlers(streams: Streams): TerminalExitHandler {
   const { stdin, stdout, stderr, exit, healOrStop, after, pacer, mouse = null, attention } = streams;
   const modes = uiTerminalModes(mouse !== null);
+  const rawModes = attention === undefined ? '' : enableFocusReports;
   const handover =
-    streams.handover ?? createTerminalHandover({ stdin, stdout, modes, ...(pacer === undefined ? {} : { pacer }) });
+    streams.handover ??
+    createTerminalHandover({ stdin, stdout, modes, rawModes, ...(pacer === undefined ? {} : { pacer }) });
   const { promise: ended, resolve } = Promise.withResolvers<number>();
   let app: Pick<Instance, 'unmount' | 'waitUntilExit'> | null = null;
   let hasExited = false;
@@ -171,7 +174,7 @@ export function installExitHandlers(streams: Streams): TerminalExitHandler {
       stdin.setRawMode(false);
       stdin.setRawMode(true);
     }
-    stdout.write(`\x1b[?1049h\x1b[?25l\x1b[?2004h${modes}${enableFocusReports}\x1b[2J\x1b[H`);
+    stdout.write(`\x1b[?1049h\x1b[?25l\x1b[?2004h${modes}${rawModes}\x1b[2J\x1b[H`);
     const { columns } = stdout;
     // Briefly narrowing by one column makes Ink discard its record of the screen contents.
     stdout.columns = columns - 1;
@@ -187,7 +190,7 @@ export function installExitHandlers(streams: Streams): TerminalExitHandler {
     exitGracefully,
     handOver: handover.handOver,
     watchFocus() {
-      if (!hasExited && !isDraining) stdout.write(enableFocusReports);
+      if (!hasExited && !isDraining) stdout.write(rawModes);
     },
     exitPending: {
       get: () => waiting,

@@ -3,6 +3,7 @@ import type { ReadStream } from 'node:tty';
 import { expect, test } from 'vitest';
 import {
   createTerminalHandover,
+  enableFocusReports,
   type SuspendTerminal,
   uiTerminalModes,
 } from '../../../source/ui/connections/terminal-handover.ts';
@@ -31,6 +32,7 @@ function recordedHandover(paced: Promise<void> | null = null) {
       resume: () => steps.push('resume'),
     },
     modes: uiTerminalModes(true),
+    rawModes: enableFocusReports,
     settings: {
       save() {
         steps.push('save');
