@@ -64,7 +64,7 @@ export const screenFlagNames = ['logLines', 'logBytes', 'notify', 'mouse', 'hear
 /** The flags, and those of the user's settings that have no flag. */
 export type ScreenFlags = Flags & {
   readonly preferences?: ScreenPreferences;
-  /** True if the user chose the poll interval, which then holds even when nobody is looking. */
+  /** True if the user chose the poll interval, which then also applies while the screen is unattended. */
   readonly hasFixedInterval?: boolean;
 };
 

@@ -13,7 +13,7 @@ export type StackView = {
   /** Oldest first and bounded like the events. The array is replaced when an incident changes. */
   readonly incidents: readonly Incident[];
   readonly history: MetricHistory;
-  /** True while polling has slowed down because nobody is looking. */
+  /** True while polling has slowed down because the screen is unattended. */
   readonly isIdle?: boolean;
 };
 

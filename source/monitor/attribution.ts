@@ -33,7 +33,7 @@ export function createMonitorEventAttributor({
   engine,
 }: AttributionDependencies) {
   const attributor = {
-    /** Returns the timeline's entry for an engine event, or null if it deserves none. */
+    /** Returns the timeline's entry for an engine event, or null if the event is not logged. */
     toTimelineEvent(event: ContainerEvent): EventInput | null {
       const container = containers().get(event.name);
       // Ignore the network disconnect that accompanies a container's exit.

@@ -53,8 +53,8 @@ export function createMetricHistory(intervalMs = 1_000) {
 
   return {
     ...historyAsOf(null),
-    /** @param awaitedMs the poll interval that was in effect since the previous report */
-    record(report: Report, at: number, awaitedMs = intervalMs): void {
+    /** @param lastIntervalMs the poll interval that was in effect since the previous report */
+    record(report: Report, at: number, lastIntervalMs = intervalMs): void {
       const second = Math.floor(at / 1_000);
       if (!Number.isSafeInteger(second)) return;
       let present = 0;
@@ -66,7 +66,7 @@ export function createMetricHistory(intervalMs = 1_000) {
         present += 1;
         for (const [index, series] of owner.series.entries()) series.polled = read(index) ?? Number.NaN;
       });
-      grid.record(allSeries(), second, Math.ceil((1.5 * awaitedMs) / 1_000));
+      grid.record(allSeries(), second, Math.ceil((1.5 * lastIntervalMs) / 1_000));
       const minute = Math.floor(second / 60);
       if (owners.size > present + maxRemovedOwners || (minute !== prunedInMinute && owners.size > present))
         pruneRemovedOwners(second);

@@ -13,7 +13,7 @@ import { hangupExitReason, installExitHandlers } from './terminal/terminal.ts';
 export type TerminalUiOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly readOnly: boolean;
-  /** Receives the test for whether nobody is looking. If omitted, the poll interval never changes. */
+  /** Receives a function that returns true while the screen is unattended. If omitted, the poll interval never changes. */
   readonly slowDownWhen?: Monitor['slowDownWhen'] | undefined;
   /** Optional services besides monitoring. Features whose service is omitted are unavailable. */
   readonly dependencies?: Partial<UiDependencies>;

@@ -11,7 +11,7 @@ afterEach(async () => {
   vi.useRealTimers();
 });
 
-/** Starts a monitor that nobody looks at, and runs it until it has just made an idle poll. */
+/** Starts an unattended monitor, and runs it until it has just made an idle poll. */
 async function startIdle() {
   const world = { isUnattended: true, isHung: false, polls: 0, engine: fakeEngine(names.map((name) => details(name))) };
   const query = (name: string) => {
