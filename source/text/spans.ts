@@ -34,7 +34,7 @@ export function hangingIndentSpans(before: Spans, text: string, columns: number,
 export function paintLine(spans: Spans, columns: number, theme: Theme): string {
   let line = '';
   let left = columns;
-  // Merge adjacent spans of the same style, because Ink has to parse every escape code.
+  // Merge adjacent spans of the same style, which saves escape codes.
   let run = '';
   let runStyle: Style = 'plain';
   for (const { text, style, link } of spans) {

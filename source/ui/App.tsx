@@ -15,16 +15,18 @@ import { withoutLogMessage } from './logs/state-logs.ts';
 import { insertText, reduceUiState } from './state.ts';
 import { activeKeyScopes, isIntentEnabled } from './state-keys.ts';
 import { focusMouseTarget, reduceClick, reduceWheel } from './state-mouse.ts';
+import type { RowWriter } from './terminal/row-writer.ts';
 
 type AppProps = ScreenProps & {
   /** The source of mouse events, or null if the terminal handles the mouse itself. */
   readonly mouse: MouseEmitter | null;
+  readonly writer: RowWriter;
   readonly onQuit: () => void;
   readonly onFirstFrame: () => void;
 };
 
 /** The only stateful component. It translates all keys into intents and draws every frame from a single model. */
-export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
+export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps) {
   const { context, effects, drawn } = useScreen(props);
   const { state, setState, layout } = context;
 
@@ -73,7 +75,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
   useEffect(() => {
     setImmediate(onFirstFrame);
   }, []);
-  return <Rows lines={drawn.lines} />;
+  return <Rows lines={drawn.lines} writer={writer} />;
 }
 
 /** Whether the key quits immediately. Such a key bypasses the input queue, because a pending load may never finish. */

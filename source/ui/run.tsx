@@ -8,6 +8,7 @@ import { type Clock, systemClock } from './frame/use-view.ts';
 import { createAttentionTracker } from './terminal/attention.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
 import type { NotificationMethod } from './terminal/notifications.ts';
+import { createRowWriter } from './terminal/row-writer.ts';
 import { hangupExitReason, installExitHandlers } from './terminal/terminal.ts';
 
 export type TerminalUiOptions = {
@@ -59,6 +60,7 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   };
   const bytes = () => (stdout as { bytesWritten?: number }).bytesWritten ?? null;
   const pacer = createFramePacer({ clock, write, bytes });
+  const writer = createRowWriter(stdout);
   const mouse = usesMouse ? createMouseEmitter() : null;
   const attention = createAttentionTracker(clock);
   options.slowDownWhen?.(() => attention.isUnattended() && dependencies.recording?.state() == null);
@@ -87,6 +89,7 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
         dependencies={{ ...dependencies, readOnlyReason }}
         pacer={pacer}
         mouse={mouse}
+        writer={writer}
         write={write}
         env={env}
         exitPending={terminal.exitPending}
@@ -102,14 +105,16 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
       />,
       {
         stdin,
-        stdout,
+        stdout: writer.inkStdout,
         alternateScreen: true,
         interactive: true,
-        incrementalRendering: true,
         maxFps: 60,
         exitOnCtrlC: false,
         patchConsole: true,
-        onRender: pacer.frameWritten,
+        onRender() {
+          writer.flush();
+          pacer.frameWritten();
+        },
       },
     );
     terminal.attach(app);

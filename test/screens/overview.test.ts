@@ -237,9 +237,9 @@ test('with NO_COLOR, no colour codes are written and every state is still readab
   const view = viewOf(withChanges(healthySnapshot(), stopped('etcd1')));
   const plain = await openScreen({ env: { NO_COLOR: '1' }, view });
   expect(plain.text()).toMatch(/▲ DEGRADED/);
-  expect(plain.raw()).not.toMatch(/\u001b\[(?:[\d;]*;)?3\d/);
+  expect(plain.raw()).not.toMatch(/\u001b\[(?:[\d;]*;)?3\d[\d;]*m/);
   const colored = await openScreen({ view });
-  expect(colored.raw()).toMatch(/\u001b\[(?:[\d;]*;)?3\d/);
+  expect(colored.raw()).toMatch(/\u001b\[(?:[\d;]*;)?3\d[\d;]*m/);
 });
 
 test('events show in the timeline, newest last, in local time', async () => {

@@ -1,22 +1,26 @@
 import { render } from 'ink-testing-library';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Rows } from '../../source/ui/frame/Rows.tsx';
 
-test('renders each line unchanged as one row', () => {
-  const lines = ['first', '\u001b[1mbold\u001b[22m │ ▁▂▃', '  indented'];
-  expect(render(<Rows lines={lines} />).lastFrame()).toBe(lines.join('\n'));
+function open(lines: readonly string[]) {
+  const writer = { setRows: vi.fn(), invalidate: vi.fn() };
+  const { lastFrame, rerender, unmount } = render(<Rows lines={lines} writer={writer} />);
+  onTestFinished(unmount);
+  return { writer, lastFrame, show: (next: readonly string[]) => rerender(<Rows lines={next} writer={writer} />) };
+}
+
+test('the lines go to the writer, and Ink draws nothing over them', () => {
+  const { writer, lastFrame, show } = open(['one', 'two']);
+  show(['one', 'TWO', 'three']);
+  expect(writer.setRows.mock.calls).toEqual([[['one', 'two']], [['one', 'TWO', 'three']]]);
+  expect(writer.invalidate).toHaveBeenCalledOnce();
+  expect(lastFrame()).toBe('');
 });
 
-test('renders a changed line even though the text that Ink measures is the same', () => {
-  const { lastFrame, rerender } = render(<Rows lines={['one', 'two']} />);
-  rerender(<Rows lines={['one', 'TWO, and longer than before']} />);
-  expect(lastFrame()).toBe('one\nTWO, and longer than before');
-});
-
-test('adds and removes rows', () => {
-  const { lastFrame, rerender } = render(<Rows lines={['a', 'b']} />);
-  rerender(<Rows lines={['a', 'b', 'c']} />);
-  expect(lastFrame()).toBe('a\nb\nc');
-  rerender(<Rows lines={['a']} />);
-  expect(lastFrame()).toBe('a');
+test('a screen reader gets the lines from Ink instead', () => {
+  vi.stubEnv('INK_SCREEN_READER', 'true');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { writer, lastFrame } = open(['one   ', 'two   ']);
+  expect(lastFrame()).toBe('one\ntwo');
+  expect(writer.setRows).toHaveBeenLastCalledWith([]);
 });

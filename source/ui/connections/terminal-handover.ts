@@ -122,7 +122,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
         if (isRestored) return;
         isRestored = true;
         if (saved !== null) settings.restore(saved);
-        // Ink starts drawing at the beginning of the cursor's line, so move to a new line.
+        // The program may have stopped in the middle of a line, where the shell's prompt would later appear.
         stdout.write(`${resetSequence}${modes}\r\n`);
       };
       session = { abort, ended, restore };

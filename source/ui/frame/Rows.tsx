@@ -1,18 +1,16 @@
-import { Text, Transform, useIsScreenReaderEnabled } from 'ink';
-import { useMemo } from 'react';
+import { Text, useIsScreenReaderEnabled, useWindowSize } from 'ink';
+import { useInsertionEffect } from 'react';
+import type { RowWriter } from '../terminal/row-writer.ts';
 
-/**
- * Renders the screen's lines without Ink measuring and wrapping them, since they already have the terminal's width.
- * Ink lays out a placeholder with one dot per line, and each dot is replaced by the real line on output. This uses
- * 1.2 % of a core, compared with 1.8 % for a memoised Text per line (measured at 1 Hz with 40 rows and 120 columns).
- */
-export function Rows({ lines }: { readonly lines: readonly string[] }) {
+type RowsProps = { readonly lines: readonly string[]; readonly writer: Pick<RowWriter, 'setRows' | 'invalidate'> };
+
+/** Passes the screen's lines to the writer, since they need no layout. A screen reader gets them from Ink, as text. */
+export function Rows({ lines, writer }: RowsProps) {
   const hasScreenReader = useIsScreenReaderEnabled();
-  const placeholder = useMemo(() => Array(lines.length).fill('.').join('\n'), [lines.length]);
-  if (hasScreenReader) return <Text>{lines.map((line) => line.trimEnd()).join('\n')}</Text>;
-  return (
-    <Transform transform={(_, row) => lines[row] ?? ''}>
-      <Text>{placeholder}</Text>
-    </Transform>
-  );
+  const { columns, rows } = useWindowSize();
+  // Insertion effects are the only ones that run before Ink renders.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a resize moves or cuts what the terminal shows
+  useInsertionEffect(() => writer.invalidate(), [writer, columns, rows]);
+  useInsertionEffect(() => writer.setRows(hasScreenReader ? [] : lines));
+  return hasScreenReader ? <Text>{lines.map((line) => line.trimEnd()).join('\n')}</Text> : null;
 }

@@ -1,0 +1,85 @@
+import { singleWidthPattern } from '../../base/single-width.ts';
+
+/**
+ * Writes the changed parts of the screen's rows to the terminal, whenever Ink renders. Ink's own output builds several
+ * objects for each of the screen's cells in every frame, which was over half of all that paws-top allocated.
+ */
+export type RowWriter = {
+  /** The stream to give to Ink. The rows are written again after Ink has drawn over them. */
+  readonly inkStdout: NodeJS.WriteStream;
+  setRows(rows: readonly string[]): void;
+  /** Makes the next `flush` write every row, because the terminal's contents are unknown. */
+  invalidate(): void;
+  flush(): void;
+};
+
+/** The terminal shows nothing in between, so that a frame appears at once (mode 2026, synchronized output). */
+const [beginFrame, endFrame] = ['\x1b[?2026h', '\x1b[?2026l'];
+const eraseToEnd = '\x1b[K';
+const moveTo = (row: number, column: number): string => `\x1b[${row + 1};${column + 1}H`;
+
+export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
+  let rows: readonly string[] = [];
+  let written: readonly string[] = [];
+  const invalidate = (): void => {
+    written = [];
+  };
+  const flush = (): void => {
+    const update = rows.map((text, row) => updateRow(row, written[row], text)).join('');
+    written = rows;
+    // Without an alternate screen, the shell's prompt appears where the cursor is left.
+    if (update !== '') stdout.write(`${beginFrame}${update}${moveTo(rows.length - 1, 0)}${endFrame}`);
+  };
+  // Ink's own frame is one empty line. It writes that after a resize, a suspension and console output (ink.js in Ink 8).
+  const write = (text: string, onWritten?: () => void): boolean => {
+    const canContinue = stdout.write(text, onWritten);
+    if (text.includes('\n')) {
+      invalidate();
+      flush();
+    }
+    return canContinue;
+  };
+  return {
+    inkStdout: new Proxy(stdout, { get: (target, key) => (key === 'write' ? write : Reflect.get(target, key)) }),
+    setRows(next) {
+      rows = next;
+    },
+    invalidate,
+    flush,
+  };
+}
+
+function updateRow(row: number, before: string | undefined, after: string): string {
+  if (before === after) return '';
+  const [oldRuns, newRuns] = [splitIntoRuns(before), splitIntoRuns(after)];
+  if (oldRuns === null || newRuns === null || oldRuns.at(-1)?.end !== newRuns.at(-1)?.end)
+    return `${moveTo(row, 0)}${eraseToEnd}${after.trimEnd()}`;
+  let update = '';
+  let cursor = -1;
+  for (const { start, end, text } of newRuns) {
+    if (oldRuns.some((old) => old.start === start && old.text === text)) continue;
+    update += start === cursor ? text : moveTo(row, start) + text;
+    cursor = end;
+  }
+  return update;
+}
+
+/** A part of a row that can be written on its own, and the columns that it covers. */
+type Run = { readonly start: number; readonly end: number; readonly text: string };
+
+/** Text between a style and the code that ends it (see theme.ts), or unstyled text up to the next gap. */
+const runPattern = /\x1b\[[\d;]+m([^\x1b]*)\x1b\[(?:0|22|27|39|22;39)m|[^\x1b ]+ *| +/gy;
+
+/** Returns null for a row with links, nested styles, or characters whose width terminals may disagree about. */
+function splitIntoRuns(row: string | undefined): readonly Run[] | null {
+  if (row === undefined) return null;
+  const runs: Run[] = [];
+  let length = 0;
+  for (const [text, visible = text] of row.matchAll(runPattern)) {
+    if (!singleWidthPattern.test(visible)) return null;
+    const start = runs.at(-1)?.end ?? 0;
+    runs.push({ start, end: start + visible.length, text });
+    length += text.length;
+  }
+  return length === row.length ? runs : null;
+}
