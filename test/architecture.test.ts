@@ -153,14 +153,13 @@ test('the first frame loads only the entry points of the logs, detail and palett
     'logs/types.ts',
     'ui/detail/targets.ts',
     'ui/logs/feature.ts',
-    'ui/logs/log-clipboard.ts',
     'ui/logs/state-logs.ts',
     'ui/logs/use-log-frames.ts',
     'ui/palette/feature.ts',
   ]);
 });
 
-test('the first frame loads 229 files at most', () => {
+test('the first frame loads 227 files at most', () => {
   const first = [
     'cli.ts',
     'commands/hosts.ts',
@@ -175,7 +174,7 @@ test('the first frame loads 229 files at most', () => {
     'doctor/doctor.ts',
     'sessions/sessions.ts',
   ];
-  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(229);
+  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(227);
 });
 
 test('each client library is imported by the one module that wraps it', () => {

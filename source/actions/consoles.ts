@@ -6,7 +6,7 @@ import type { MemberAccess } from '../model/access.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { type ContainerControl, requireCapability } from '../platform/platform.ts';
-import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
+import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
 import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { ConsoleExit, ConsoleFinder, ConsoleKind, FoundConsole } from '../systems/kit/console-types.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
@@ -85,7 +85,7 @@ async function commandFor(
   const programs = wanted.flatMap(({ clients }) => clients);
   const { shell, found } = await detectPrograms(details.container.id, programs, command);
   if (kind === 'shell' || member === undefined) {
-    if (shell !== null) return shellCommand(shell);
+    if (shell !== null) return (await import('../systems/kit/actions/console.ts')).shellCommand(shell);
     throw new StackError('precondition.no-shell', `the image of ${name} (${details.container.image}) has no shell`);
   }
   for (const { clients, command: commandOf } of wanted) {
@@ -192,12 +192,3 @@ export const consoleExecArgs = (
   return ['exec', '-it', `--detach-keys=${detachKeys}`, ...envArgs, container, ...argv];
 };
 const detachKeys = 'ctrl-@,ctrl-@';
-
-/** Builds the command for a shell; `shell` is `['busybox', 'sh']` if the image has no other shell. */
-export const shellCommand = (shell: readonly string[]): ConsoleCommand => ({
-  argv: shell,
-  env: {},
-  name: shell.join(' '),
-  exitHint: shellExitHint,
-  hasOwnExitStatus: false,
-});

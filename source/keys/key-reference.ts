@@ -14,10 +14,6 @@ const scopeTitles: Record<KeyScope, string> = {
   text: 'Text input',
 };
 
-/** Whether a binding applies only when logs are available. */
-export const isLogBinding = ({ scope, intent }: KeyBinding): boolean =>
-  scope === 'log' || intent.ui.startsWith('log') || intent.ui === 'toggle' || intent.ui === 'all';
-
 /** Groups the bindings that pass `isIncluded` by scope, omitting empty scopes. */
 export function groupBindingsByScope(
   isIncluded: (binding: KeyBinding) => boolean = () => true,

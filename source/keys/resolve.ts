@@ -29,3 +29,7 @@ export const isStackChangingIntent = ({ ui }: KeyIntent): boolean => stackChangi
 const stackChangingIntents: ReadonlySet<KeyIntent['ui']> = new Set(
   keyBindings.filter(({ changesStack }) => changesStack === true).map(({ intent }) => intent.ui),
 );
+
+/** Whether a binding applies only when logs are available. */
+export const isLogBinding = ({ scope, intent }: KeyBinding): boolean =>
+  scope === 'log' || intent.ui.startsWith('log') || intent.ui === 'toggle' || intent.ui === 'all';

@@ -1,5 +1,4 @@
-import { isLogBinding } from '../keys/key-reference.ts';
-import { isStackChangingIntent } from '../keys/resolve.ts';
+import { isLogBinding, isStackChangingIntent } from '../keys/resolve.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from '../keys/types.ts';
 import { markedRowKeys } from './actions/state-marks.ts';
 import { keyHandlerOf, keyScopesOfLayer } from './features.ts';

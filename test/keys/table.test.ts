@@ -1,12 +1,8 @@
 import { expect, test } from 'vitest';
 import { keyBindings } from '../../source/keys/bindings.ts';
-import {
-  formatKeysAsMarkdown,
-  formatKeysAsText,
-  groupBindingsByScope,
-  isLogBinding,
-} from '../../source/keys/key-reference.ts';
+import { formatKeysAsMarkdown, formatKeysAsText, groupBindingsByScope } from '../../source/keys/key-reference.ts';
 import { mouseHelp } from '../../source/keys/mouse.ts';
+import { isLogBinding } from '../../source/keys/resolve.ts';
 import { type KeyBinding, keyScopes } from '../../source/keys/types.ts';
 
 const all: readonly KeyBinding[] = keyBindings;

@@ -11,7 +11,6 @@ import { canActOnRow } from '../actions/state-actions.ts';
 import { selectedPaneAndKey, selectedTarget } from '../detail/targets.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
 import { toggleLayer, type UiState } from '../layers.ts';
-import { setClipboard } from '../logs/log-clipboard.ts';
 import {
   finishLoadingConnectionStrings,
   showCopyResult,
@@ -75,8 +74,9 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
     );
   };
 
-  const copy = ({ title, withPassword, redacted }: ConnectionString): void => {
-    void setClipboard(withPassword, env, write);
+  const copy = async ({ title, withPassword, redacted }: ConnectionString): Promise<void> => {
+    const { setClipboard } = await import('../logs/log-clipboard.ts');
+    await setClipboard(withPassword, env, write);
     const passwordNote = withPassword === redacted ? '' : ', including the password,';
     setState(showCopyResult(state(), `copied ${title}${passwordNote} to the clipboard`));
   };
@@ -100,7 +100,7 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
       if (top?.kind !== 'connections' || (intent.ui !== 'accept' && intent.ui !== 'copy')) return false;
       const list = connections.list();
       const chosen = list[Math.min(top.index, list.length - 1)];
-      if (chosen !== undefined) copy(chosen);
+      if (chosen !== undefined) copy(chosen).catch((error: unknown) => showNote(toProblem(error).message));
       return true;
     },
   };

@@ -1,6 +1,7 @@
 import { applicableDrills } from '../../drills/choose.ts';
 import { keyBindings } from '../../keys/bindings.ts';
-import { formatBindingKeys, isLogBinding } from '../../keys/key-reference.ts';
+import { formatBindingKeys } from '../../keys/key-reference.ts';
+import { isLogBinding } from '../../keys/resolve.ts';
 import type { KeyIntent, KeyScope } from '../../keys/types.ts';
 import type { StackChoice } from '../../platform/orchestrator.ts';
 import { membersIn } from '../../stack/clusters.ts';

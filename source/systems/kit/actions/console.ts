@@ -27,7 +27,7 @@ export type SystemConsole = {
   readonly command: (context: ConsoleContext) => ConsoleCommand;
 };
 
-export const shellExitHint = 'exit or Ctrl+D';
+const shellExitHint = 'exit or Ctrl+D';
 
 /** Builds a command line that runs `commands` in order and then opens a shell. Without a shell, it runs only the first. */
 export function buildCommandsThenShell(
@@ -39,3 +39,12 @@ export function buildCommandsThenShell(
   const script = [...commands, `exec ${shell.join(' ')}`].join('; ');
   return { argv: [...runner, '-c', script], exitHint: shellExitHint, hasOwnExitStatus: false };
 }
+
+/** Builds the command for a shell; `shell` is `['busybox', 'sh']` if the image has no other shell. */
+export const shellCommand = (shell: readonly string[]): ConsoleCommand => ({
+  argv: shell,
+  env: {},
+  name: shell.join(' '),
+  exitHint: shellExitHint,
+  hasOwnExitStatus: false,
+});
