@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
+import { keepHeapSmall } from '../../base/low-memory.ts';
 import { setCancellableTimeout, whenAborted } from '../../base/wait.ts';
-import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import type { DrillFileResolver } from '../../drills/drill-file.ts';
 import { isKubernetesAddress } from '../../platform/address.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -55,7 +55,7 @@ export async function drillCommand(options: CommandDependencies): Promise<number
     stopWaiting = setCancellableTimeout(maxHealMs, exitAndLeaveToWatchdog);
   };
   signal.addEventListener('abort', startHealTimeout, { once: true });
-  limitYoungGenerationSize(); // keeps memory use from growing over many drills
+  keepHeapSmall(); // keeps memory use from growing over many drills
   const monitor = await openDrillMonitor();
   let context: Awaited<ReturnType<typeof openDrillContext>> | null = null;
   let outcome: DrillRunResults;

@@ -1,8 +1,8 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
+import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
-import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { createMetricCounters } from '../../metrics/counters.ts';
 import { buildStackGauges } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
@@ -54,7 +54,7 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
     env,
     () => flags.project ?? store.get()?.snapshot.stack ?? '',
   )(counters.recordDrill);
-  limitYoungGenerationSize(); // keeps memory use low, because this process runs for days
+  keepHeapSmall(); // keeps memory use low, because this process runs for days
   monitor.sampleOnly(new Set());
   monitor.start();
   try {

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { clip, formatBytes } from '../../base/format.ts';
+import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
-import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { validateNewRecordingName } from '../recording-path.ts';
@@ -35,7 +35,7 @@ export async function recordCommand(dependencies: CommandDependencies): Promise<
       failed.resolve();
     },
   });
-  limitYoungGenerationSize(); // keeps memory use low, because this process may run for days
+  keepHeapSmall(); // keeps memory use low, because this process may run for days
   monitor.start();
 
   const isInPlace = stderr.isTTY === true && env.TERM !== 'dumb';

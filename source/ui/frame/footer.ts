@@ -7,6 +7,8 @@ import type { Theme } from '../../text/theme.ts';
 /** Returns a binding as it should be displayed now, or null if it is disabled. */
 type DisplayBinding = (binding: KeyBinding) => KeyBinding | null;
 
+const gap = '  ';
+
 /** Draws the footer with hints for the active keys, dropping the least important ones when it is too narrow. */
 export function drawFooter(
   scopes: readonly KeyScope[],
@@ -15,15 +17,16 @@ export function drawFooter(
   theme: Theme,
   before: Spans = [],
 ): string {
-  const width = columns - 2 - (before.length === 0 ? 0 : spansWidth(before) + 2);
-  let hints = hintsFor(scopes, toDisplayed);
-  const toSpans = (binding: KeyBinding) => hintSpans(binding, theme);
-  const spansFor = () => joinSpans(hints.map(toSpans), '  ');
-  while (hints.length > 0 && spansWidth(spansFor()) > width) {
-    const minPriority = Math.min(...hints.map((binding) => binding.hint?.priority ?? 0));
-    hints = hints.filter((binding) => (binding.hint?.priority ?? 0) > minPriority);
+  const width = columns - 2 - (before.length === 0 ? 0 : spansWidth(before) + gap.length);
+  let hints = hintsFor(scopes, toDisplayed).map((binding) => {
+    const spans = hintSpans(binding, theme);
+    return { spans, width: spansWidth(spans), priority: binding.hint?.priority ?? 0 };
+  });
+  while (hints.length > 0 && hints.reduce((sum, hint) => sum + hint.width + gap.length, -gap.length) > width) {
+    const minPriority = Math.min(...hints.map(({ priority }) => priority));
+    hints = hints.filter(({ priority }) => priority > minPriority);
   }
-  return ` ${paintLine(joinSpans([before, spansFor()], '  '), columns - 2, theme)} `;
+  return ` ${paintLine(joinSpans([before, ...hints.map(({ spans }) => spans)], gap), columns - 2, theme)} `;
 }
 
 /** Returns the bindings to show in the footer. A dialog or text input hides the bindings of all other scopes. */

@@ -129,8 +129,11 @@ export function parseInfoReply(text: string): ReadonlyMap<string, string> {
 }
 
 /** Splits each item into a name and a value at the first separator. */
-export const parseKeyValuePairs = (items: readonly string[], separator: string): ReadonlyMap<string, string> =>
-  new Map(items.map((item) => [item.slice(0, item.indexOf(separator)), item.slice(item.indexOf(separator) + 1)]));
+export function parseKeyValuePairs(items: readonly string[], separator: string): ReadonlyMap<string, string> {
+  const pairs = new Map<string, string>();
+  for (const item of items) pairs.set(item.slice(0, item.indexOf(separator)), item.slice(item.indexOf(separator) + 1));
+  return pairs;
+}
 
 /** Sends the commands in one write and resolves with their replies. Rejects if any reply is an error. */
 export type SendRedisCommands = (commands: readonly RedisCommand[]) => Promise<readonly unknown[]>;

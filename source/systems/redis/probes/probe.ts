@@ -118,7 +118,7 @@ export function diagnoseRejectedWrites(text: string, replies: readonly unknown[]
 
 /** Parses INFO lines such as `slave0:ip=172.28.3.2,port=6379,state=online,offset=1400,lag=0`. */
 function replicasOf(info: ReadonlyMap<string, string>): RedisProbeResult['replicas'] {
-  const replicas = [...info].filter(([key]) => /^slave\d+$/.test(key)).map(([, value]) => pairsOf(value));
+  const replicas = pairsOfFields(info, /^slave\d+$/);
   return replicas.map((pairs) => ({
     address: `${pairs.get('ip') ?? ''}:${pairs.get('port') ?? ''}`,
     state: pairs.get('state') ?? '',
@@ -129,11 +129,13 @@ function replicasOf(info: ReadonlyMap<string, string>): RedisProbeResult['replic
 
 /** Sums the key counts from INFO lines such as `db0:keys=12,expires=3,avg_ttl=0`. */
 const keysOf = (info: ReadonlyMap<string, string>): number =>
-  [...info]
-    .filter(([key]) => /^db\d+$/.test(key))
-    .reduce((sum, [, value]) => sum + numberOrZero(pairsOf(value).get('keys')), 0);
+  pairsOfFields(info, /^db\d+$/).reduce((sum, pairs) => sum + numberOrZero(pairs.get('keys')), 0);
 
-const pairsOf = (text: string) => parseKeyValuePairs(text.split(','), '=');
+/** Parses the values of the fields whose name matches. Each is a list of `name=value` pairs. */
+const pairsOfFields = (info: ReadonlyMap<string, string>, name: RegExp) =>
+  [...info.keys()]
+    .filter((key) => name.test(key))
+    .map((key) => parseKeyValuePairs(info.get(key)?.split(',') ?? [], '='));
 
 /**
  * Parses CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes). Returns null if there is no

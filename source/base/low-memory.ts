@@ -1,0 +1,17 @@
+/**
+ * V8 settings for a process that runs for hours and does a little work each second. V8 reads each of these flags when
+ * it needs it, so they can change at run time (checked on Node.js 22 and 24). Flags for its threads cannot: they crash it.
+ */
+import { setFlagsFromString } from 'node:v8';
+
+/** The optimizing compilers cost 20 MB, half of it their own code, and save no measurable CPU on polling. */
+export function setOptimizingCompilers(isEnabled: boolean): void {
+  for (const compiler of ['maglev', 'turbofan']) setFlagsFromString(`--${isEnabled ? '' : 'no-'}${compiler}`);
+}
+
+/** Collects garbage early and keeps the young generation small. Call it after startup, which it would slow down. */
+export function keepHeapSmall(): void {
+  // Frequent collections would also discard the bytecode of functions that run only every few seconds.
+  for (const flag of ['--optimize-for-size', '--semi-space-growth-factor=1', '--no-flush-bytecode'])
+    setFlagsFromString(flag);
+}
