@@ -1,4 +1,5 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { execInService, sql } from '../helpers/drill.ts';
 import { containerOf, ensureStack, okReport, waitUntilHealthy } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
 import { openScreen } from './live-screen.ts';
@@ -8,13 +9,18 @@ beforeAll(ensureStack);
 const [focusIn, focusOut] = ['\x1b[I', '\x1b[O'];
 const idle = /^.* idle /;
 
-test('without the focus the screen slows down unless --interval is given, and still shows a kill at once', async () => {
-  const replica = (await okReport()).redis?.members.find(({ role }) => role === 'slave')?.name ?? '';
-  const fixed = await openScreen(/● OK/, { args: ['--interval', '1000'] });
-  fixed.press(focusOut);
+async function openIdleScreen() {
   const terminal = await openScreen(/● OK/);
   terminal.press(focusOut);
   await terminal.waitFor(idle, 120_000);
+  return terminal;
+}
+
+test('without the focus the screen slows down unless --interval is given, and still shows a killed leader at once', async () => {
+  const container = await containerOf((await okReport()).etcd?.leader ?? '');
+  const fixed = await openScreen(/● OK/, { args: ['--interval', '1000'] });
+  fixed.press(focusOut);
+  const terminal = await openIdleScreen();
   terminal.press(focusIn);
   await terminal.waitFor((screen) => !idle.test(screen));
   terminal.press(focusOut);
@@ -22,13 +28,26 @@ test('without the focus the screen slows down unless --interval is given, and st
   expect(fixed.screen()).not.toMatch(idle);
   await fixed.close();
 
-  const container = await containerOf(replica);
   onTestFinished(async () => {
     await container.start();
     await waitUntilHealthy();
   }, 120_000);
   const killedAt = Date.now();
-  const [shownAt] = await Promise.all([terminal.waitFor(/▲ DEGRADED/, 30_000), container.kill()]);
-  checkSpeedGoal('a killed member on an idle screen', shownAt - killedAt, 300);
+  const [shownAt] = await Promise.all([terminal.waitFor(/^ (▲ DEGRADED|✖ DOWN)/, 30_000), container.kill()]);
+  checkSpeedGoal('a killed leader on an idle screen', shownAt - killedAt, 300);
   expect(terminal.screen()).not.toMatch(idle);
+}, 300_000);
+
+test('an idle screen shows that writes hang, although no event announces it', async () => {
+  const standby = (await okReport()).patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
+  const pid = await sql(standby, 'select pid from pg_stat_wal_receiver');
+  const terminal = await openIdleScreen();
+  onTestFinished(async () => {
+    await execInService(standby, `kill -CONT ${pid}`);
+    await waitUntilHealthy();
+  }, 120_000);
+  const stoppedAt = Date.now();
+  await execInService(standby, `kill -STOP ${pid}`);
+  const shownAt = await terminal.waitFor(/^ (▲ DEGRADED|✖ DOWN)/, 30_000);
+  checkSpeedGoal('hanging writes on an idle screen', shownAt - stoppedAt, 7_000);
 }, 300_000);
