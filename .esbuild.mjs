@@ -91,8 +91,10 @@ const common = {
 
 const launcher = `#!/usr/bin/env node
 if (Number(process.versions.node.split('.')[0]) >= 22) {
-  // Caching V8's compiled code in the temporary directory saves 20 ms per start.
-  import('node:module').then(({ enableCompileCache }) => {
+  Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
+    // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
+    v8.setFlagsFromString('--no-maglev --no-turbofan');
+    // Caching V8's compiled code in the temporary directory saves 20 ms per start.
     if (enableCompileCache) enableCompileCache();
     return import('./bundle/cli.js');
   });

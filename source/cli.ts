@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { errorCodeOf, StackError, toProblem } from './base/errors.ts';
 import { isUtf8Locale } from './base/locale.ts';
-import { keepHeapSmall, setOptimizingCompilers } from './base/low-memory.ts';
+import { enableOptimizingCompiler, keepHeapSmall } from './base/low-memory.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
 import type { ScreenFlags } from './commands/flags.ts';
 import {
@@ -51,7 +51,7 @@ async function main(argv: readonly string[]): Promise<number> {
   wantsJson = parsed.flags.json;
   if ((parsed.flags.sslmode ?? parsed.flags.sslrootcert) !== undefined)
     await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
-  if (isInteractive && command === null) setOptimizingCompilers(false);
+  if (!isInteractive || command !== null) enableOptimizingCompiler();
   const loadScreen = async () => (await import('./ui/run.tsx')).loadUiModules();
   const given =
     isInteractive && [null, 'replay'].includes(command) ? await withSettings(parsed.flags, argv, env) : parsed.flags;

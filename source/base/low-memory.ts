@@ -1,12 +1,15 @@
 /**
  * V8 settings for a process that runs for hours and does a little work each second. V8 reads each of these flags when
- * it needs it, so they can change at run time (checked on Node.js 22 and 24). Flags for its threads cannot: they crash it.
+ * it needs it, so they can change at run time (checked on Node.js 22, 24 and 26). Flags for its threads cannot: they crash it.
  */
 import { setFlagsFromString } from 'node:v8';
 
-/** The optimizing compilers cost 20 MB, half of it their own code, and save no measurable CPU on polling. */
-export function setOptimizingCompilers(isEnabled: boolean): void {
-  for (const compiler of ['maglev', 'turbofan']) setFlagsFromString(`--${isEnabled ? '' : 'no-'}${compiler}`);
+/**
+ * The launcher (see .esbuild.mjs) turns the optimizing compilers off, because polling is barely faster with them. This
+ * turns the stronger one on again. The other one, Maglev, is not part of every build of Node.js 22.
+ */
+export function enableOptimizingCompiler(): void {
+  setFlagsFromString('--turbofan');
 }
 
 /** Collects garbage early and keeps the young generation small. Call it after startup, which it would slow down. */

@@ -1,4 +1,4 @@
-import { setOptimizingCompilers } from '../base/low-memory.ts';
+import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
@@ -56,7 +56,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
       ...(await createScreenConsoles(options)),
       doctor: await createScreenDoctor(options),
       async logs() {
-        setOptimizingCompilers(true); // a flood of log lines is the one job that is limited by CPU
+        enableOptimizingCompiler(); // a flood of log lines is the one job that is limited by CPU
         const { createScreenLogPipeline } = await import('./logs/logs-screen.ts');
         logs ??= createScreenLogPipeline(flags, env, () => project() || null);
         return logs;

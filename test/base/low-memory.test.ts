@@ -8,10 +8,9 @@ const youngSize = () => getHeapSpaceStatistics().find(({ space_name }) => space_
 let kept;
 const work = () => { kept = Array.from({ length: 20_000 }, (_, at) => ({ at })); };
 const sizeAfterWork = () => { for (let turn = 0; turn < 100; turn++) work(); return youngSize(); };
-lowMemory.setOptimizingCompilers(false);
 if (process.argv[1] === 'small') lowMemory.keepHeapSmall();
 const size = sizeAfterWork();
-lowMemory.setOptimizingCompilers(true);
+lowMemory.enableOptimizingCompiler();
 console.log(size);`;
 
 const run = (mode: string) => runCli(['--input-type=module', '-e', script, mode], { command: process.execPath });
