@@ -73,6 +73,7 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
   );
   // biome-ignore lint/correctness/useExhaustiveDependencies: runs once, after the first frame is drawn
   useEffect(() => {
+    writer.invalidate(); // until `useInput` enabled raw mode just now, the terminal echoed keys into the frame
     setImmediate(onFirstFrame);
   }, []);
   return <Rows lines={drawn.lines} writer={writer} />;
