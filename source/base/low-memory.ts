@@ -1,12 +1,12 @@
 /**
  * V8 settings for a process that runs for hours and does a little work each second. V8 reads each of these flags when
- * it needs it, so they can change at run time (checked on Node.js 22, 24 and 26). Flags for its threads cannot: they crash it.
+ * it needs it, so they can change at run time (checked on Node.js 22, 24 and 26). Changing its GC threads crashes V8.
  */
 import { setFlagsFromString } from 'node:v8';
 
 /**
  * The launcher (see .esbuild.mjs) turns the optimizing compilers off, because polling is barely faster with them. This
- * turns the stronger one on again. The other one, Maglev, is not part of every build of Node.js 22.
+ * turns TurboFan on again. Maglev stays off, because a build of Node.js may not include it.
  */
 export function enableOptimizingCompiler(): void {
   setFlagsFromString('--turbofan');

@@ -2,7 +2,7 @@ import { singleWidthPattern } from '../../base/single-width.ts';
 
 /**
  * Writes the changed parts of the screen's rows to the terminal, whenever Ink renders. Ink's own output builds several
- * objects for each of the screen's cells in every frame, which was over half of all that paws-top allocated.
+ * objects for each of the screen's cells in every frame, which would double what paws-top allocates.
  */
 export type RowWriter = {
   /** The stream to give to Ink. The rows are written again after Ink has drawn over them. */
