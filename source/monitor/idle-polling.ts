@@ -1,49 +1,72 @@
 import type { StackView } from '../model/view.ts';
 
-/** The idle interval, in normal poll intervals. */
+/** What is skipped is still polled once in this many normal poll intervals. */
 const idleFactor = 5;
 /** Polling stays at full speed for this many normal poll intervals after the last event. */
 const quietIntervals = 15;
 
+/** `partial` omits the systems' `slowProbes`. `quick` is an extra poll of the systems that are involved in a failure. */
+export type PollKind = 'full' | 'partial' | 'quick';
+
+export type SlowDownConditions = { isAllowed(): boolean; isUnattended(): boolean };
+
 /** Returns how long polls were skipped after a response at `at` (epoch ms). This time is excluded from its age. */
-export type SkippedTime = (at: number | null) => number;
+export type SkippedTime = (at: number | null, isSlowProbe?: boolean) => number;
+
+type PollResults = { haveAllAnswered(): boolean; haveAllSucceeded(): boolean };
+
+function createSkippedPeriod(now: () => number) {
+  let polledAt = 0;
+  let skipped = { from: 0, until: 0 };
+  return {
+    record(isSkipped: boolean): void {
+      if (isSkipped) skipped = { from: polledAt, until: now() };
+      else polledAt = now();
+    },
+    lengthAfter: (at: number | null): number =>
+      at !== null && at >= skipped.from && at < skipped.until ? skipped.until - at : 0,
+  };
+}
 
 /**
- * Skips most polls while the stack is healthy and the screen is unattended. Pushed events and the heartbeat are not
- * affected, and any event restores full speed.
+ * Saves polls while the stack is healthy: most polls of the slow probes while the screen is in use, and of all probes
+ * while it is unattended. Pushed events and the heartbeat are not affected, and any event restores full speed.
  */
 export function createIdlePolling(intervalMs: number, now: () => number) {
-  let isUnattended = (): boolean => false;
+  let conditions: SlowDownConditions | null = null;
   let isIdle = false;
   let knownEvents: StackView['events'] | null = null;
   let quietCount = 0;
   let skips = 0;
-  let polledAt = 0;
-  let skipped = { from: 0, until: 0 };
+  const [slowProbes, others] = [createSkippedPeriod(now), createSkippedPeriod(now)];
 
-  const skippedTime: SkippedTime = (at) =>
-    at !== null && at >= skipped.from && at < skipped.until ? skipped.until - at : 0;
+  const skippedTime: SkippedTime = (at, isSlowProbe) => (isSlowProbe ? slowProbes : others).lengthAfter(at);
+
+  function choosePoll(view: StackView | null, results: PollResults): PollKind | null {
+    const isQuiet = results.haveAllAnswered() && view?.report.verdict.level === 'ok' && view.events === knownEvents;
+    knownEvents = view?.events ?? null;
+    quietCount = isQuiet ? quietCount + 1 : 0;
+    const maySkip = quietCount >= quietIntervals && conditions?.isAllowed() === true;
+    isIdle = maySkip && conditions?.isUnattended() === true;
+    // The history shows a gap unless a snapshot with the longer interval is published before the first skipped poll.
+    if (!maySkip || skips >= idleFactor - 1 || isIdle !== view?.isIdle) return 'full';
+    if (isIdle) return null;
+    // While one probe fails, e.g. for lack of a password, a slow probe may be the only one that sees a change.
+    return results.haveAllSucceeded() ? 'partial' : 'full';
+  }
 
   return {
     skippedTime,
-    slowDownWhen(condition: () => boolean): void {
-      isUnattended = condition;
+    slowDownWhen(when: SlowDownConditions): void {
+      conditions = when;
     },
-    /**
-     * Call this once per normal poll interval.
-     * @param haveAllAnswered whether the last poll has ended without a timeout
-     */
-    shouldSkip(view: StackView | null, haveAllAnswered: boolean): boolean {
-      const isQuiet = haveAllAnswered && view?.report.verdict.level === 'ok' && view.events === knownEvents;
-      knownEvents = view?.events ?? null;
-      quietCount = isQuiet ? quietCount + 1 : 0;
-      isIdle = quietCount >= quietIntervals && isUnattended();
-      // Skip only after a snapshot with the longer interval is published; otherwise the history would show a gap.
-      const isSkipped = isIdle && view?.isIdle === true && skips < idleFactor - 1;
-      skips = isSkipped ? skips + 1 : 0;
-      if (isSkipped) skipped = { from: polledAt, until: now() };
-      else polledAt = now();
-      return isSkipped;
+    /** Call this once per normal poll interval. Returns null if the poll is skipped. */
+    nextPoll(view: StackView | null, results: PollResults): PollKind | null {
+      const kind = choosePoll(view, results);
+      skips = kind === 'full' ? 0 : skips + 1;
+      slowProbes.record(kind !== 'full');
+      others.record(kind === null);
+      return kind;
     },
     isIdle: (): boolean => isIdle,
     intervalMs: (): number => (isIdle ? idleFactor * intervalMs : intervalMs),

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { toProblem } from '../base/errors.ts';
 import {
   type Container,
   type Member,
@@ -7,6 +8,7 @@ import {
   serviceWithHostSuffix,
 } from '../base/topology.ts';
 import type { DiscoveredStack } from '../model/access.ts';
+import type { EngineConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
@@ -91,4 +93,14 @@ const identity = (container: Container): string => serviceWithHostSuffix(contain
 
 function asMissing(container: Container): Container {
   return { ...container, id: '', state: 'missing', health: 'none', startedAt: null, exitCode: null };
+}
+
+/** Serializes what a discovery found, so that a result without changes can be recognized. */
+export function discoveryKeyOf(
+  found: DiscoveredStack | null,
+  engine: EngineConnectionStatus | undefined,
+  error: unknown,
+): string {
+  const { state, problem, hosts, orchestrator } = engine ?? {};
+  return JSON.stringify([found?.topology, state, problem, hosts, orchestrator, error && toProblem(error)]);
 }

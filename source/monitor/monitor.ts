@@ -20,11 +20,11 @@ import { createEventLog } from './event-log.ts';
 import { restrictAccessToCluster, selectClusterInSnapshot } from './focus.ts';
 import { createHeartbeatController } from './heartbeat.ts';
 import { createMetricHistory } from './history.ts';
-import { createIdlePolling } from './idle-polling.ts';
+import { createIdlePolling, type PollKind } from './idle-polling.ts';
 import { loadInspectorLazily } from './lazy-inspector.ts';
 import { createMemberPollers, isContainerUp } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/poller.ts';
-import { mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
+import { discoveryKeyOf, mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
 import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';
 import { createSnapshotHistory } from './recording/snapshot-history.ts';
@@ -108,9 +108,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
           discoveryError = error;
         }
       }
-      const { state, problem, hosts, orchestrator } = watch?.view ?? {};
-      const error = discoveryError && toProblem(discoveryError);
-      const key = JSON.stringify([discovered?.topology, state, problem, hosts, orchestrator, error]);
+      const key = discoveryKeyOf(discovered, watch?.view, discoveryError);
       if (key === lastDiscoveryKey) return; // only unrelated containers changed
       lastDiscoveryKey = key;
       startFastPolling(triggerOfEngineEvents(events, discovered?.topology));
@@ -138,6 +136,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
 
   function snapshot(at: number): Snapshot {
     const topology = discovered?.topology;
+    const expectedMs = intervalMs * timeoutMultiplier();
     const view = watch?.view ?? { state: 'reconnecting' as const, version: null, since: at, problem: null };
     return {
       schema: 1,
@@ -146,11 +145,9 @@ export function createMonitor(options: MonitorOptions): Monitor {
       engine: discoveryError === null ? view : { ...view, problem: toProblem(discoveryError) },
       stack: topology?.stack ?? '',
       profile: topology?.profile ?? null,
-      containers: (topology?.containers ?? [])
-        .map((container) => ({ ...container, usage: usage.read(container, at, intervalMs * timeoutMultiplier()) }))
-        .sort(compareByName),
+      containers: usage.withUsage(topology?.containers ?? [], at, expectedMs).sort(compareByName),
       ...buildRecordBySystem<MembersBySystem>((name) =>
-        members.read(name, topology?.members ?? [], at, intervalMs * timeoutMultiplier(), containers),
+        members.read(name, topology?.members ?? [], at, expectedMs, containers),
       ),
       ...(topology?.graphs === undefined ? {} : { graphs: topology.graphs }),
       ...heartbeat.read(),
@@ -160,12 +157,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
     };
   }
 
-  /** Publishes the current state. `quick` marks an extra fast poll, which is published only if more than metrics changed. */
-  function publish(events: readonly ContainerEvent[], quick = false): void {
+  /** Publishes the current state. A quick poll is published only if more than metrics changed. */
+  function publish(events: readonly ContainerEvent[], kind: PollKind = 'full'): void {
     if (watch === null) return; // already stopped
     const at = now();
     const current = selectClusterInSnapshot(options.cluster, snapshot(at));
     const report = assessSnapshot(current);
+    // The skipped probes' older responses could suggest a wrong cause.
+    if (kind === 'partial' && report.verdict.level !== 'ok') return void pollRound();
     const known = log.events;
     if (settled) {
       const changes = eventsBetween(previous, report, at);
@@ -180,7 +179,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     scheduleAging(at);
     const before = fingerprint;
     fingerprint = scheduler.isFast() ? reportFingerprint(report) : '';
-    if (quick && fingerprint === before && log.events === known) return;
+    if (kind === 'quick' && fingerprint === before && log.events === known) return;
     if (options.keepsMetrics !== false) history.record(report, at, store.get()?.snapshot.intervalMs);
     if (options.keepsSnapshots === true) past.keep(current, report);
     const isIdle = idle.isIdle() && report.verdict.level === 'ok';
@@ -195,12 +194,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   function pollUnlessIdle(quick: boolean): void {
-    if (!quick && idle.shouldSkip(store.get(), members.haveAllAnswered())) scheduleAging(now());
-    else void pollRound(quick);
+    const kind = quick ? 'quick' : idle.nextPoll(store.get(), members);
+    if (kind === null) scheduleAging(now());
+    else void pollRound(kind);
   }
 
-  /** Polls every member (if `quick`, those involved in a failure), and publishes when all have responded or on timeout. */
-  async function pollRound(quick = false): Promise<void> {
+  /** Polls the members, and publishes when all have responded or on timeout. */
+  async function pollRound(kind: PollKind = 'full'): Promise<void> {
+    const quick = kind === 'quick';
     const engine = quick ? null : watch?.engine;
     let isRoundOver = false;
     if (!quick && members.isTunnelSilent()) watch?.pingNow();
@@ -208,17 +209,16 @@ export function createMonitor(options: MonitorOptions): Monitor {
       ({ system, container }) =>
         (!quick || scheduler.isInvolved(system)) && (container === '' || isContainerUp(containers.get(container))),
       () => isRoundOver && publishLate.schedule(lateMs),
+      kind === 'partial',
     );
-    const own = (watch?.details ?? []).filter(({ container }) => containers.has(container.name));
+    const isSampled = (name: string) => containers.has(name) && (sampledContainers?.has(name) ?? true);
     // Sampling errors are ignored, because the engine watch reports a lost connection.
     const sampled =
-      engine && watch?.view.state === 'connected'
-        ? usage.sample(engine, own, (name) => sampledContainers?.has(name) ?? true).catch(() => {})
-        : null;
+      engine && watch?.view.state === 'connected' && usage.sample(engine, watch.details, isSampled).catch(() => {});
     const stack = discovered?.topology.stack;
     if (engine && stack) unhealed = (await options.readUnhealed?.(stack, engine.address)) ?? [];
     await Promise.race([Promise.all([polled, sampled]), sleep(roundMs * latencyMultiplier(), null, { ref: false })]);
-    publish([], quick);
+    publish([], kind);
     isRoundOver = true;
     await polled.then(settleIfAllPolled);
   }

@@ -18,6 +18,13 @@ export function createResourceUsageTracker(now: () => number, skippedTime: Skipp
     return known === undefined || (known.problem === null && known.value?.cpuPercent === null);
   };
 
+  /** An off-screen container is not sampled, so its last reading ages and becomes stale. */
+  function read(container: Container, at: number, intervalMs: number): Reading<ResourceUsageSample> {
+    const known = histories.get(container.id);
+    if (known === undefined) return emptyReading;
+    return toReading(known, at - skippedTime(known.at), intervalMs + everyMs(), container.state === 'running');
+  }
+
   return {
     async sample(engine: Platform, details: readonly ContainerDetails[], wanted: (name: string) => boolean) {
       if (engine.usage === undefined) return;
@@ -39,12 +46,8 @@ export function createResourceUsageTracker(now: () => number, skippedTime: Skipp
         );
       }
     },
-    /** An off-screen container is not sampled, so its last reading ages and becomes stale. */
-    read(container: Container, at: number, intervalMs: number): Reading<ResourceUsageSample> {
-      const known = histories.get(container.id);
-      if (known === undefined) return emptyReading;
-      return toReading(known, at - skippedTime(known.at), intervalMs + everyMs(), container.state === 'running');
-    },
+    withUsage: (containers: readonly Container[], at: number, intervalMs: number) =>
+      containers.map((container) => ({ ...container, usage: read(container, at, intervalMs) })),
     keepOnly(ids: ReadonlySet<string>): void {
       for (const id of histories.keys()) if (!ids.has(id)) histories.delete(id);
     },

@@ -8,6 +8,7 @@ import type { InitiatorLookup } from './attribution.ts';
 import type { EngineWatcher } from './engine-watch.ts';
 import type { PastIncidentLookup } from './event-log.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
+import type { SlowDownConditions } from './idle-polling.ts';
 import type { OpenMemberProbe } from './members/members.ts';
 import type { LoadSubscriptions } from './pushes.ts';
 
@@ -85,8 +86,8 @@ export type Monitor = {
   inspect(): Promise<void>;
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
-  /** Polls a healthy stack less often while `isUnattended` returns true. */
-  slowDownWhen(isUnattended: () => boolean): void;
+  /** Polls a healthy stack less often under these conditions. Without a call, it never does. */
+  slowDownWhen(conditions: SlowDownConditions): void;
   /** The snapshots retained since the start. */
   readonly past: SnapshotHistory;
   /** Adds one of paws-top's own events to the timeline. */

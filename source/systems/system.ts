@@ -89,6 +89,8 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly probes: {
     readonly [ProbeName in keyof S['probeResults']]: () => Promise<OpenProbe<S['probeResults'][ProbeName]>>;
   };
+  /** Probes that a healthy stack needs less often, because the changes that they find are pushed or seen by another probe. */
+  readonly slowProbes?: readonly string[];
   /** Loads the queries that inspect a member's client sessions. */
   readonly clients?: () => Promise<ClientQueries>;
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */

@@ -14,7 +14,7 @@ import { hangupExitReason, installExitHandlers } from './terminal/terminal.ts';
 export type TerminalUiOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly readOnly: boolean;
-  /** Receives a function that returns true while the screen is unattended. If omitted, the poll interval never changes. */
+  /** Receives the conditions under which polling may slow down. If omitted, the poll interval never changes. */
   readonly slowDownWhen?: Monitor['slowDownWhen'] | undefined;
   /** Optional services besides monitoring. Features whose service is omitted are unavailable. */
   readonly dependencies?: Partial<UiDependencies>;
@@ -63,7 +63,10 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   const writer = createRowWriter(stdout);
   const mouse = usesMouse ? createMouseEmitter() : null;
   const attention = createAttentionTracker(clock);
-  options.slowDownWhen?.(() => attention.isUnattended() && dependencies.recording?.state() == null);
+  options.slowDownWhen?.({
+    isAllowed: () => dependencies.recording?.state() == null,
+    isUnattended: attention.isUnattended,
+  });
   let stopped = false;
   const terminal = installExitHandlers({
     stdin,

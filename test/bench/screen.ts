@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { addIdleContainers } from './idle-containers.ts';
 import { type BenchmarkMetrics, type BenchmarkSubject, idleCpu, measure } from './measure.ts';
@@ -21,9 +22,18 @@ const screen = {
   keys: null,
   quit: 'q',
 };
+/** The screen polls everything at full speed for its first 15 s, which is not a recurring cost. */
+const inUse = { ...screen, repeatedInput: focusIn, prepare: () => pause(15_000) };
 const subjects: readonly BenchmarkSubject[] = [
-  { ...screen, name: 'tables, in use', repeatedInput: focusIn, keys: { forward: '↓', back: '↑' } },
-  { ...screen, name: 'topology, in use', repeatedInput: focusIn, prepare: async (terminal) => terminal.press('T') },
+  { ...inUse, name: 'tables, in use', keys: { forward: '↓', back: '↑' } },
+  {
+    ...inUse,
+    name: 'topology, in use',
+    prepare(terminal) {
+      terminal.press('T');
+      return inUse.prepare();
+    },
+  },
   {
     ...screen,
     name: 'tables, unattended',

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
-import { answer, names, watch } from './redis-monitor.ts';
+import { answer, names, sentinelNames, watch } from './redis-monitor.ts';
 
 let monitor: Monitor;
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] }));
@@ -21,7 +21,7 @@ async function startIdle() {
     return new Promise((_, reject) => setTimeout(() => reject(new StackError('timeout', 'no answer')), 900));
   };
   monitor = watch(world.engine, query, { intervalMs: 1_000 });
-  monitor.slowDownWhen(() => world.isUnattended);
+  monitor.slowDownWhen({ isAllowed: () => true, isUnattended: () => world.isUnattended });
   monitor.start();
   await vi.advanceTimersByTimeAsync(30_500);
   const pollsIn = async (ms: number) => {
@@ -82,4 +82,57 @@ test('a member that hangs gets the usual time to answer, counted from the poll',
   expect(seen.at(-1)).toBe('stale');
   await pollsIn(1_000);
   expect(seen.at(-1)).toBe('failed');
+});
+
+/** Starts a monitor that is in use, and runs it until it has just polled the Sentinels. */
+async function startInUse() {
+  const world = { isAllowed: true, broken: new Map<string, () => Promise<unknown>>() };
+  const polls = new Map<string, number>();
+  const query = (name: string) => {
+    polls.set(name, (polls.get(name) ?? 0) + 1);
+    return world.broken.get(name)?.() ?? answer(name);
+  };
+  monitor = watch(fakeEngine([...names, ...sentinelNames].map((name) => details(name))), query, { intervalMs: 1_000 });
+  monitor.slowDownWhen({ isAllowed: () => world.isAllowed, isUnattended: () => false });
+  monitor.start();
+  await vi.advanceTimersByTimeAsync(30_500);
+  const pollsIn = async (ms: number) => {
+    polls.clear();
+    await vi.advanceTimersByTimeAsync(ms);
+    return { redis: polls.get('redis1') ?? 0, sentinel: polls.get('sentinel1') ?? 0 };
+  };
+  while ((await pollsIn(1_000)).sentinel === 0);
+  return { world, pollsIn };
+}
+
+test('in use, slow probes run every 5 s without becoming stale, unless slowing down is not allowed', async () => {
+  const { world, pollsIn } = await startInUse();
+  const seen = new Set<string | undefined>();
+  monitor.store.subscribe(() => seen.add(monitor.store.get()?.report.sentinel?.members[0]?.reading));
+  expect(await pollsIn(23_000)).toEqual({ redis: 23, sentinel: 4 });
+  expect(monitor.store.get()).toMatchObject({ isIdle: false, snapshot: { intervalMs: 1_000 } });
+  world.isAllowed = false;
+  expect(await pollsIn(5_000)).toEqual({ redis: 5, sentinel: 5 });
+  expect(seen).toEqual(new Set(['ok']));
+});
+
+test('a problem that a partial poll finds is published only with new responses from the slow probes', async () => {
+  const { world, pollsIn } = await startInUse();
+  await pollsIn(2_000);
+  const ages: (number | null | undefined)[] = [];
+  monitor.store.subscribe(() => ages.push(monitor.store.get()?.report.sentinel?.members[0]?.ageMs));
+  world.broken.set('redis2', () => Promise.reject(new StackError('refused', 'connection refused')));
+  await pollsIn(600);
+  expect(monitor.store.get()?.report.verdict.level).toBe('degraded');
+  expect(ages[0]).toBe(0);
+});
+
+test('in use, a member that is polled every second becomes stale and failed as early as ever', async () => {
+  const { world, pollsIn } = await startInUse();
+  await pollsIn(2_000);
+  world.broken.set('redis2', () => new Promise(() => {}));
+  await pollsIn(1_100);
+  expect(monitor.store.get()?.report.redis?.members[1]?.reading).toBe('stale');
+  await pollsIn(1_000);
+  expect(monitor.store.get()?.report.redis?.members[1]?.reading).toBe('failed');
 });

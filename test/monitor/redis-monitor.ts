@@ -6,11 +6,14 @@ import type { FakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
 export const names = ['redis1', 'redis2', 'redis3'];
-const statuses = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
+export const sentinelNames = ['sentinel1', 'sentinel2', 'sentinel3'];
+const members = [...(healthySnapshot().redis ?? []), ...(healthySnapshot().sentinel ?? [])];
+const statuses = new Map(members.map((member) => [member.name, member.reading.value]));
 
-const aliasesOf = (name: string | null) => healthySnapshot().redis?.find((each) => each.name === name)?.aliases ?? [];
+const aliasesOf = (name: string | null) => members.find((each) => each.name === name)?.aliases ?? [];
+const systemOf = (name: string | null) => (sentinelNames.includes(name ?? '') ? 'sentinel' : 'redis');
 
-/** Creates a monitor of Redis members only, each queried through `query`. */
+/** Creates a monitor of Redis servers and Sentinels only, each queried through `query`. */
 export function watch(
   engine: FakeEngine,
   query: (name: string) => Promise<unknown>,
@@ -27,7 +30,7 @@ export function watch(
         ({ container }): MemberAccess => ({
           member: {
             name: container.service ?? '',
-            system: 'redis',
+            system: systemOf(container.service),
             container: container.name,
             aliases: aliasesOf(container.service),
           },
@@ -37,7 +40,7 @@ export function watch(
           tls: false,
         }),
       );
-      const containers = found.map(({ container }) => ({ ...container, role: 'redis' as const }));
+      const containers = found.map(({ container }) => ({ ...container, role: systemOf(container.service) }) as const);
       return {
         topology: { stack: 'paws', profile: null, containers, members: access.map(({ member }) => member) },
         access,

@@ -51,3 +51,19 @@ test('an idle screen shows that writes hang, although no event announces it', as
   const shownAt = await terminal.waitFor(/^ (▲ DEGRADED|✖ DOWN)/, 30_000);
   checkSpeedGoal('hanging writes on an idle screen', shownAt - stoppedAt, 7_000);
 }, 300_000);
+
+test('a screen in use shows a hung Patroni process, although its PostgreSQL still answers', async () => {
+  const replica = (await okReport()).patroni?.members.find(({ role }) => role === 'replica')?.name ?? '';
+  const terminal = await openIdleScreen();
+  terminal.press(focusIn);
+  await terminal.waitFor((screen) => !idle.test(screen));
+  const signal = (name: string) => execInService(replica, `pkill -${name} -x patroni`);
+  onTestFinished(async () => {
+    await signal('CONT');
+    await waitUntilHealthy();
+  }, 120_000);
+  const stoppedAt = Date.now();
+  await signal('STOP');
+  const shownAt = await terminal.waitFor(/^ ▲ DEGRADED/, 30_000);
+  checkSpeedGoal('a hung Patroni on a screen in use', shownAt - stoppedAt, 8_000);
+}, 300_000);

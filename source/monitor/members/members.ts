@@ -5,6 +5,8 @@ import type { MemberAccess } from '../../model/access.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
 import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/connection.ts';
+import type { System } from '../../systems/system.ts';
+import { systems } from '../../systems/systems.ts';
 import type { SkippedTime } from '../idle-polling.ts';
 import type { openProbe, ProbeKind } from '../probes.ts';
 import { createPoller, type Poller, type TunnelProblemCheck } from './poller.ts';
@@ -14,6 +16,10 @@ export type OpenMemberProbe = typeof openProbe;
 /** A member's pollers, keyed by probe kind. The first kind has the same name as the system. */
 type Pollers = ReadonlyMap<string, Poller<unknown>>;
 type Entry = { readonly access: MemberAccess; readonly key: string; readonly pollers: Pollers };
+
+const slowProbes: ReadonlySet<string> = new Set(
+  Object.values<System>(systems).flatMap((each) => each.slowProbes ?? []),
+);
 
 /** Manages the pollers of all members, and updates their connections from discovery results. */
 export function createMemberPollers(
@@ -67,12 +73,14 @@ export function createMemberPollers(
       }
     },
     /** Polls the members that are due. Resolves when each has responded or failed. */
-    async poll(isDue: (member: Member) => boolean, onResponse: () => void): Promise<void> {
+    async poll(isDue: (member: Member) => boolean, onResponse: () => void, skipsSlowProbes: boolean): Promise<void> {
       const polls: Promise<void>[] = [];
       for (const { access, pollers } of entries.values()) {
         if (!isDue(access.member)) continue;
-        for (const poller of pollers.values())
+        for (const [probe, poller] of pollers) {
+          if (skipsSlowProbes && slowProbes.has(probe)) continue;
           polls.push(poller.poll().then((done) => (done ? onResponse() : undefined)));
+        }
       }
       await Promise.all(polls);
     },
@@ -95,7 +103,8 @@ export function createMemberPollers(
         const present = member.container === '' || isContainerUp(containers.get(member.container));
         const readings = probeKeysOf(system).map(({ probe, key }): [string, Reading<unknown>] => {
           const last = entry?.pollers.get(probe)?.history;
-          return [key, last ? toReading(last, at - skippedTime(last.at), intervalMs, present) : emptyReading];
+          if (last === undefined) return [key, emptyReading];
+          return [key, toReading(last, at - skippedTime(last.at, slowProbes.has(probe)), intervalMs, present)];
         });
         return {
           name: member.name,
@@ -114,6 +123,7 @@ export function createMemberPollers(
       allPollers().some(({ history, pendingPoll }) => pendingPoll && history.at === null && history.problem === null),
     haveAllAnswered: (): boolean =>
       allPollers().every(({ history, pendingPoll }) => pendingPoll === null && history.problem?.kind !== 'timeout'),
+    haveAllSucceeded: (): boolean => allPollers().every(({ history }) => history.problem === null),
     /** Whether a member behind a tunnel has not responded, which may mean that the tunnel is down. */
     isTunnelSilent: (): boolean =>
       [...entries.values()].some(
@@ -123,11 +133,13 @@ export function createMemberPollers(
       ),
     /** Returns the next time (epoch ms) at which a reading will become stale or failed through age; null if none will. */
     nextChange(at: number, intervalMs: number): number | null {
-      const changes = allPollers().flatMap(({ history }) => {
-        const skippedMs = skippedTime(history.at);
-        const change = nextStatusChangeAt(history, at - skippedMs, intervalMs);
-        return change === null ? [] : change + skippedMs;
-      });
+      const changes = [...entries.values()]
+        .flatMap(({ pollers }) => [...pollers])
+        .flatMap(([probe, { history }]) => {
+          const skippedMs = skippedTime(history.at, slowProbes.has(probe));
+          const change = nextStatusChangeAt(history, at - skippedMs, intervalMs);
+          return change === null ? [] : change + skippedMs;
+        });
       return changes.length === 0 ? null : Math.min(...changes);
     },
     close(): void {

@@ -51,17 +51,27 @@ export async function detectEngineMachine(
   return { local: false, machine: { name, addresses: [], controlPort, resolveEndpoint } };
 }
 
-export const thisMachine = (): PlatformMachine => ({
-  name: hostname(),
-  // Computed on each access, because a laptop can change networks while paws-top is running.
-  get addresses() {
-    return Object.entries(networkInterfaces())
-      .filter(([name]) => !isContainerInterface(name))
-      .flatMap(([, addresses = []]) => addresses.filter(({ internal }) => !internal).map(({ address }) => address));
-  },
-  controlPort: null,
-  resolveEndpoint: async (endpoint) => ({ ...endpoint, host: resolveWildcard(endpoint.host, '127.0.0.1') }),
-});
+/** A laptop can change networks while paws-top runs, but listing the interfaces for each member is slow with many containers. */
+const addressesMaxAgeMs = 1_000;
+
+const listOwnAddresses = (): readonly string[] =>
+  Object.entries(networkInterfaces())
+    .filter(([name]) => !isContainerInterface(name))
+    .flatMap(([, addresses = []]) => addresses.filter(({ internal }) => !internal).map(({ address }) => address));
+
+export function thisMachine(): PlatformMachine {
+  let listed: { readonly at: number; readonly addresses: readonly string[] } | null = null;
+  return {
+    name: hostname(),
+    get addresses() {
+      if (listed === null || performance.now() - listed.at > addressesMaxAgeMs)
+        listed = { at: performance.now(), addresses: listOwnAddresses() };
+      return listed.addresses;
+    },
+    controlPort: null,
+    resolveEndpoint: async (endpoint) => ({ ...endpoint, host: resolveWildcard(endpoint.host, '127.0.0.1') }),
+  };
+}
 
 /** Returns a resolver for the ports published on `host`. It returns null for a port bound to a remote loopback address. */
 export const createPublishedPortResolver =

@@ -84,6 +84,8 @@ export const patroni: System<Patroni> = {
     patroni: async () => (await import('./probes/probe.ts')).openPatroniProbe,
     postgres: async () => (await loadPostgresProbe()).openPostgresProbe,
   },
+  // PostgreSQL itself reports roles and replication, and a REST request costs Patroni a new connection each time.
+  slowProbes: ['patroni'],
   clients: async () => (await import('./clients.ts')).patroniClientQueries,
   hasLeaderChanged: (snapshot) => (snapshot.patroni ?? []).some(({ reading }) => (reading.value?.timeline ?? 1) > 1),
   subscribe: async (emit, onWatchEnded) =>

@@ -37,6 +37,7 @@ export const sentinel: System<Sentinel> = {
   metrics: [latencyMetric('sentinel')],
   peerReports: sentinelPeerReports,
   probes: { sentinel: async () => (await import('./probe.ts')).openSentinelProbe },
+  slowProbes: ['sentinel'],
   subscribe: async (emit) => (await import('./subscriptions.ts')).subscribeToSentinels(emit),
   operations: async () => (await import('./operations.ts')).sentinelOperations,
   // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
