@@ -73,6 +73,8 @@ export async function measureLogFlood(
     const engineCpu = (engine() / elapsed) * 100;
     const bytesPerSecond = ((terminal.bytes() - bytesBefore) / elapsed) * 1_000;
     const latencies = await pressKeys(terminal, subject.keys ?? []);
+    // The kernel's high-water mark includes the start of the flood, which the samples miss.
+    const peak = pids.reduce((sum, pid) => sum + (memory(pid).peakBytes || 0), 0);
     await finish(terminal, generator.lines);
     for (const chord of subject.quit) terminal.press(chord);
     await terminal.exit;
@@ -82,7 +84,7 @@ export async function measureLogFlood(
       bytesPerSecond,
       age: quantilesOf(ages) ?? fail('no line was ever on screen'),
       keys: quantilesOf(latencies),
-      resident: { start: residents[0] ?? 0, end: residents.at(-1) ?? 0, peak: Math.max(...residents) },
+      resident: { start: residents[0] ?? 0, end: residents.at(-1) ?? 0, peak },
       peakBytesInTransit,
     };
   } finally {
