@@ -14,6 +14,15 @@ test('T shows the topology, which follows the stack, and T again the tables', as
   await screen.until(/1 .*Containers/);
 });
 
+test.each([
+  [80, 24],
+  [60, 15],
+])('the footer shows the key that leaves the topology at %i×%i', async (columns, rows) => {
+  const screen = await openScreen({ size: [columns, rows] });
+  screen.type('T');
+  expect((await screen.until(/Topology/)).split('\n').at(-1)).toContain('T tables');
+});
+
 test('a node is selected with the arrow keys or the mouse, and Enter opens its details', async () => {
   const screen = await openScreen();
   screen.type('T\x1b[C\x1b[C\x1b[D\r');

@@ -81,6 +81,7 @@ function footerOf(model: ScreenModel): string {
     !(!canChoose && scope === 'dialog' && intent.ui === 'move');
   const offered = (binding: KeyBinding) => {
     if (!enabled(binding) || isBindingUnsupported(binding, model.view)) return null;
+    if (state.pane === topologyPane && binding.intent.ui === 'topology') return { ...binding, hint: tablesHint };
     return state.isPaused && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : binding;
   };
   if (!state.typing) return drawFooter(scopes, offered, columns, theme);
@@ -100,6 +101,8 @@ function footerOf(model: ScreenModel): string {
 
 /** While the display is paused, the key that resumes it has the highest priority in the footer. */
 const resumeHint = { priority: 101, label: 'resume' };
+/** The topology hides all panes, so the key that leaves it must fit even in a narrow footer. */
+const tablesHint = { priority: 93, label: 'tables' };
 
 /** Whether a layer has items to choose from, in which case the footer shows the hint for the arrow keys. */
 function hasChoices(top: Layer | undefined): boolean {
