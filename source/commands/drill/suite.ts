@@ -1,7 +1,7 @@
 /** `drill suite`: runs every drill that applies, and prints one scorecard. */
-import { readFile, stat } from 'node:fs/promises';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
+import { readText } from '../../config/text-file.ts';
 import { applicableDrills } from '../../drills/choose.ts';
 import type { DrillSequenceStep } from '../../drills/drill-file.ts';
 import { durationPattern, parseDurationMs } from '../../drills/format-durations.ts';
@@ -108,18 +108,12 @@ const maxBaselineBytes = 64 * 2 ** 20;
 
 /** Reads the output of `drill --json`, for a suite or a single drill. @throws StackError `usage` */
 async function readBaseline(path: string): Promise<readonly DrillReport[]> {
-  const unreadable = (cause: unknown): never => {
-    throw new StackError('usage.invalid-value', `cannot read the baseline ${path}`, { cause });
-  };
   const invalid = (why: string) =>
     invalidValueError(`the baseline ${path} ${why}; create one with: paws-top drill suite --json > FILE`);
-  const file = await stat(path).catch(unreadable);
-  if (!file.isFile() || file.size > maxBaselineBytes) throw invalid('is not a file of at most 64 MiB');
-  const bytes = await readFile(path).catch(unreadable);
+  const text = await readText(path, maxBaselineBytes);
   let value: unknown;
   try {
-    // Windows PowerShell 5 redirects output as UTF-16. The decoder drops a byte order mark.
-    value = JSON.parse(new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes));
+    value = JSON.parse(text);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw invalid('is not valid JSON');

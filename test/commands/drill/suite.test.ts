@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { runDrills } from '../../../source/commands/drill/drill.ts';
 import { printDrillResults } from '../../../source/commands/drill/drill-results.ts';
@@ -114,6 +115,14 @@ test.each(['', '{"schema":1', '[]', 'null', '{"runs":[1]}', '{"runs":[]}'])(
 test.each(['utf8', 'utf16le'] as const)('a baseline in %s with a byte order mark is read', async (encoding) => {
   const baseline = fileWith(Buffer.from(`\uFEFF${(await runSuite({})).text}`, encoding));
   expect((await runSuite({ baseline }, withDoubledTtl)).code).toBe(1);
+});
+
+test('a baseline is read from a pipe, as in --baseline <(git show main:baseline.json)', async () => {
+  const file = fileWith((await runSuite({})).text);
+  const pipe = `${file}.pipe`;
+  await execa('mkfifo', [pipe]);
+  const [{ code }] = await Promise.all([runSuite({ baseline: pipe }, withDoubledTtl), execa('cp', [file, pipe])]);
+  expect(code).toBe(1);
 });
 
 test.each([{ maxDowntime: '30' }, { maxDowntime: 'mysql=1s' }, { maxLost: '-1' }, { maxLost: '' }])(
