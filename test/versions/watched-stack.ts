@@ -73,7 +73,7 @@ export async function watchStack(servers: Servers, members: object, node: string
     const argv = [cli, ...args, '--json', '--config', config];
     const { stdout, stderr } = await runCli(argv, { command, env, timeoutMs: 2 * waitTimeoutMs });
     // Node's warnings about deprecated or experimental features would appear here.
-    expect(stderr).not.toMatch(/Warning:/);
+    expect(stderr).not.toMatch(/Warning:|unrecognized flag|illegal value for flag/);
     if (stdout === '') throw new Error(stderr);
     return JSON.parse(stdout);
   }
