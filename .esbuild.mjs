@@ -96,7 +96,7 @@ if (Number(process.versions.node.split('.')[0]) >= 22) {
   Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
     // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
     v8.setFlagsFromString('--no-maglev --no-turbofan');
-    // Otherwise, Ink's layout engine, which is WebAssembly, starts TurboFan after a few minutes, for another 8 MB.
+    // WebAssembly has its own flags. Without them, V8 optimizes Ink's layout engine after a few minutes, which costs 8 MB.
     v8.setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up --wasm-wrapper-tiering-budget=1000000000');
     // Caching V8's compiled code in the temporary directory saves 20 ms per start.
     if (enableCompileCache) enableCompileCache();
