@@ -149,6 +149,14 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
   }
 
   async function readFile(id: string, path: string): Promise<string> {
+    const pid = local ? (known.get(id)?.pid ?? null) : null;
+    if (pid === null) return readArchivedFile(id, path);
+    const { readLocalContainerFile } = await import('./local-file.ts');
+    const readLocally = () => readLocalContainerFile({ id, pid }, path, fileLimit);
+    return (await withEngineTimeout('read file', timeoutMs, readLocally)) ?? readArchivedFile(id, path);
+  }
+
+  async function readArchivedFile(id: string, path: string): Promise<string> {
     let wanted = path;
     for (let links = 0; links < 4; links++) {
       const call = { operation: 'read file', path: `/containers/${id}/archive`, query: { path: wanted }, timeoutMs };

@@ -72,6 +72,7 @@ services:${main}
   });
 });
 
+// /var/run is a link, so the file cannot be read through /proc. The engine does not see a tmpfs, which leaves only `cat`.
 test('finds a Redis password in a secret that a script reads or writes to a tmpfs file at startup', async () => {
   await foreignStack('foreign-secrets', {
     'compose.yaml': `
@@ -85,7 +86,7 @@ services:
       - -c
       - |
         sed "s/KEY/$$(cat /run/secrets/key)/" /template.conf > /run/conf/redis.conf
-        exec redis-server /run/conf/redis.conf
+        exec redis-server /var/run/conf/redis.conf
     volumes: ["./template.conf:/template.conf:ro"]
   second:
     image: paws-top/redis

@@ -1,0 +1,47 @@
+/**
+ * Reads a local container's file through /proc. Docker 20.10 starts a helper process for every file that it is asked
+ * for, even a missing one (moby pkg/chrootarchive), which costs it more than all other requests of a `status` together.
+ */
+import { constants, type FileHandle, open, readFile } from 'node:fs/promises';
+import { StackError } from '../../base/errors.ts';
+
+/** O_PATH, which Node.js does not export. It refers to a file without opening it, so it is safe on a FIFO or device (open(2)). */
+const pathOnly = 0o10_000_000;
+
+const pathOf = ({ fd }: FileHandle): string => `/proc/self/fd/${fd}`;
+
+/**
+ * Returns null if only the engine can answer: permission is denied, the process has exited, or the path does not lead
+ * straight to a regular file of at most `maxBytes`. @throws StackError `rejected.not-found`
+ */
+export async function readLocalContainerFile(
+  { id, pid }: { readonly id: string; readonly pid: number },
+  path: string,
+  maxBytes: number,
+): Promise<string | null> {
+  const names = path.split('/').filter((name) => name !== '');
+  if (names.includes('..')) return null;
+  let current: FileHandle | null = null;
+  let isInContainer = false;
+  try {
+    current = await open(`/proc/${pid}/root`, pathOnly);
+    // The PID may have been reused since the container was inspected.
+    isInContainer = (await readFile(`/proc/${pid}/cgroup`, 'utf8')).includes(id);
+    if (!isInContainer) return null;
+    // The kernel would resolve an absolute symbolic link against this machine's root, so no link may be followed.
+    for (const name of names) {
+      const parent: FileHandle = current;
+      current = await open(`${pathOf(parent)}/${name}`, pathOnly | constants.O_NOFOLLOW);
+      await parent.close();
+    }
+    // The files of procfs have the size 0, and reading one may block.
+    const stats = await current.stat();
+    return stats.isFile() && stats.size > 0 && stats.size <= maxBytes ? await readFile(pathOf(current), 'utf8') : null;
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    if (!isInContainer || error.code !== 'ENOENT') return null;
+    throw new StackError('rejected.not-found', `${path} does not exist in the container`, { cause: error });
+  } finally {
+    await current?.close();
+  }
+}
