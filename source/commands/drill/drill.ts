@@ -6,6 +6,7 @@ import { drillCatalogue } from '../../drills/catalogue.ts';
 import { applicableDrills, findDrill } from '../../drills/choose.ts';
 import type { DrillFileResolver, DrillSequenceStep, WaitCondition } from '../../drills/drill-file.ts';
 import { formatDrillDuration } from '../../drills/format-durations.ts';
+import { unmetPreconditionsOf } from '../../drills/plan.ts';
 import { pickRandomDrills } from '../../drills/random.ts';
 import { isSystemWritable } from '../../drills/recovery.ts';
 import type { DrillRunner } from '../../drills/runner.ts';
@@ -182,6 +183,16 @@ async function waitForFirstState(monitor: DrillMonitor, signal: AbortSignal): Pr
   return state;
 }
 
+/** Only the user can clear these, so waiting for them is pointless. */
+const permanentBlockers: ReadonlySet<string> = new Set([
+  'precondition.ambiguous-cluster',
+  'precondition.engine-required',
+  'precondition.multi-host-partition',
+  'precondition.no-netem',
+  'precondition.not-permitted',
+  'precondition.unsupported',
+]);
+
 /** Returns the drill's plan as soon as it has no blockers that can clear, or with them when the timeout expires. */
 async function planWhenReady(
   { runner, monitor, stderr, signal }: RunDrillsOptions,
@@ -192,11 +203,8 @@ async function planWhenReady(
   const found = typeof drill === 'string' ? findDrill(drill, state) : drill;
   const wanted = Object.keys(limits).length === 0 ? found : { ...found, limits };
   const delays = wanted.breaks.some(({ fault }) => fault.kind === 'delay');
-  const isReady = (now: StackState): boolean => {
-    const { missing, missingCodes } = runner.plan(wanted, now);
-    // Waiting cannot replace --cluster.
-    return missing.length === 0 || (missing.length === 1 && missingCodes?.[0] === 'precondition.ambiguous-cluster');
-  };
+  const isReady = (now: StackState): boolean =>
+    unmetPreconditionsOf(runner.plan(wanted, now)).every(({ code }) => permanentBlockers.has(code));
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const isRefreshed = await runner

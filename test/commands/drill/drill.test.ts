@@ -64,9 +64,13 @@ test('an engine that stops responding ends the run, and the earlier results are 
   });
 });
 
-test('a drill that needs --cluster does not wait for the stack to be ready', async () => {
+test.each([
+  [['precondition.ambiguous-cluster'], false],
+  [['precondition.engine-required', 'precondition.unsupported'], false],
+  [['precondition.engine-required', 'precondition.unhealthy'], true],
+])('a drill that is blocked by %j waits for the stack to be ready: %s', async (codes, isWaiting) => {
   const onDone = vi.fn();
-  void drills(() => false, ['precondition.ambiguous-cluster']).then(onDone);
+  void drills(() => false, codes).then(onDone);
   await vi.advanceTimersByTimeAsync(100);
-  expect(onDone).toHaveBeenCalled();
+  expect(onDone).toHaveBeenCalledTimes(isWaiting ? 0 : 1);
 });
