@@ -56,7 +56,15 @@ type Listeners = Set<(message: DevToolsMessage) => void>;
 export async function startChromium(): Promise<Browser> {
   const browser = await ensureChromium();
   const flags = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--remote-debugging-pipe'];
-  const child = spawn(browser, [...flags, 'about:blank'], { stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'] });
+  // Without these, Chromium contacts Google's servers.
+  const offline = [
+    '--disable-background-networking',
+    '--disable-component-update',
+    '--host-resolver-rules=MAP * ~NOTFOUND',
+  ];
+  const child = spawn(browser, [...flags, ...offline, 'about:blank'], {
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
+  });
   const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   const [write, read] = [child.stdio[3] as Writable, child.stdio[4] as Readable];
   const waiting = new Map<
