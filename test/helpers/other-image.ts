@@ -5,7 +5,7 @@ import { appendSystemDirsToPath } from '../../source/platform/docker/setup/setup
 const run = createSubprocessRunner(appendSystemDirsToPath(process.env));
 
 /** Runs a program and throws if it fails. */
-export async function runOrThrow(...argv: string[]): Promise<void> {
+async function runOrThrow(...argv: string[]): Promise<void> {
   const { exitCode, stdout, stderr } = await run(argv, { timeoutMs: 300_000 });
   if (exitCode !== 0) throw new Error(`${argv.join(' ')}: ${stdout}${stderr}`);
 }

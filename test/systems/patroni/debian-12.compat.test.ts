@@ -1,12 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
-import { eventually } from '../../helpers/stack.ts';
+import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
+import { buildAlternativeImage } from '../../helpers/other-image.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 // Patroni 3.0.2 reports neither its name nor its streaming state. The results must match those for the newest version.
@@ -14,9 +12,6 @@ import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 const project = 'debian-12';
 const image = 'paws-test/patroni:debian-12';
-const folder = mkdtempSync(join(tmpdir(), 'paws-top-debian-12-'));
-const compose = (...args: string[]) =>
-  runOrThrow('docker', 'compose', '--project-name', project, '--project-directory', folder, ...args);
 
 const member = (name: string) => `
   ${name}:
@@ -54,22 +49,12 @@ postgresql:
 
 beforeAll(async () => {
   await buildAlternativeImage(image, join(import.meta.dirname, 'debian-12.Dockerfile'));
-  writeFileSync(join(folder, 'compose.yaml'), composeFile);
-  writeFileSync(join(folder, 'patroni.yml'), patroniFile);
-  await compose('up', '--detach');
 });
-afterAll(async () => {
-  await compose('down', '--volumes', '--timeout', '0');
-  await runOrThrow('docker', 'image', 'rm', image);
-  rmSync(folder, { recursive: true });
-});
+const stack = foreignStackForFile(project, { 'compose.yaml': composeFile, 'patroni.yml': patroniFile });
 
-const healthy = (): Promise<NonNullable<Report['patroni']>> =>
-  eventually(async () => {
-    const { stdout } = await runCli(['status', '--json', '--project', project]);
-    const { patroni, verdict } = JSON.parse(stdout) as Report;
-    return verdict.level === 'ok' && patroni?.members.length === 2 && patroni.canLose === 1 ? patroni : null;
-  }, 100_000);
+const isRedundant = ({ verdict, patroni }: Report) =>
+  verdict.level === 'ok' && patroni?.members.length === 2 && patroni.canLose === 1;
+const healthy = async () => (await stack.waitForReport(isRedundant, 100_000)).patroni ?? expect.unreachable();
 
 test('the cluster is healthy, its replica streams, and it tolerates one failure', async () => {
   const { leader, members } = await healthy();

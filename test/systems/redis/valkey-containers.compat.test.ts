@@ -1,12 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { Report } from '../../../source/model/report.ts';
+import { beforeAll, expect, test } from 'vitest';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
-import { eventually } from '../../helpers/stack.ts';
+import { foreignStack, waitForReport } from '../../helpers/foreign-stack.ts';
+import { buildAlternativeImage } from '../../helpers/other-image.ts';
 
 const sentinelFile = ['resolve-hostnames yes', 'monitor main one 6379 2', 'down-after-milliseconds main 2000']
   .map((line) => `sentinel ${line}\\n`)
@@ -15,7 +12,7 @@ const sentinelFile = ['resolve-hostnames yes', 'monitor main one 6379 2', 'down-
 const image = 'paws-test/valkey';
 const composeFile = `
 services:
-  one: { image: ${image}, command: valkey-server --protected-mode no }
+  one: { image: ${image}, command: valkey-server --protected-mode no --repl-diskless-sync-delay 0 }
   two: { image: ${image}, command: valkey-server --protected-mode no --replicaof one 6379, depends_on: [one] }
   watch1: &watch
     image: ${image}
@@ -32,22 +29,11 @@ beforeAll(async () => {
 // test/versions covers each version by address. This covers discovery in containers, with Sentinels that use host names.
 test('Valkey is discovered and switches over without data loss', async () => {
   const project = 'paws-test-valkey';
-  const folder = mkdtempSync(join(tmpdir(), `${project}-`));
-  writeFileSync(join(folder, 'compose.yaml'), composeFile);
-  const compose = (...args: string[]) =>
-    runOrThrow('docker', 'compose', '--project-name', project, '--project-directory', folder, ...args);
-  onTestFinished(async () => {
-    await compose('down', '--volumes', '--timeout', '0');
-    await runOrThrow('docker', 'image', 'rm', image);
-    rmSync(folder, { recursive: true });
-  }, 60_000);
-  await compose('up', '--detach');
-
-  const { redis } = await eventually(async () => {
-    const { stdout } = await runCli(['status', '--json', '--project', project]);
-    const report = JSON.parse(stdout) as Report;
-    return report.verdict.level === 'ok' && report.redis?.canLose === 1 ? report : null;
-  }, 60_000);
+  await foreignStack(project, { 'compose.yaml': composeFile });
+  const { redis } = await waitForReport(
+    project,
+    ({ verdict, redis }) => verdict.level === 'ok' && redis?.canLose === 1,
+  );
   expect(redis).toMatchObject({ master: 'one', canLose: 1 });
 
   const argv = ['drill', 'redis-switchover', '--yes', '--json', '--project', project];
