@@ -2,6 +2,8 @@
  * Injects a fault like a drill, then dies at the configured moment, killing itself if the timing must be exact. argv[2]
  * is a `CrashScenario` as JSON. Prints the watchdog's pid, then `measuring` if it reaches that stage.
  */
+
+import { flushCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../source/base/topology.ts';
@@ -25,6 +27,9 @@ export type CrashScenario = {
   readonly dies: 'before' | 'injecting' | 'after' | 'measuring';
   readonly timeoutMs: number;
 };
+
+// Node.js would save the compiled modules on exit, which this process never reaches.
+flushCompileCache();
 
 const scenario = JSON.parse(process.argv[2] ?? '') as CrashScenario;
 const { project, target, fault, dies } = scenario;

@@ -132,7 +132,7 @@ postgresql:
   data_dir: ${folder}/${name}
   bin_dir: ${postgresBin}
   pgpass: ${folder}/${name}.pgpass
-  basebackup: { checkpoint: fast }
+  basebackup: [ no-sync, { checkpoint: fast } ]
   parameters: { unix_socket_directories: ${folder}, fsync: "off" }
   authentication: { superuser: { username: postgres }, replication: { username: rep, password: rep } }
 `;

@@ -135,6 +135,7 @@ postgresql:
   connect_address: ${name}:${port}
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
+  basebackup: [ no-sync, { checkpoint: fast } ]
   parameters: { unix_socket_directories: /tmp, fsync: off }
   authentication: { superuser: { username: postgres, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `;

@@ -47,6 +47,9 @@ beforeAll(() => {
     if (testTools.test(name)) delete manifest.devDependencies[name];
   writeFileSync(join(repository, 'package.json'), JSON.stringify(manifest));
   git(repository, 'init', '--quiet');
+  // Every installation clones the repository, and Git would compress it again each time.
+  git(repository, 'config', 'core.compression', '0');
+  git(repository, 'config', 'pack.window', '0');
   git(repository, 'add', '--all');
   git(repository, '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '--quiet', '--message=tree');
   // Share npm's download cache, but keep the npx cache in this test's directory so that it is removed.

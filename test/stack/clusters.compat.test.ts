@@ -12,7 +12,7 @@ const project = `${workerProject}-clusters`;
 const database = (name: string, scope: string) =>
   `${name}: { <<: *pg, environment: { PATRONI_SCOPE: ${scope}, PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
 const cache = (name: string, follows = '') =>
-  `${name}: { <<: *redis, command: redis-server --protected-mode no ${follows} }`;
+  `${name}: { <<: *redis, command: redis-server --protected-mode no --repl-diskless-sync-delay 0 ${follows} }`;
 const watched = ['cart', 'jobs'].map((name) => `sentinel monitor ${name} ${name}1 6379 2`).join('\\n');
 const sentinel = (name: string) =>
   `${name}: { <<: *redis, depends_on: [cart1, jobs1], command: [bash, -c, "until redis-cli -h cart1 ping && redis-cli -h jobs1 ping; do sleep 0.2; done; printf 'port 26379\\nsentinel resolve-hostnames yes\\n${watched}\\nsentinel down-after-milliseconds cart 2000\\n' > /tmp/s.conf; exec redis-server /tmp/s.conf --sentinel"] }`;
@@ -44,11 +44,12 @@ services:
   'patroni.yml': `
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
-bootstrap: { dcs: { loop_wait: 1, ttl: 20 }, initdb: [ { encoding: UTF8 } ], pg_hba: [ host all all all md5, host replication all all md5 ] }
+bootstrap: { dcs: { loop_wait: 1, ttl: 20 }, initdb: [ { encoding: UTF8 }, no-sync ], pg_hba: [ host all all all md5, host replication all all md5 ] }
 postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
+  basebackup: [ no-sync, { checkpoint: fast } ]
   parameters: { unix_socket_directories: /tmp, fsync: off }
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `,

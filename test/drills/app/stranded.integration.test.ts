@@ -48,11 +48,12 @@ services:
 scope: shop
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
-bootstrap: { dcs: { loop_wait: 1, ttl: 20, retry_timeout: 7, postgresql: { use_pg_rewind: true, parameters: { wal_keep_size: 1GB } } }, initdb: [ { encoding: UTF8 } ], pg_hba: [ host all all all md5, host replication all all md5 ] }
+bootstrap: { dcs: { loop_wait: 1, ttl: 20, retry_timeout: 7, postgresql: { use_pg_rewind: true, parameters: { wal_keep_size: 1GB } } }, initdb: [ { encoding: UTF8 }, no-sync ], pg_hba: [ host all all all md5, host replication all all md5 ] }
 postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
+  basebackup: [ no-sync, { checkpoint: fast } ]
   parameters: { unix_socket_directories: /tmp, fsync: off, password_encryption: md5 }
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `,

@@ -20,8 +20,8 @@ export async function deploy(servers: readonly Server[]): Promise<void> {
         bin_dir: '/usr/lib/postgresql/15/bin',
         pgpass: '/tmp/pgpass',
         use_pg_rewind: true,
-        basebackup: { checkpoint: 'fast' },
-        parameters: { unix_socket_directories: '/tmp' },
+        basebackup: ['no-sync', { checkpoint: 'fast' }],
+        parameters: { unix_socket_directories: '/tmp', fsync: 'off' },
         pg_hba: ['host all all all md5', 'host replication all all md5'],
         authentication: {
           superuser: { username: 'postgres', password: 'hidden1' },

@@ -33,7 +33,7 @@ postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
-  basebackup: { checkpoint: fast }
+  basebackup: [ no-sync, { checkpoint: fast } ]
   parameters: { unix_socket_directories: /tmp, fsync: off }
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `,

@@ -38,7 +38,7 @@ bootstrap: { dcs: { loop_wait: 1, synchronous_mode: true, standby_cluster: { hos
 postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
-  basebackup: { checkpoint: fast }
+  basebackup: [ no-sync, { checkpoint: fast } ]
   parameters: { fsync: off }
   authentication: { superuser: { username: postgres, password: hidden1 }, replication: { username: postgres, password: hidden1 } }
 `,
