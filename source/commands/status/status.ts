@@ -40,14 +40,19 @@ export async function printReport(report: Report, { json, write, ...options }: P
 /** Polls twice, a moment apart, because rates (CPU, transactions) need two samples. */
 async function sampleReport(monitor: Monitor): Promise<Report> {
   await monitor.refresh();
-  if (latestReport(monitor).verdict.level !== 'unknown') {
-    await Promise.all([sleep(rateSampleMs), monitor.sendTestWrites(), monitor.inspect()]);
-    // Do not wait again for members that already timed out. A slow engine must not use up this time either, or the
-    // members would be reported as silent without having been polled.
-    const timeoutMs = secondPollTimeoutMs * timeoutMultiplier();
-    await Promise.race([monitor.refresh({ membersOnly: true }), sleep(timeoutMs, undefined, { ref: false })]);
-  }
+  const firstLevel = latestReport(monitor).verdict.level;
+  if (firstLevel !== 'unknown') await inspectAndPoll(monitor);
+  // An inspection skips unhealthy members, so a verdict that has only now become ok is not verified yet.
+  if (firstLevel !== 'ok' && latestReport(monitor).verdict.level === 'ok') await inspectAndPoll(monitor);
   return latestReport(monitor);
+}
+
+async function inspectAndPoll(monitor: Monitor): Promise<void> {
+  await Promise.all([sleep(rateSampleMs), monitor.sendTestWrites(), monitor.inspect()]);
+  // Do not wait again for members that already timed out. A slow engine must not use up this time either, or the
+  // members would be reported as silent without having been polled.
+  const timeoutMs = secondPollTimeoutMs * timeoutMultiplier();
+  await Promise.race([monitor.refresh({ membersOnly: true }), sleep(timeoutMs, undefined, { ref: false })]);
 }
 
 const rateSampleMs = 250;

@@ -79,3 +79,18 @@ test('status --wait keeps waiting after a verdict that was ok only for an instan
   };
   expect(await printLiveStatus({ ...options, monitor, waitMs: 10_000, write: async () => {} })).toBe(0);
 });
+
+test('status does not report ok before it has inspected a member that missed the first poll', async () => {
+  const [healthy, degraded] = [viewOf(healthySnapshot()), viewOf(withChanges(healthySnapshot(), stopped('redis3')))];
+  let polls = 0;
+  const get = () => (polls > 1 ? healthy : degraded);
+  const inspectedLevels: string[] = [];
+  const monitor = {
+    ...monitorWith(fakeEngine([]).connect),
+    store: { get, subscribe: () => () => {} },
+    refresh: async () => void polls++,
+    inspect: async () => void inspectedLevels.push(get().report.verdict.level),
+  };
+  expect(await printLiveStatus({ ...options, monitor, write: async () => {} })).toBe(0);
+  expect(inspectedLevels).toEqual(['degraded', 'ok']);
+});
