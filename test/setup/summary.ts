@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import type { TestError } from 'vitest';
@@ -5,6 +6,19 @@ import type { Reporter, TestCase, TestModule } from 'vitest/node';
 
 /** The start time of `npm test`, including type check, lint and build; otherwise that of this process. */
 const began = Number(process.env.TESTS_BEGAN ?? 0) * 1_000 || Date.now() - performance.now();
+
+/** The machine's CPU times: user, nice, system, idle, iowait, irq, softirq and steal (proc_stat(5)). */
+const readCpuTicks = (): number[] => readFileSync('/proc/stat', 'utf8').split(/\s+/, 9).slice(1).map(Number);
+const ticksAtStart = process.platform === 'linux' ? readCpuTicks() : null;
+
+/** Helps to tell a slow suite from a slow machine. */
+function formatCpuUse(): string {
+  if (ticksAtStart === null) return '';
+  const ticks = readCpuTicks().map((now, index) => now - (ticksAtStart[index] ?? 0));
+  const total = ticks.reduce((sum, each) => sum + each);
+  const [, , , idle, , , , steal] = ticks.map((each) => Math.round((100 * each) / total));
+  return ` (${idle} % idle, ${steal} % steal time)`;
+}
 
 function printFailure(name: string, errors: readonly TestError[]): void {
   const details = errors.map(({ message, diff = '', stacks = [] }) => {
@@ -35,7 +49,7 @@ export const summary: Reporter = {
     if (flaky.length > 0) process.stdout.write(`\nPassed only on retry:\n${flaky.join('')}`);
     const seconds = Math.round((Date.now() - began) / 1_000);
     process.stdout.write(
-      `\n${Math.floor(seconds / 60)} min ${seconds % 60} s on ${availableParallelism()} cores\nTests: ${count('passed')} passed, ${count('failed') + unloaded} failed, ${count('skipped')} skipped\n`,
+      `\n${Math.floor(seconds / 60)} min ${seconds % 60} s on ${availableParallelism()} cores${formatCpuUse()}\nTests: ${count('passed')} passed, ${count('failed') + unloaded} failed, ${count('skipped')} skipped\n`,
     );
   },
 };
