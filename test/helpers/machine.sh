@@ -1,6 +1,7 @@
 #!/bin/bash
 # Creates the namespaces of a disposable machine for machine.ts. DIR is an empty directory for that machine.
-#   machine.sh run DIR NAME PROJECT NODE   runs the machine until standard input closes, then cleans up
+#   machine.sh run DIR NAME PROJECT NODE LAYER
+#                                          runs the machine until standard input closes, then cleans up
 #   machine.sh in DIR COMMAND…             runs a command inside the machine
 #   machine.sh online DIR COMMAND…         runs a command with the machine's files and the host's network
 #   machine.sh copy-images DIR IMAGE…      copies the layers of the host's images to the machine's Docker directory
@@ -39,6 +40,7 @@ boot)
   mkdir "$dir"/{top,docker,containers}
   mount -t tmpfs tmpfs "$dir/top"
   mkdir "$dir"/top/{upper,work,root}
+  if [ -n "$4" ]; then cp --archive "$4/." "$dir/top/upper"; fi
   mount -t overlay overlay -o "lowerdir=/,upperdir=$dir/top/upper,workdir=$dir/top/work" "$dir/top/root"
   cd "$dir/top/root"
   mount -t proc proc proc
@@ -46,6 +48,7 @@ boot)
   mount --rbind /dev dev
   for own in run dev/shm dev/net sys/fs/cgroup; do mount -t tmpfs tmpfs $own; done
   chmod 755 run
+  mount --mkdir --bind ../upper run/changes
   mknod -m 666 dev/net/tun c 10 200
   for top in $hierarchies; do mount --mkdir --bind "$top/$group" ".$top"; done
   for shared in /tmp "$2"; do mount --mkdir --bind "$shared" ".$shared"; done

@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { projectStateDir } from '../../source/platform/state-dir.ts';
 import { type CliOptions, type CliResult, runCli } from './cli.ts';
-import { runExclusively } from './programs.ts';
+import { programCache, runExclusively } from './programs.ts';
 import { cli, plainEnvironment } from './pty.ts';
 
 /**
@@ -70,10 +71,19 @@ async function spawnUntilStdinCloses(
   return [child, end];
 }
 
-export async function createMachine(name: string): Promise<Machine> {
+/** `layer` is a folder from `ensurePackageLayer`. */
+export async function createMachine(name: string, layer = ''): Promise<Machine> {
   const machineDir = mkdtempSync(join(tmpdir(), `paws-machine-${name}-`));
   chmodSync(machineDir, 0o755);
-  const [, end] = await spawnUntilStdinCloses('bash', [script, 'run', machineDir, name, project, process.execPath]);
+  const [, end] = await spawnUntilStdinCloses('bash', [
+    script,
+    'run',
+    machineDir,
+    name,
+    project,
+    process.execPath,
+    layer,
+  ]);
   const inside: Machine['inside'] = (...argv) => ['bash', script, 'in', machineDir, ...argv];
   const run: Machine['run'] = (...argv) => output(inside(...argv));
   // The host's passwords, locks and fault journals belong to other stacks.
@@ -127,6 +137,22 @@ export async function createMachine(name: string): Promise<Machine> {
     },
   };
   return machine;
+}
+
+/** Returns a folder with the files that `apt-get install` changes in a machine. It is reused until the host's packages change. */
+export async function ensurePackageLayer(name: string, aptArgs: readonly string[]): Promise<string> {
+  const versions = join(programCache, `layer-${name}`);
+  const layer = join(versions, hash('sha256', `${aptArgs} ${readFileSync('/var/lib/dpkg/status')}`));
+  if (existsSync(layer)) return layer;
+  const machine = await createMachine(name);
+  try {
+    await machine.install(...aptArgs);
+    const save = 'rm -rf "$1"; mkdir -m 700 "$1"; cp --archive /run/changes "$1/partial"; mv "$1/partial" "$2"';
+    await machine.run('sh', '-ec', save, '-', versions, layer);
+  } finally {
+    await machine.end();
+  }
+  return layer;
 }
 
 /** Returns the command line for a user's shell in a machine: no variables from the test run, and `paws-top` on the PATH. */

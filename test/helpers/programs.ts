@@ -10,12 +10,12 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
 /** Outside the home directory, so that servers which drop root can still read their own files. */
-const cache = join(tmpdir(), 'paws-top-test-programs');
+export const programCache = join(tmpdir(), 'paws-top-test-programs');
 
 /** Takes a lock, because test files run in parallel and package managers cannot. */
 export async function runExclusively(script: string, ...args: readonly string[]): Promise<void> {
-  await mkdir(cache, { recursive: true });
-  await promisify(execFile)('flock', [join(cache, 'lock'), 'nice', 'sh', '-ec', script, 'sh', ...args], {
+  await mkdir(programCache, { recursive: true });
+  await promisify(execFile)('flock', [join(programCache, 'lock'), 'nice', 'sh', '-ec', script, 'sh', ...args], {
     env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
     maxBuffer: 64 * 1024 * 1024,
   });
@@ -37,7 +37,7 @@ export async function ensureDebianPackages(...packages: readonly string[]): Prom
 
 /** Runs a script that fills the folder `$1`, unless it has completed before. Returns the folder. */
 async function installOnce(name: string, script: string, ...args: readonly string[]): Promise<string> {
-  const folder = join(cache, name.replace(/[^\w.]+/g, '-'));
+  const folder = join(programCache, name.replace(/[^\w.]+/g, '-'));
   if (!existsSync(join(folder, 'complete'))) {
     const guarded = `[ -e "$1/complete" ] && exit 0; rm -rf "$1"; (${script}); touch "$1/complete"`;
     await runExclusively(guarded, folder, ...args);
@@ -50,7 +50,7 @@ export async function ensureCondaPackage(spec: string): Promise<string> {
   const script = `
     command -v micromamba > /dev/null || { echo "micromamba is required to install $2" >&2; exit 1; }
     micromamba create -y -q -r "$3" -p "$1" --override-channels -c conda-forge "$2"`;
-  return join(await installOnce(spec, script, spec, join(cache, 'micromamba')), 'bin');
+  return join(await installOnce(spec, script, spec, join(programCache, 'micromamba')), 'bin');
 }
 
 /** Installs the newest Node.js release that matches `version`, such as `22.0` or `26`, from npm. Returns the program. */

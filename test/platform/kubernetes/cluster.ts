@@ -62,7 +62,7 @@ export async function createCluster(): Promise<Cluster> {
     return at(name);
   };
   const lan = await createLan(`${(await reserveAddresses()).subnetPrefix}.9`);
-  const all = await Promise.all(['control', 'workstation', ...nodeNames].map(createMachine));
+  const all = await Promise.all(['control', 'workstation', ...nodeNames].map((name) => createMachine(name)));
   const [control, workstation, ...nodes] = all as [Machine, Machine, ...Machine[]];
   const addresses: string[] = [];
   for (const machine of all) addresses.push(await lan.join(machine));
@@ -120,7 +120,13 @@ export async function createCluster(): Promise<Cluster> {
   }
 
   async function startControlPlane(): Promise<void> {
-    await control.start(programs.etcd, '--data-dir=/run/etcd', '--log-level=error', '--logger=zap');
+    await control.start(
+      programs.etcd,
+      '--data-dir=/run/etcd',
+      '--unsafe-no-fsync',
+      '--log-level=error',
+      '--logger=zap',
+    );
     await startApiServer();
     const alone = [asAdmin, '--leader-elect=false', '--secure-port=0'];
     await control.start(join(programs.server, 'kube-scheduler'), ...alone);

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
-import { createMachine, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
+import { createMachine, ensurePackageLayer, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
 import { docker } from '../../helpers/stack.ts';
 import { contractScript } from '../contract-command.ts';
 
@@ -19,10 +19,11 @@ type PodmanSetup = {
 const packages = 'podman podman-compose netavark aardvark-dns catatonit uidmap nftables passt slirp4netns'.split(' ');
 const ok = { level: 'ok', reasons: [] };
 
-/** Installs Podman without systemd, and adds the user `dev`. */
-async function install(machine: Machine, suite: string): Promise<void> {
-  await machine.install('--target-release', suite, ...packages);
+/** Configures Podman to run without systemd, and adds the user `dev`. */
+async function configure(machine: Machine): Promise<void> {
   await machine.uplink();
+  // Podman runs dpkg-query for each of its helpers whenever it is asked for its version, which takes seconds.
+  await machine.run('rm', '/usr/bin/dpkg-query');
   // Use runc, because crun refuses to run on a machine that has both cgroup versions.
   await machine.sh(`printf '[engine]\\nruntime="runc"\\n' >/etc/containers/containers.conf
     rm "$(command -v docker)" "$(command -v dockerd)"
@@ -47,8 +48,9 @@ async function startService(machine: Machine, user: User, images: RegExp): Promi
 export function testPodman({ version, suite, includedStack, podmanComposeStack }: PodmanSetup): void {
   let machine: Machine;
   beforeAll(async () => {
-    machine = await createMachine(`podman-${suite}`);
-    await install(machine, suite);
+    const name = `podman-${suite}`;
+    machine = await createMachine(name, await ensurePackageLayer(name, ['--target-release', suite, ...packages]));
+    await configure(machine);
   });
   afterAll(() => machine?.end());
 
