@@ -1,12 +1,16 @@
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { filesTagged, SlowFirstSequencer, tags, workers } from './setup/schedule.ts';
+import { filesTagged, RankSequencer, tags, workers } from './setup/schedule.ts';
 import { summary } from './setup/summary.ts';
 
 const setup = (name: string): string[] => [join(import.meta.dirname, 'setup', name)];
 
-/** The phases of a run, in order. The stacks start last, because even an idle one uses a sixth of a core. */
-const phases = { unit: 0, withoutStack: 1, serial: 2, withStack: 3 };
+// Every file has a process of its own, which would compile Vitest and the client libraries again.
+process.env.NODE_COMPILE_CACHE ??= join(tmpdir(), 'node-compile-cache');
+
+/** The phases of a run, in order. */
+const phases = { unit: 0, serial: 1, parallel: 2 };
 type Phase = Exclude<keyof typeof phases, 'unit'>;
 
 const heavyFiles = filesTagged('**/*.{integration,compat}.test.ts', 'heavy').length;
@@ -21,8 +25,8 @@ const project = (name: string, phase: Phase, include: string[], exclude: string[
     globalSetup: setup('global.ts'),
     setupFiles: setup('worker-stack.ts'),
     // Heavy files wait for their slot in workers of their own.
-    maxWorkers: { withoutStack: workers + heavyFiles, serial: 1, withStack: workers }[phase],
-    provide: { usesSlots: phase === 'withoutStack' },
+    maxWorkers: phase === 'parallel' ? workers + heavyFiles : 1,
+    provide: { usesSlots: phase === 'parallel' },
     sequence: { groupOrder: phases[phase] },
     testTimeout: 180_000,
     hookTimeout: 600_000,
@@ -30,11 +34,11 @@ const project = (name: string, phase: Phase, include: string[], exclude: string[
 });
 
 /** A tier is split into projects by tag. `--project 'NAME*'` selects all of them. */
-function tier(name: string, pattern: string, phase: Phase) {
+function tier(name: string, pattern: string) {
   const [smoke, serial] = [filesTagged(pattern, 'smoke'), filesTagged(pattern, 'serial')];
   return [
-    project(name, phase, [pattern], [...smoke, ...serial]),
-    project(`${name}:smoke`, phase, smoke),
+    project(name, 'parallel', [pattern], [...smoke, ...serial]),
+    project(`${name}:smoke`, 'parallel', smoke),
     project(`${name}:serial`, 'serial', serial),
   ].filter(({ test }) => test.include.length > 0);
 }
@@ -45,7 +49,7 @@ export default defineConfig({
   test: {
     root: import.meta.dirname,
     reporters: ['default', summary],
-    sequence: { sequencer: SlowFirstSequencer },
+    sequence: { sequencer: RankSequencer },
     tags,
     projects: [
       {
@@ -64,9 +68,9 @@ export default defineConfig({
           sequence: { groupOrder: phases.unit },
         },
       },
-      ...tier('integration', '**/*.integration.test.ts', 'withoutStack'),
-      ...tier('compatibility', '**/*.compat.test.ts', 'withoutStack'),
-      ...tier('e2e', '**/*.e2e.test.ts', 'withStack'),
+      ...tier('integration', '**/*.integration.test.ts'),
+      ...tier('compatibility', '**/*.compat.test.ts'),
+      ...tier('e2e', '**/*.e2e.test.ts'),
       project('manual', 'serial', ['**/*.manual.test.ts']),
     ],
   },

@@ -34,12 +34,18 @@ const shared = globalThis as { pawsTestRun?: Run };
 
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
   const isFirst = shared.pawsTestRun === undefined;
-  const run = shared.pawsTestRun ?? { stacks: await prepare(), slotsPort: await serveSlots(workers) };
+  const run = shared.pawsTestRun ?? (await startRun());
   shared.pawsTestRun = run;
   project.provide('run', run);
   return async () => {
-    if (isFirst && !keepStacks) await Promise.all(run.stacks.map(removeStack));
+    if (isFirst) await removeStacksUnlessKept(run.stacks);
   };
+}
+
+async function startRun(): Promise<Run> {
+  const stacks = await prepare();
+  // The stack of the serial files would otherwise use CPU until the end-to-end files start.
+  return { stacks, slotsPort: await serveSlots(workers, () => removeStacksUnlessKept(stacks)) };
 }
 
 async function prepare(): Promise<readonly AddressBlock[]> {
@@ -50,7 +56,7 @@ async function prepare(): Promise<readonly AddressBlock[]> {
   try {
     const stacks: AddressBlock[] = [];
     while (stacks.length < workers) stacks.push(await reserveAddresses({ reuseStack: true }));
-    if (!keepStacks) await Promise.all(stacks.map(removeStack)); // an interrupted run leaves them in any state
+    await removeStacksUnlessKept(stacks); // an interrupted run leaves them in any state
     const [first] = stacks as [AddressBlock];
     const project = await loadComposeProject({ project: first.project, composeFile: null, env });
     const images = await checkImageFreshness({ project, services: project.file.services, cli });
@@ -64,6 +70,10 @@ async function prepare(): Promise<readonly AddressBlock[]> {
   } finally {
     engine.close();
   }
+}
+
+async function removeStacksUnlessKept(stacks: readonly AddressBlock[]): Promise<void> {
+  if (!keepStacks) await Promise.all(stacks.map(removeStack));
 }
 
 async function removeStack(stack: AddressBlock): Promise<void> {

@@ -2,6 +2,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import type { SlotRequest } from './slots.ts';
 
 /** Two files keep two cores busy. A third makes the run no shorter, and makes healthy servers miss their timeouts. */
 export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 2);
@@ -10,23 +11,31 @@ export const tags = [
   { name: 'smoke', description: 'An end-to-end file that `npm test` runs.' },
   { name: 'serial', description: 'Runs with no other file in parallel, because load would change its result.' },
   { name: 'heavy', description: 'Runs a dozen servers or more of its own, so only one such file runs at a time.' },
-  { name: 'slow', description: 'Takes over a minute, so it starts first.' },
+  { name: 'slow', description: 'Takes longer than most files of its group, so it starts first.' },
 ];
 
 const root = join(import.meta.dirname, '..');
 
-export const hasTag = (file: string, tag: string): boolean =>
-  readFileSync(file, 'utf8').includes(`// @module-tag ${tag}\n`);
+const hasTag = (file: string, tag: string): boolean => readFileSync(file, 'utf8').includes(`// @module-tag ${tag}\n`);
 
 /** Lists the files that match a pattern and have a tag. Vitest's own filter would load the others and report them as skipped. */
 export const filesTagged = (pattern: string, tag: string): string[] =>
   globSync(pattern, { cwd: root }).filter((file) => hasTag(join(root, file), tag));
 
-/** Starts the heavy and then the slow files of all projects first, so that no worker is left with one at the end. */
-export class SlowFirstSequencer extends BaseSequencer {
+/**
+ * Heavy files come first, because they cannot share the work between slots. End-to-end files come last, because their
+ * stacks keep running, and even an idle one uses a sixth of a core. Within each group, slow files come first.
+ */
+export function slotRequestFor(file: string): SlotRequest {
+  const isHeavy = hasTag(file, 'heavy');
+  const group = isHeavy ? 0 : file.endsWith('.e2e.test.ts') ? 2 : 1;
+  return { isHeavy, rank: 2 * group + (hasTag(file, 'slow') ? 0 : 1) };
+}
+
+/** Starts the worker processes of all projects in the order in which their files get a slot. */
+export class RankSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number =>
-      ['slow', 'heavy'].findIndex((tag) => hasTag(moduleId, tag));
-    return (await super.sort(files)).toSorted((a, b) => rank(b) - rank(a));
+    const rank = ({ moduleId }: TestSpecification): number => slotRequestFor(moduleId).rank;
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
   }
 }

@@ -5,17 +5,26 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
-type Request = { readonly socket: Socket; readonly isHeavy: boolean };
+/** Files with a lower `rank` start first. */
+export type SlotRequest = { readonly isHeavy: boolean; readonly rank: number };
+type Request = SlotRequest & { readonly socket: Socket };
 
-/** Hands out `count` slots, at most one of them to a heavy file. Returns the port to request them from. */
-export async function serveSlots(count: number): Promise<number> {
+/**
+ * Hands out `count` slots, at most one of them to a heavy file. Returns the port to request them from. The first request
+ * starts `prepare`, and all requests wait for it.
+ */
+export async function serveSlots(count: number, prepare: () => Promise<void>): Promise<number> {
   const holders: (Request | null)[] = Array(count).fill(null);
   const waiting = new Set<Request>();
+  let prepared: Promise<void> | undefined;
+  function assignWhenPrepared(): void {
+    prepared ??= prepare();
+    void prepared.finally(assign); // Vitest reports a rejection
+  }
   function assign(): void {
     const slot = holders.indexOf(null);
-    const [heavy, others] = [true, false].map((wanted) => [...waiting].find(({ isHeavy }) => isHeavy === wanted));
-    // Heavy files go first, because running them one after the other takes as long as the whole phase.
-    const next = holders.some((holder) => holder?.isHeavy) ? others : (heavy ?? others);
+    const isHeavyRunning = holders.some((holder) => holder?.isHeavy);
+    const next = [...waiting].sort((a, b) => a.rank - b.rank).find(({ isHeavy }) => !(isHeavy && isHeavyRunning));
     if (slot < 0 || next === undefined) return;
     waiting.delete(next);
     holders[slot] = next;
@@ -25,13 +34,13 @@ export async function serveSlots(count: number): Promise<number> {
   const server = createServer((socket) => {
     socket.unref().on('error', () => socket.destroy()); // a worker that is killed resets its connection
     socket.once('data', (data) => {
-      const request = { socket, isHeavy: `${data}` === 'heavy' };
+      const request: Request = { ...JSON.parse(`${data}`), socket };
       socket.once('close', () => {
         if (!waiting.delete(request)) holders[holders.indexOf(request)] = null;
-        assign();
+        assignWhenPrepared();
       });
       waiting.add(request);
-      assign();
+      assignWhenPrepared();
     });
   });
   await once(server.listen(0, '127.0.0.1').unref(), 'listening');
@@ -39,9 +48,9 @@ export async function serveSlots(count: number): Promise<number> {
 }
 
 /** Waits for a slot. It is released when this process exits, or by `release`. */
-export async function acquireSlot(port: number, isHeavy: boolean): Promise<{ slot: number; release(): void }> {
+export async function acquireSlot(port: number, request: SlotRequest): Promise<{ slot: number; release(): void }> {
   const socket = connect(port, '127.0.0.1');
-  socket.write(isHeavy ? 'heavy' : 'other');
+  socket.write(JSON.stringify(request));
   const [data] = await once(socket, 'data');
   socket.unref();
   return { slot: Number(`${data}`), release: () => void socket.destroy() };

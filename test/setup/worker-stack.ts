@@ -1,6 +1,6 @@
 import { afterAll, expect, inject } from 'vitest';
 import { stackEnvironment, stateHome } from '../helpers/addresses.ts';
-import { hasTag } from './schedule.ts';
+import { slotRequestFor } from './schedule.ts';
 import { acquireSlot } from './slots.ts';
 
 /** Returns the index of this file's stack, once the file may run. */
@@ -8,7 +8,7 @@ async function waitForTurn(): Promise<number> {
   if (!inject('usesSlots')) return Number(process.env.VITEST_POOL_ID) - 1;
   const { slot, release } = await acquireSlot(
     inject('run').slotsPort,
-    hasTag(expect.getState().testPath ?? '', 'heavy'),
+    slotRequestFor(expect.getState().testPath ?? ''),
   );
   afterAll(release);
   return slot;

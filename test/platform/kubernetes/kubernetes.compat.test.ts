@@ -1,4 +1,5 @@
 // @module-tag heavy
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest';
 import { drillWithWriter, pollOptions, setUpCluster } from './session.ts';

@@ -1,4 +1,5 @@
 // @module-tag heavy
+// @module-tag slow
 import { testPodman } from './podman.ts';
 
 testPodman({

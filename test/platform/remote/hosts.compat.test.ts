@@ -1,4 +1,5 @@
 // @module-tag heavy
+// @module-tag slow
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

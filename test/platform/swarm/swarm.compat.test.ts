@@ -1,4 +1,5 @@
 // @module-tag heavy
+// @module-tag slow
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';

@@ -1,4 +1,5 @@
 // @module-tag heavy
+// @module-tag slow
 // Patroni on Raft, ZooKeeper and Consul. The stacks run side by side, because they mostly wait for leases to expire.
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
@@ -26,7 +27,7 @@ postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
-  basebackup: { checkpoint: fast }
+  basebackup: [ no-sync, { checkpoint: fast } ]
   parameters: { unix_socket_directories: /tmp, fsync: off, wal_keep_size: 1GB }
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `;
