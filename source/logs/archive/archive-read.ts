@@ -133,7 +133,9 @@ async function readLines(
   line: (bytes: Uint8Array, from: number, to: number) => boolean,
   ready: () => Promise<void> = async () => {},
 ): Promise<string | null> {
-  let carry: Uint8Array = new Uint8Array(0);
+  // The pieces of an unfinished line are joined once, so that a long line takes linear time.
+  const pieces: Uint8Array[] = [];
+  let pendingBytes = 0;
   const file = createReadStream(path);
   const gunzip = createGunzip({ finishFlush: constants.Z_SYNC_FLUSH });
   file.on('error', (error) => gunzip.destroy(error));
@@ -141,13 +143,14 @@ async function readLines(
     for await (const chunk of file.pipe(gunzip) as AsyncIterable<Buffer>) {
       let start = 0;
       for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10, start)) {
-        const whole = carry.length === 0 ? null : Buffer.concat([carry, chunk.subarray(start, end)]);
-        if (whole !== null) carry = new Uint8Array(0);
+        const whole = pieces.length === 0 ? null : Buffer.concat([...pieces.splice(0), chunk.subarray(start, end)]);
+        pendingBytes = 0;
         if (!(whole === null ? line(chunk, start, end) : line(whole, 0, whole.length))) return null;
         start = end + 1;
       }
-      carry = carry.length === 0 ? chunk.subarray(start) : Buffer.concat([carry, chunk.subarray(start)]);
-      if (carry.length > maxLineBytes) return `a line is longer than ${maxLineBytes / 2 ** 20} MiB`;
+      pieces.push(chunk.subarray(start));
+      pendingBytes += chunk.length - start;
+      if (pendingBytes > maxLineBytes) return `a line is longer than ${maxLineBytes / 2 ** 20} MiB`;
       await ready();
     }
     return null;
