@@ -191,6 +191,7 @@ const permanentBlockers: ReadonlySet<string> = new Set([
   'precondition.no-netem',
   'precondition.not-permitted',
   'precondition.unsupported',
+  'precondition.volatile-data',
 ]);
 
 /** Returns the drill's plan as soon as it has no blockers that can clear, or with them when the timeout expires. */

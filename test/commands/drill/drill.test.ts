@@ -66,6 +66,7 @@ test('an engine that stops responding ends the run, and the earlier results are 
 
 test.each([
   [['precondition.ambiguous-cluster'], false],
+  [['precondition.volatile-data'], false],
   [['precondition.engine-required', 'precondition.unsupported'], false],
   [['precondition.engine-required', 'precondition.unhealthy'], true],
 ])('a drill that is blocked by %j waits for the stack to be ready: %s', async (codes, isWaiting) => {
