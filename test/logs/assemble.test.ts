@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLineAssembler, maxLogLineBytes } from '../../source/logs/assemble.ts';
@@ -61,19 +62,20 @@ const texts = fc.oneof(
 const writtenLines = (kinds: readonly string[]) =>
   fc.array(fc.tuple(fc.constantFrom(...kinds), texts), { minLength: 1, maxLength: 12 }).map((all) =>
     all.map(([kind, bytes], at): WrittenLine => {
-      const text = Buffer.from(bytes).map((byte) => (byte === 10 ? 11 : byte));
-      return { kind, nano: at + 1, text: Buffer.from(text) };
+      const text = Buffer.from(bytes).toString('latin1').replaceAll('\n', '\v');
+      return { kind, nano: at + 1, text: Buffer.from(text, 'latin1') };
     }),
   );
 const cuts = fc.array(fc.nat({ max: 200_000 }), { maxLength: 50 });
 
+// Node.js compares large buffers much faster than `toEqual` does.
 test('lines are reassembled unchanged from any parts and chunks, even with invalid UTF-8', () => {
   fc.assert(
     fc.property(writtenLines(['out', 'err']), cuts, (lines, at) => {
       const bytes = Buffer.concat(
         lines.flatMap((line) => messages(line).map((each) => buildLogFrame(line.kind, each))),
       );
-      expect(comparable(read(splitIntoChunks(bytes, at)), lines)).toEqual(expected(lines));
+      deepStrictEqual(comparable(read(splitIntoChunks(bytes, at)), lines), expected(lines));
     }),
     { numRuns: 200 },
   );
@@ -84,7 +86,7 @@ test('in an unframed TTY stream, timestamps in the middle of long lines are remo
     fc.property(writtenLines(['out']), cuts, (lines, at) => {
       const bytes = Buffer.concat(lines.flatMap(messages));
       // A chunk that starts with a timestamp starts a message, so never split at a timestamp within the text.
-      expect(comparable(read(splitIntoChunks(bytes, at), { framed: false }), lines)).toEqual(expected(lines));
+      deepStrictEqual(comparable(read(splitIntoChunks(bytes, at), { framed: false }), lines), expected(lines));
     }),
     { numRuns: 200 },
   );

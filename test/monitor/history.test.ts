@@ -217,7 +217,8 @@ test('for any poll timing, each tier holds the mean of the values read in each s
       }
       const bySecond = (slot: number): number | null => mean(seconds.get(slot) ?? []);
       const byTen = (slot: number): number | null => mean(tenOf(slot).map(bySecond));
-      const byMinute = (slot: number): number | null => mean(sixOf(slot).map(byTen));
+      const minutes = new Set([...seconds.keys()].map((slot) => Math.floor(slot / 60)));
+      const byMinute = (slot: number): number | null => (minutes.has(slot) ? mean(sixOf(slot).map(byTen)) : null);
       const spans = [
         ['10m', 600, bySecond],
         ['2h', 720, byTen],
@@ -231,7 +232,9 @@ test('for any poll timing, each tier holds the mean of the values read in each s
         const first = all.findIndex((point) => point !== null);
         const wanted = first < 0 ? [] : all.slice(first);
         expect(points.map((point) => point === null)).toEqual(wanted.map((point) => point === null));
-        for (const [index, point] of points.entries()) expect(point ?? 0).toBeCloseTo(wanted[index] ?? 0, 2);
+        expect(Math.max(...points.map((point, index) => Math.abs((point ?? 0) - (wanted[index] ?? 0))))).toBeLessThan(
+          0.005,
+        );
       }
     }),
     { numRuns: 40 },

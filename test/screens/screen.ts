@@ -74,10 +74,10 @@ export type TestScreen = {
 
 /** Builds the view that the monitor would produce for a snapshot. */
 export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly StackEvent[] = []): StackView {
+  const report = assessSnapshot(snapshot);
   const history = createMetricHistory();
-  for (let point = 60; point > 0; point -= 1) history.record(assessSnapshot(snapshot), snapshot.at - point * 5_000);
-  history.record(assessSnapshot(snapshot), snapshot.at);
-  return { snapshot, report: assessSnapshot(snapshot), events, incidents: [], history };
+  for (let point = 60; point >= 0; point -= 1) history.record(report, snapshot.at - point * 5_000);
+  return { snapshot, report, events, incidents: [], history };
 }
 
 export async function openScreen(options: ScreenTestOptions = {}): Promise<TestScreen> {

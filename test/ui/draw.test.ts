@@ -1,5 +1,5 @@
 import stringWidth from 'string-width';
-import { expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import type { StackView } from '../../source/model/view.ts';
 import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
@@ -124,6 +124,15 @@ const drillProgress: Record<string, DrillProgress | null> = {
   bare: done({ verdict: 'not-run', systems: [] }, { report: null, timeline: [] }),
 };
 
+/** Most lines recur in many frames, and measuring wide characters is slow. */
+const widths = new Map<string, number>();
+afterEach(() => widths.clear());
+function widthOf(line: string): number {
+  const width = widths.get(line) ?? stringWidth(line);
+  widths.set(line, width);
+  return width;
+}
+
 const theme = createTheme({ LANG: 'C.UTF-8' });
 const nothingElse = { drawLayers: drawLayers, actions: null, connections: null, doctor: null, isExitPending: false };
 
@@ -146,7 +155,7 @@ for (const [what, view] of Object.entries(views)) {
             logs: null,
           });
           expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-          const wrong = lines.filter((line) => stringWidth(line) !== columns);
+          const wrong = lines.filter((line) => widthOf(line) !== columns);
           expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
         }
       }
@@ -163,7 +172,7 @@ for (const [what, shown] of Object.entries(drillProgress)) {
           const model = { view: views.healthy ?? null, columns, rows, now, refreshing: true, readOnly: false, theme };
           const { lines } = drawScreen({ ...model, ...nothingElse, isExitPending: true, state, drills, logs: null });
           expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-          const wrong = lines.filter((line) => stringWidth(line) !== columns);
+          const wrong = lines.filter((line) => widthOf(line) !== columns);
           expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
         }
       }
@@ -197,7 +206,7 @@ test('every line is as wide as the terminal on all log screens', { timeout: 30_0
         const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
         const drawn = drawScreen({ ...model, ...nothingElse, state, drills: null, logs: createLogsModel(logs) });
         expect(drawn.lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-        const wrong = drawn.lines.filter((line) => stringWidth(line) !== columns);
+        const wrong = drawn.lines.filter((line) => widthOf(line) !== columns);
         expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
       }
     }
@@ -252,7 +261,7 @@ test('every line is as wide as the terminal on all action screens', { timeout: 3
           const known = { actions: { list: actions.list, progress }, isExitPending: true, drills: null, logs: null };
           const { lines } = drawScreen({ ...model, ...nothingElse, ...known, state });
           expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-          const wrong = lines.filter((line) => stringWidth(line) !== columns);
+          const wrong = lines.filter((line) => widthOf(line) !== columns);
           expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
         }
       }
