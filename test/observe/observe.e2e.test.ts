@@ -8,6 +8,7 @@ import { withHostileName } from '../alerts/scenario.ts';
 import { runCli } from '../helpers/cli.ts';
 import { openTerminal } from '../helpers/pty.ts';
 import {
+  containerOf,
   docker,
   eventually,
   injectFaultForTest,
@@ -34,8 +35,8 @@ async function upObserved(profile: string): Promise<void> {
   upOutput = stderr;
 }
 
-async function down(...flags: readonly string[]): Promise<void> {
-  const { code, stderr } = await runCli(['down', ...flags, ...projectArgs], { timeoutMs: 110_000 });
+async function down(): Promise<void> {
+  const { code, stderr } = await runCli(['down', '--volumes', ...projectArgs], { timeoutMs: 110_000 });
   expect(code, stderr).toBe(0);
 }
 
@@ -46,7 +47,7 @@ const alerts = async (expr: string): Promise<string[]> =>
   (await query(expr)).map(({ metric: { alertname, system = '' } }) => `${alertname} ${system}`.trim()).sort();
 
 beforeAll(() => upObserved('proxy'));
-afterAll(() => down('--volumes'));
+afterAll(down);
 
 test('the stack is unchanged, and the output reports memory use and that Grafana is unavailable', async () => {
   const { profile, containers } = await okReport();
@@ -109,13 +110,15 @@ test('killing the leader fires exactly the expected alerts, and every panel and 
 }, 300_000);
 
 test('killing two of three etcd members fires the NoQuorum alert', async () => {
-  await injectFaultForTest('kill', 'etcd1');
-  await injectFaultForTest('kill', 'etcd2');
+  // The next test removes the stack, so it need not recover.
+  for (const service of ['etcd1', 'etcd2']) await (await containerOf(service)).kill();
   await expect.poll(() => alerts('ALERTS{alertstate="firing"}'), longPoll).toContain('NoQuorum');
 });
 
 test('down removes the observe containers and stops the metrics process', async () => {
   expect(await readProcessIdentity(metricsPid())).not.toBeNull();
+  // Without a quorum, Patroni would use its whole grace period.
+  for (const service of ['patroni1', 'patroni2', 'patroni3']) await (await containerOf(service)).kill();
   await down();
   expect(await observeContainers()).toEqual([]);
   expect(await readProcessIdentity(metricsPid())).toBeNull();
@@ -123,7 +126,6 @@ test('down removes the observe containers and stops the metrics process', async 
 
 test('the Take down action in the UI also stops the observe stack, so that the network is removed', async () => {
   // The smallest profile starts fastest on empty volumes. It also shows that the exporters start without a pooler.
-  await down('--volumes');
   await upObserved('minimal');
   const screen = openTerminal({ args: projectArgs });
   onTestFinished(screen.close);

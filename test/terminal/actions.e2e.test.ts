@@ -1,4 +1,3 @@
-// @module-tag slow
 import { beforeAll, expect, onTestFailed, test } from 'vitest';
 import type { PtyTerminal } from '../helpers/pty.ts';
 import { containerOf, ensureStack, eventually, okReport, status } from '../helpers/stack.ts';
@@ -54,19 +53,15 @@ async function expectMaxConnections(value: number): Promise<void> {
   expect(values).toEqual([value, value, value]);
 }
 
-test('edits max_connections, shows the pending restart, restarts the members and reverts it, all by keyboard', async () => {
+// Lowering is the harder case, because the leader must restart first. actions/lifecycle.e2e.test.ts raises the value.
+test('lowers max_connections, shows the pending restart and restarts the members, all by keyboard', async () => {
   const before = (await okReport()).patroni?.members[0]?.postgres.maxConnections ?? 0;
   expect(before).toBeGreaterThan(0);
   onTestFailed(() => restoreMaxConnections(before), 130_000);
 
   const terminal = await openScreen(/● OK/);
   terminal.press('3');
-  await setMaxConnections(terminal, before, before + 10);
-  await terminal.waitFor(allPendingRestart, 30_000);
-  await choose(terminal, 'pending', 'Restart pending');
-  expect(await confirmAction(terminal, 'restart')).toMatch(/✔ Done after/);
-  await terminal.waitFor(nonePendingRestart, 30_000);
-  await setMaxConnections(terminal, before + 10, before);
+  await setMaxConnections(terminal, before, before - 1);
   await terminal.waitFor(allPendingRestart, 30_000);
   await choose(terminal, 'pending', 'Restart pending');
   expect(await confirmAction(terminal, 'restart')).toMatch(/✔ Done after/);
@@ -75,5 +70,5 @@ test('edits max_connections, shows the pending restart, restarts the members and
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);
   expect(terminal.leftovers()).toEqual([]);
-  await eventually(() => expectMaxConnections(before), 10_000);
+  await eventually(() => expectMaxConnections(before - 1), 10_000);
 });
