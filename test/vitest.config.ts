@@ -9,8 +9,8 @@ const setup = (name: string): string[] => [join(import.meta.dirname, 'setup', na
 // Every file has a process of its own, which would compile Vitest and the client libraries again.
 process.env.NODE_COMPILE_CACHE ??= join(tmpdir(), 'node-compile-cache');
 
-/** The phases of a run, in order. */
-const phases = { unit: 0, serial: 1, parallel: 2 };
+/** The phases of a run, in order. The smoke files share one stack, because starting a second takes longer than it saves. */
+const phases = { unit: 0, serial: 1, smoke: 2, parallel: 3 };
 type Phase = Exclude<keyof typeof phases, 'unit'>;
 
 const heavyFiles = filesTagged('**/*.{integration,compat}.test.ts', 'heavy').length;
@@ -38,7 +38,7 @@ function tier(name: string, pattern: string) {
   const [smoke, serial] = [filesTagged(pattern, 'smoke'), filesTagged(pattern, 'serial')];
   return [
     project(name, 'parallel', [pattern], [...smoke, ...serial]),
-    project(`${name}:smoke`, 'parallel', smoke),
+    project(`${name}:smoke`, 'smoke', smoke),
     project(`${name}:serial`, 'serial', serial),
   ].filter(({ test }) => test.include.length > 0);
 }

@@ -3,10 +3,20 @@
 
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { redisSetting, rolesOf, runChange } from '../evidence/changes.ts';
-import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
-import { ensureStack, okReport, project, waitUntilHealthy } from '../helpers/stack.ts';
+import { runCli } from '../helpers/cli.ts';
+import {
+  findDrillLeftovers,
+  journalFiles,
+  markedProcesses,
+  resultOf,
+  runDrillWithReport,
+  usePrivateStateDir,
+} from '../helpers/drill.ts';
+import { prepareLeaseExpiry } from '../helpers/patroni-cluster.ts';
+import { ensureStack, eventually, okReport, project, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
 import { expectSameDowntime, startIndependentClient } from './independent-client.ts';
+import { findPausedContainer, startTestDrill } from './journal/interrupted-drill.ts';
 
 beforeAll(ensureStack);
 
@@ -16,7 +26,9 @@ const nothingLost = { lost: 0, unexpected: 0 };
 test('a killed Patroni leader is replaced without data loss, and an independent client sees the same downtime', async () => {
   const client = await startIndependentClient();
   onTestFinished(() => client.remove());
-  const run = await runDrillWithReport('patroni-leader-kill');
+  // stack/cascade.e2e.test.ts and stack/proxies.e2e.test.ts measure a failover that waits for the whole lease.
+  const expireLeaseAfterKill = await prepareLeaseExpiry();
+  const [run] = await Promise.all([runDrillWithReport('patroni-leader-kill'), expireLeaseAfterKill()]);
   const after = await okReport();
   const acks = await client.stop();
 
@@ -28,7 +40,6 @@ test('a killed Patroni leader is replaced without data loss, and an independent 
   const { detectedMs, electedMs, writableMs, redundantMs } = phases;
   const order = [0, detectedMs, electedMs, writableMs, redundantMs];
   expect(order).toEqual(order.map(Number).sort((a, b) => a - b));
-  checkSpeedGoal('writable after patroni-leader-kill', writableMs, 25_000);
 
   expect(after.patroni).toMatchObject({ leader: leaderAfter, writable: true });
   expect(after.patroni?.members.map(({ name, state }) => [name, state]).sort()).toEqual(
@@ -39,7 +50,7 @@ test('a killed Patroni leader is replaced without data loss, and an independent 
     expect.objectContaining({ member: leaderAfter, result: 'verified', drill: 'patroni-leader-kill' }),
   );
 
-  expect(outageMs).toBeGreaterThan(10_000);
+  expect(outageMs).toBeGreaterThan(250);
   const injectedAt = Date.parse(run.report.injectedAt ?? '');
   expectSameDowntime(
     outageMs,
@@ -72,6 +83,31 @@ test('after the etcd leader is killed, etcd is writable again and Patroni keeps 
   expect(etcd.leaderAfter).not.toBe(etcd.leaderBefore);
   expect(patroni.leaderAfter).toBe(patroni.leaderBefore);
   expect(patroni.writes).toMatchObject(nothingLost);
+});
+
+test('if a drill is killed with SIGKILL during recovery, the watchdog undoes everything before the deadline', async () => {
+  await expect.poll(markedProcesses, { timeout: 15_000 }).toEqual([]); // the previous drill's watchdog
+  usePrivateStateDir();
+  const running = startTestDrill('patroni-leader-pause');
+  await running.waitForOutput(/^recovering:/m);
+  const { deadlineAt, isPaused, name } = await findPausedContainer();
+  expect(await isPaused()).toBe(true);
+  expect(markedProcesses()).toHaveLength(2); // the drill and its watchdog
+
+  running.signal('SIGKILL');
+  const killed = performance.now();
+  expect(await running.finished).toMatchObject({ code: 137, report: null });
+  const left = deadlineAt - Date.now();
+  expect(left).toBeGreaterThan(30_000);
+  // Ask Docker directly, because paws-top commands would heal at startup.
+  await eventually(async () => ((await isPaused()) ? null : true), left);
+  process.stdout.write(`undone ${Math.round(performance.now() - killed)} ms after the kill, ${left} ms were left\n`);
+  await eventually(() => (journalFiles().length === 0 && markedProcesses().length === 0 ? true : null), 30_000);
+  expect(await findDrillLeftovers()).toEqual([]);
+
+  const { code, stdout, stderr } = await runCli(['heal', ...projectArgs]);
+  expect({ code, stdout }).toEqual({ code: 0, stdout: 'nothing to heal\n' });
+  expect(stderr).toMatch(new RegExp(`^healed in "${project}" at .* by the watchdog: .*${name}.*$`, 'm'));
 });
 
 test('nothing is left behind', async () => {

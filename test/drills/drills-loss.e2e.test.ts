@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { execInService, findDrillLeftovers, resultOf, sql, startDrill } from '../helpers/drill.ts';
 import { markersSql } from '../helpers/markers.ts';
+import { prepareLeaseExpiry } from '../helpers/patroni-cluster.ts';
 import { readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
 import { containerOf, docker, ensureStack, eventually, project, waitUntilHealthy } from '../helpers/stack.ts';
 
@@ -79,8 +80,10 @@ test('without synchronous replication, writes acknowledged after replication is 
 
   const recorder = await startRecording();
   const helperCreatedAt = await watchHelpers();
+  const expireLeaseAfterKill = await prepareLeaseExpiry();
   const running = startDrill(['--file', join(folder, 'chain.yaml'), '--rate', '10', '--yes', '--json']);
   onTestFinished(() => running.end(), 60_000);
+  await expireLeaseAfterKill();
   // Read the new leader's rows independently, before the ledger is cleaned up.
   await running.waitForOutput(/^healing:/m, 90_000);
   const kept = new Set(await queryPrimary(markersSql('ledger')));

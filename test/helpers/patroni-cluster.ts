@@ -1,4 +1,6 @@
+import { onTestFinished } from 'vitest';
 import { execInService } from './drill.ts';
+import { engineEvents } from './stack.ts';
 
 export type PatroniMember = {
   readonly name: string;
@@ -21,4 +23,15 @@ export async function expireLeaseOf(member: string): Promise<void> {
   const lease = /"Lease" : (\d+)/.exec(fields)?.[1];
   if (lease === undefined) return;
   await execInService('etcd1', `etcdctl lease revoke ${BigInt(lease).toString(16)} 2>&1 | grep -E 'revoked|not found'`);
+}
+
+/** Starts watching the leader. The returned function waits until the leader's container dies, and then ends its lease. */
+export async function prepareLeaseExpiry(): Promise<() => Promise<void>> {
+  const leader = (await listPatroniMembers()).find(({ role }) => role === 'leader')?.name ?? '';
+  const events = await engineEvents(leader);
+  onTestFinished(events.close);
+  return async () => {
+    await events.next('die', 60_000);
+    await expireLeaseOf(leader);
+  };
 }

@@ -8,7 +8,7 @@ import type { SlotRequest } from './slots.ts';
 export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 2);
 
 export const tags = [
-  { name: 'smoke', description: 'An end-to-end file that `npm test` runs.' },
+  { name: 'smoke', description: 'An end-to-end file that `npm test` runs, with no other file in parallel.' },
   { name: 'serial', description: 'Runs with no other file in parallel, because load would change its result.' },
   { name: 'heavy', description: 'Runs a dozen servers or more of its own, so only one such file runs at a time.' },
   { name: 'slow', description: 'Takes longer than most files of its group, so it starts first.' },

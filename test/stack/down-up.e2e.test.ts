@@ -107,7 +107,7 @@ function hasLeadersOutsideMinimal(report: Report): boolean {
 
 async function upTo(profile: string): Promise<number> {
   const { code, stderr, ms } = await runCli(['up', profile, ...projectArgs], { timeoutMs: 200_000 });
-  expect(stderr).toContain(`${project} (${profile}) is up`);
+  expect(stderr).toContain(`${project} (${profile}) is up: ${profile === 'full' ? 13 : 5} containers`);
   expect(code).toBe(0);
   return ms;
 }

@@ -160,7 +160,8 @@ export async function runProfileSequence(dependencies: ActionDependencies, profi
     process.stdout.write(`written: ${JSON.stringify({ postgres, redis })}\n`);
     expect([postgres.lost, redis.lost]).toEqual([0, 0]);
     expect(Math.min(postgres.acked, redis.acked)).toBeGreaterThan(100);
-    await eventually(async () => expect(await settingsOf(dependencies)).toEqual(before), 15_000);
+    const priorities = profiles.at(-1) === 'full' ? before.priorities : before.priorities.slice(0, 1);
+    await eventually(async () => expect(await settingsOf(dependencies)).toEqual({ ...before, priorities }), 15_000);
   } finally {
     events.close();
     await writer.remove();

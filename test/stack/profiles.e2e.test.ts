@@ -60,13 +60,11 @@ test('after a kill during any step, rerunning the command completes the change a
       await killedWhen('minimal', async () => (await readSyncNodeCount(access)) !== null || leads('patroni1'));
       await killedWhen('minimal', async () => leads('patroni1') && (await preferred()));
       await killedWhen('minimal', async () => !(await exists('sentinel2')));
+      await killedWhen('minimal', async () => !(await exists('redis3')));
       await changeTo('minimal');
       const expected = { ...before, priorities: before.priorities.slice(0, 1) };
       await eventually(async () => expect(await settingsOf(dependencies)).toEqual(expected), 15_000);
       await killedWhen('full', () => exists('redis2'));
-      await changeTo('full');
-      await killedWhen('backend', async () => !(await exists('redis3')));
-      await changeTo('backend');
       await killedWhen('full', async () => (await running()) === 13);
       await changeTo('full');
       await dependencies.waitUntil((state) => isHealthyProfile(state, 'full'), { timeoutMs: 30_000, what: 'full' });
@@ -82,8 +80,11 @@ test('after a kill during any step, rerunning the command completes the change a
 }, 300_000);
 
 // profile-change.e2e.test.ts covers minimal.
-test('switching to backend and back follows the plan, with no data loss and no failover', () =>
-  withActionDependencies((dependencies) => runProfileSequence(dependencies, ['backend', 'full'])));
+test('switching to backend and back moves the leaders as planned, with no data loss and no failover', () =>
+  withActionDependencies(async (dependencies) => {
+    await moveLeadersToThirdMembers(dependencies);
+    await runProfileSequence(dependencies, ['backend', 'full']);
+  }));
 
 test('up switches over before it recreates a leader that differs from the compose file', async () => {
   await withActionDependencies(async (dependencies) => {

@@ -10,6 +10,7 @@ import { withActions } from '../helpers/action-driver.ts';
 import { runCli } from '../helpers/cli.ts';
 import { matchingCode } from '../helpers/code-matchers.ts';
 import { execInService, resultOf, runDrillWithReport, sql } from '../helpers/drill.ts';
+import { expireLeaseOf } from '../helpers/patroni-cluster.ts';
 import {
   containerOf,
   eventually,
@@ -20,6 +21,7 @@ import {
   subnetPrefix,
   waitUntilHealthy,
 } from '../helpers/stack.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 import { samplingErrorMs } from './downtime.ts';
 import { isHealthy, type StackWatcher, watchStack } from './watch-stack.ts';
 
@@ -124,15 +126,6 @@ async function openServerActions(): Promise<(server: string, action: string) => 
   };
 }
 
-/** Revokes the lease of Patroni's leader key, which has the same effect as waiting 20 s for it to expire. */
-const expireLeaderLease = (): Promise<string> =>
-  execInService(
-    'etcd1',
-    `key=$(etcdctl get --prefix / --keys-only | grep '/leader$')
-    lease=$(etcdctl get "$key" -w fields | sed -n 's/^"Lease" : //p')
-    etcdctl lease revoke "$(printf %x "$lease")"`,
-  );
-
 test('writes and sessions that still go to a former leader are reported', async () => {
   const leader = await waitForLeader();
   const submitAction = await openServerActions();
@@ -158,7 +151,7 @@ test('writes and sessions that still go to a former leader are reported', async 
   const container = await containerOf(leader);
   await container.pause();
   onTestFinished(async () => void (await container.unpause()));
-  await expireLeaderLease();
+  await expireLeaseOf(leader);
   const next = await waitForLeaderAfter(leader);
   expect(await waitForReason('haproxy.writes-miss-leader', new RegExp(`primary.* ${leader}\\b.* ${next}$`))).toBe(
     'degraded',
@@ -222,6 +215,7 @@ test('when the leader is killed, the measured downtime through each proxy matche
   const run = await runDrillWithReport('patroni-leader-kill');
   expect(run, run.report.why).toMatchObject({ code: 0, report: { verdict: 'passed' } });
   await okReport();
+  checkSpeedGoal('writable after patroni-leader-kill', resultOf(run.report, 'patroni').phases.writableMs, 25_000);
   const direct = resultOf(run.report, 'patroni').outageMs ?? 0;
   for (const { system, client } of externalClients) {
     const acks = await client.stop();

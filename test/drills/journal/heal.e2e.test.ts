@@ -1,79 +1,16 @@
-// @module-tag slow
-// @module-tag smoke
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { nettoolsImage } from '../../../source/platform/docker/nettools.ts';
-import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import {
-  findDrillLeftovers,
-  journalFiles,
-  markedProcesses,
-  type RunningDrill,
-  startDrill,
-  usePrivateStateDir,
-} from '../../helpers/drill.ts';
-import {
-  containerOf,
-  ensureStack,
-  eventually,
-  project,
-  projectArgs,
-  status,
-  waitUntilHealthy,
-} from '../../helpers/stack.ts';
+import { findDrillLeftovers, journalFiles, markedProcesses, usePrivateStateDir } from '../../helpers/drill.ts';
+import { containerOf, ensureStack, eventually, projectArgs, status, waitUntilHealthy } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { useEngineRelay } from './engine-relay.ts';
+import { findPausedContainer, startTestDrill } from './interrupted-drill.ts';
 
 beforeAll(ensureStack);
-
-function startTestDrill(...args: readonly string[]): RunningDrill {
-  const running = startDrill([...args, '--yes', '--json']);
-  onTestFinished(async ({ task }) => {
-    await running.end();
-    // The journal is about to be deleted with the test's state directory.
-    if (task.result?.state === 'fail') await runCli(['heal', ...projectArgs]);
-  });
-  return running;
-}
-
-/** Finds the container that the running drill has paused, from its journal. */
-async function paused() {
-  const entries = journalFiles().map((path) => JSON.parse(readFileSync(path, 'utf8')) as JournalEntry);
-  const entry = entries.find(({ undo }) => undo.some(({ op }) => op === 'unpause'));
-  const undo = entry?.undo.find(({ op }) => op === 'unpause');
-  if (entry === undefined || undo === undefined) throw new Error('no pause is in the journal');
-  const container = await containerOf(undo.name);
-  const isPaused = async () => (await container.inspect()).State.Paused;
-  return { deadlineAt: entry.deadlineAt, isPaused, name: undo.name };
-}
-
-test('if a drill is killed with SIGKILL during recovery, the watchdog undoes everything before the deadline', async () => {
-  usePrivateStateDir();
-  const running = startTestDrill('redis-master-pause');
-  await running.waitForOutput(/^recovering:/m);
-  const { deadlineAt, isPaused, name } = await paused();
-  expect(await isPaused()).toBe(true);
-  expect(markedProcesses()).toHaveLength(2); // the drill and its watchdog
-
-  running.signal('SIGKILL');
-  const killed = performance.now();
-  expect(await running.finished).toMatchObject({ code: 137, report: null });
-  const left = deadlineAt - Date.now();
-  expect(left).toBeGreaterThan(30_000);
-  // Ask Docker directly, because paws-top commands would heal at startup.
-  await eventually(async () => ((await isPaused()) ? null : true), left);
-  process.stdout.write(`undone ${Math.round(performance.now() - killed)} ms after the kill, ${left} ms were left\n`);
-  await eventually(() => (journalFiles().length === 0 && markedProcesses().length === 0 ? true : null), 30_000);
-  expect(await findDrillLeftovers()).toEqual([]);
-
-  const { code, stdout, stderr } = await runCli(['heal', ...projectArgs]);
-  expect({ code, stdout }).toEqual({ code: 0, stdout: 'nothing to heal\n' });
-  expect(stderr).toMatch(new RegExp(`^healed in "${project}" at .* by the watchdog: .*${name}.*$`, 'm'));
-  await waitUntilHealthy();
-});
 
 test('after SIGKILL, heal exits 1 and keeps the fault in the journal and in status while iptables fails, and then clears it', async () => {
   const file = join(usePrivateStateDir(), 'cut.yaml');
@@ -118,7 +55,7 @@ test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within
   usePrivateStateDir();
   const running = startTestDrill('patroni-leader-pause');
   await running.waitForOutput(/^recovering:/m);
-  const { isPaused } = await paused();
+  const { isPaused } = await findPausedContainer();
   expect(await isPaused()).toBe(true);
 
   const interrupted = performance.now();
@@ -142,9 +79,9 @@ const hasPendingSignal = (pid: number): boolean => !/^ShdPnd:\s+0+$/m.test(readF
 
 test('a second Ctrl+C exits at once, and the watchdog heals', async () => {
   usePrivateStateDir();
-  const running = startTestDrill('patroni-leader-pause');
+  const running = startTestDrill('redis-master-pause');
   await running.waitForOutput(/^recovering:/m);
-  const { isPaused } = await paused();
+  const { isPaused } = await findPausedContainer();
   running.signal('SIGINT');
   // The kernel merges a signal with one of its kind that is still pending.
   await eventually(() => !hasPendingSignal(running.pid) || null, 10_000);
