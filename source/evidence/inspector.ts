@@ -30,6 +30,7 @@ export function createInspector(options: Parameters<CreateInspector>[0], env: No
   let inspections: Inspections = new Map();
   let inventories: ReadonlyMap<string, Inventory> = new Map();
   let evidence: Evidence | null = null;
+  let previousReasons: readonly Reason[] = [];
   let polled: StackState | null = null;
   let polledKey = '';
   let running: Promise<void> | null = null;
@@ -49,7 +50,10 @@ export function createInspector(options: Parameters<CreateInspector>[0], env: No
     const overdue = deadlines.findOverdue(state, inspections, inspected.recurringLogLines);
     const found = overdue.length === 0 ? inspected : { ...inspected, overdue };
     // A probe that failed while the stack was changing may only have seen that change, which polling reports.
-    const isKnown = ({ code, member }: Reason) => evidence?.reasons.some((r) => r.code === code && r.member === member);
+    // It counts when it fails twice in a row, or else a flapping member would hide the problems of all others.
+    const known = [...(evidence?.reasons ?? []), ...previousReasons];
+    const isKnown = ({ code, member }: Reason) => known.some((r) => r.code === code && r.member === member);
+    previousReasons = found.reasons;
     if (key !== polledKey && attemptsLeft > 1 && !isStopped) return run(attemptsLeft - 1);
     if (key === polledKey || !isContinuous || found.reasons.every(isKnown)) evidence = found;
   }
