@@ -10,7 +10,7 @@ export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 2);
 export const tags = [
   { name: 'smoke', description: 'An end-to-end file that `npm test` runs, with no other file in parallel.' },
   { name: 'serial', description: 'Runs with no other file in parallel, because load would change its result.' },
-  { name: 'heavy', description: 'Runs a dozen servers or more of its own, so only one such file runs at a time.' },
+  { name: 'heavy', description: 'Runs a dozen servers or more of its own, so other heavy and end-to-end files wait.' },
   { name: 'slow', description: 'Takes longer than most files of its group, so it starts first.' },
 ];
 
@@ -28,8 +28,9 @@ export const filesTagged = (pattern: string, tag: string): string[] =>
  */
 export function slotRequestFor(file: string): SlotRequest {
   const isHeavy = hasTag(file, 'heavy');
-  const group = isHeavy ? 0 : file.endsWith('.e2e.test.ts') ? 2 : 1;
-  return { isHeavy, rank: 2 * group + (hasTag(file, 'slow') ? 0 : 1) };
+  const isEndToEnd = file.endsWith('.e2e.test.ts');
+  const group = isHeavy ? 0 : isEndToEnd ? 2 : 1;
+  return { isHeavy, hasStack: isHeavy || isEndToEnd, rank: 2 * group + (hasTag(file, 'slow') ? 0 : 1) };
 }
 
 /** Starts the worker processes of all projects in the order in which their files get a slot. */
