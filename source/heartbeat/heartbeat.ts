@@ -48,7 +48,8 @@ const isReachableMember = (system: string, memberAccess: MemberAccess): boolean 
 
 const epochOf = (at: number): number => Math.round(Date.now() - performance.now() + at);
 
-async function isAbandoned(name: string, value: number): Promise<boolean> {
+/** Whether a heartbeat entry may be removed. `name` is host/pid/start time, and `value` the time of its last write. */
+export async function isAbandoned(name: string, value: number): Promise<boolean> {
   const [host, pid, startedAt = ''] = name.split('/');
   if (host !== hostname()) return Date.now() - value > remoteExpiryMs;
   return !(await isProcessAlive({ pid: Number(pid), startedAt }));

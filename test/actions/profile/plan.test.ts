@@ -192,6 +192,12 @@ test('memory needs come from measurements or else limits, and removed services f
   expect(down).toMatchObject({ needsBytes: 0, freesBytes: backend, measured: true });
 });
 
+test('scaling down gives no memory warning, even when no memory is available', () => {
+  const effectsWith = (availableBytes: number) =>
+    planProfileChange(factsOf(full(), { availableBytes }), 'minimal').effects;
+  expect(effectsWith(0)).toEqual(effectsWith(4_096 * MiB));
+});
+
 const busy = { blockers: [createProfileBlocker('precondition.busy', 'run paws-top heal')] };
 test.each([
   ['a fault in the journal', full(), busy, 'busy', /paws-top heal/],
