@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag serial
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -82,9 +82,17 @@ test('logins from the project file are probed, and one with an unknown address i
   const { entryPoints, unchecked } = (await statusWith('right')).evidence;
   expect(entryPoints[0]).toMatchObject({ member: leader, login: 'billing@postgres', result: 'ok', detail: null });
   expect(unchecked).toEqual([expect.stringMatching(/reports@paws.*elsewhere:6432/)]);
-  expect((await statusWith('wrong')).verdict.reasons).toEqual([
-    matchingCode('patroni.entry-point-failed', 'billing', 'password authentication failed'),
-  ]);
+  const rejected = [matchingCode('patroni.entry-point-failed', 'billing', 'password authentication failed')];
+  expect((await statusWith('wrong')).verdict.reasons).toEqual(rejected);
+
+  // Without this function the catalog query fails, as it does when it times out on a busy server.
+  await changeOnLeader(
+    'alter function json_to_recordset rename to hidden_function',
+    'alter function hidden_function rename to json_to_recordset',
+  );
+  const { verdict, evidence } = await statusWith('wrong');
+  expect(evidence.unchecked).toContainEqual(expect.stringContaining(leader));
+  expect(verdict.reasons).toEqual(rejected);
 });
 
 test.each([

@@ -120,13 +120,17 @@ async function inspectLeader(
   });
   const applications = applicationLoginsTo(postgresPortsOf(context, names), context);
   const configured = distinctLogins(applications);
+  const withPassword = configured.filter((login) => login.password !== null);
   const standbys = standbyNames?.(context.snapshot) ?? [];
   const readFacts = () =>
     withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured, standbys));
-  const facts = context.hasKnownProblem(system, member)
-    ? null
-    : await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
-  if (facts === null) return { entryPoints: [entryPoint(own, () => connectAs(own))] };
+  const withoutCatalogs = (logins: readonly Login[]): SystemFindings => ({
+    entryPoints: logins.slice(0, maxLogins).map((login) => entryPoint(login, () => connectAs(login))),
+  });
+  if (context.hasKnownProblem(system, member)) return withoutCatalogs([own]);
+  const facts = await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
+  // Our own login shows whether the read failed because the server rejects every new client.
+  if (facts === null) return withoutCatalogs(distinctLogins([...withPassword, own]));
 
   const isSameLogin = (a: Omit<RemoteClient, 'address'>) => (b: Omit<RemoteClient, 'address'>) =>
     a.role === b.role && a.database === b.database;
@@ -150,7 +154,6 @@ async function inspectLeader(
     const known = catalogLogins.find((other) => formatLogin(other) === formatLogin(login));
     return known && outcomeFromCatalogs(known);
   };
-  const withPassword = configured.filter((login) => login.password !== null);
   const others = catalogLogins.filter((login) => !withPassword.map(formatLogin).includes(formatLogin(login)));
   const entryPoints = [
     ...withPassword.map((login) =>
