@@ -28,6 +28,7 @@ declare module 'vitest' {
 }
 
 const keepStacks = process.env.PAWS_TEST_KEEP_STACKS === '1';
+const log = (text: string): void => void process.stdout.write(`setup: ${text}\n`);
 
 /** Vitest loads this module anew for each project, but the preparation is shared. */
 const shared = globalThis as { pawsTestRun?: Run };
@@ -50,13 +51,15 @@ async function startRun(): Promise<Run> {
 
 async function prepare(): Promise<readonly AddressBlock[]> {
   const { env } = process;
-  const log = (text: string): void => void process.stdout.write(`setup: ${text}\n`);
   await execa(process.execPath, [new URL('../../.esbuild.mjs', import.meta.url).pathname], { stdio: 'inherit' });
   const { engine, cli } = await ensureEngine({ env, host: null, install: true, log, connect: connectPlatform });
   try {
     const stacks: AddressBlock[] = [];
-    while (stacks.length < workers) stacks.push(await reserveAddresses({ reuseStack: true }));
-    await removeStacksUnlessKept(stacks); // an interrupted run leaves them in any state
+    while (stacks.length < workers) {
+      const stack = await reserveAddresses({ reuseStack: true });
+      // An interrupted run leaves its stacks in any state.
+      if (keepStacks || (await removeStack(stack))) stacks.push(stack);
+    }
     const [first] = stacks as [AddressBlock];
     const project = await loadComposeProject({ project: first.project, composeFile: null, env });
     const images = await checkImageFreshness({ project, services: project.file.services, cli });
@@ -76,7 +79,8 @@ async function removeStacksUnlessKept(stacks: readonly AddressBlock[]): Promise<
   if (!keepStacks) await Promise.all(stacks.map(removeStack));
 }
 
-async function removeStack(stack: AddressBlock): Promise<void> {
+/** Returns false if Docker keeps the stack's network, in which case the next run uses other addresses. */
+async function removeStack(stack: AddressBlock): Promise<boolean> {
   const docker = new Docker();
   const filters = { label: [`com.docker.compose.project=${stack.project}`] };
   const [containers, networks, { Volumes }] = await Promise.all([
@@ -86,8 +90,16 @@ async function removeStack(stack: AddressBlock): Promise<void> {
   ]);
   // The data is discarded, so the seconds that a clean shutdown takes would be wasted.
   await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true })));
-  if (networks.length + Volumes.length > 0) await runOnStack(stack, 'down', '--volumes');
+  try {
+    if (networks.length + Volumes.length > 0) await runOnStack(stack, 'down', '--volumes');
+  } catch (error) {
+    // Docker can miscount a network's endpoints, and then refuses to remove it until it restarts (moby/moby#42119).
+    if (!String(error).includes('has active endpoints')) throw error;
+    log(`Docker cannot remove the network ${stack.project}: it has active endpoints. If it is empty, restart Docker.`);
+    return false;
+  }
   await rm(stateHome(stack), { recursive: true, force: true });
+  return true;
 }
 
 async function runOnStack(stack: AddressBlock, ...args: readonly string[]): Promise<void> {
