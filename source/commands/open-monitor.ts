@@ -87,7 +87,8 @@ export function openMonitor({
     inspector: {
       async load() {
         const { createInspector } = await import('../evidence/inspector.ts');
-        return (options) => createInspector(options, env, flags.clientProbes);
+        const { createFailoverTracker } = await import('../drills/report/failovers.ts');
+        return (options) => createInspector(options, createFailoverTracker({ ...options, env }), flags.clientProbes);
       },
       isContinuous,
     },

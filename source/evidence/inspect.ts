@@ -4,7 +4,7 @@ import { sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { ProbedMember } from '../model/by-system.ts';
 import type { ErrorRow } from '../model/errors.ts';
-import type { Evidence } from '../model/evidence.ts';
+import type { Evidence, FailoverRow } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
@@ -22,24 +22,23 @@ import { judgeAttempts } from '../systems/kit/prerequisites/backlogs.ts';
 import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { findRepeatedAttempts } from './attempts.ts';
-import { type DiskSpace, findOnlyVolume, hasRoom, readLocalDiskSpace, runDf, toDiskGauge } from './disk.ts';
-import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './entry-points.ts';
-import { explainFindings } from './explain/explanations.ts';
-import { createFailoverTracker, type FailoverTrackerOptions } from './failovers.ts';
-import { createTrendTracker } from './limits.ts';
-import { isOneClientsPassword, isUnusedLogin } from './links/findings.ts';
-import { LinkInspection } from './links/links.ts';
-import { createPrerequisiteCheck } from './prerequisites/prerequisites.ts';
+import { explainFindings } from './advise/explanations.ts';
+import { findRepeatedAttempts } from './judge/attempts.ts';
+import { createTrendTracker } from './judge/limits.ts';
+import { isOneClientsPassword, isUnusedLogin } from './judge/links.ts';
 import {
   findRecurrences,
   type MemberRecurrence,
   type Recurrence,
   readRecentLines,
   recurringLineReasons,
-} from './recurring-lines.ts';
-import { findMembersServingOthers } from './serving-others.ts';
-import { createProxyCheck } from './unknown-proxies.ts';
+} from './judge/recurring-lines.ts';
+import { LinkInspection } from './links/links.ts';
+import { type DiskSpace, findOnlyVolume, hasRoom, readLocalDiskSpace, runDf, toDiskGauge } from './observe/disk.ts';
+import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './observe/entry-points.ts';
+import { findMembersServingOthers } from './observe/serving-others.ts';
+import { createProxyCheck } from './observe/unknown-proxies.ts';
+import { createPrerequisiteCheck } from './prerequisites/prerequisites.ts';
 
 /**
  * An inspection finds what polling cannot: it connects as a client, and reads disks, logs and what a failover needs.
@@ -51,6 +50,11 @@ export type InspectionInput = StackState &
     readonly errors?: Promise<readonly ErrorRow[]>;
   };
 export type Inspections = ReadonlyMap<SystemName, SystemInspection>;
+export type InspectionOptions = {
+  readonly now: () => number;
+  /** Tells whether a drill has verified each cluster's failover. That is shown, but never changes the verdict. */
+  readonly readFailovers: (context: Context) => Promise<readonly FailoverRow[]>;
+};
 
 const engineTimeoutMs = 2_000;
 const probesOffText = 'client probes are off, so it is not checked whether new clients can log in and write';
@@ -66,14 +70,14 @@ export async function loadInspections({ snapshot }: StackState): Promise<Inspect
 }
 
 /** Returns a function that inspects a stack. It remembers earlier results, for trends and to skip expensive reads. */
-export function createStackInspection(options: FailoverTrackerOptions): StackInspection['inspect'] {
+export function createStackInspection(options: InspectionOptions): StackInspection['inspect'] {
   const inspection = new StackInspection(options);
   return (input, inspections) => inspection.inspect(input, inspections);
 }
 
 class StackInspection {
   readonly #now: () => number;
-  readonly #readFailovers: ReturnType<typeof createFailoverTracker>;
+  readonly #readFailovers: InspectionOptions['readFailovers'];
   readonly #links = new LinkInspection();
   readonly #checkProxies = createProxyCheck();
   readonly #addTrends = createTrendTracker();
@@ -89,10 +93,9 @@ class StackInspection {
     Readonly<{ until: number; state: string; unchecked: readonly string[] }>
   >();
 
-  constructor(options: FailoverTrackerOptions) {
-    const { now } = options;
+  constructor({ now, readFailovers }: InspectionOptions) {
     this.#now = now;
-    this.#readFailovers = createFailoverTracker(options);
+    this.#readFailovers = readFailovers;
     this.#checkPrerequisites = createPrerequisiteCheck(now);
     this.#cachedDisks = createCache(expensiveCheckIntervalMs, now);
     this.#cachedLogs = createCache(expensiveCheckIntervalMs, now);

@@ -14,9 +14,15 @@ import { systemNames } from '../systems/by-system.ts';
 import { describeLosses, type Inventory } from '../systems/kit/inspection.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { createDeadlineTracker } from './deadlines.ts';
-import { createErrorWatch } from './errors/watch.ts';
-import { createStackInspection, type Inspections, listClusterLeaders, loadInspections } from './inspect.ts';
+import {
+  createStackInspection,
+  type InspectionOptions,
+  type Inspections,
+  listClusterLeaders,
+  loadInspections,
+} from './inspect.ts';
+import { createDeadlineTracker } from './judge/deadlines.ts';
+import { createErrorWatch } from './watch.ts';
 
 /** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */
 const intervalMs = { healthy: 30_000, unhealthy: 5_000, changed: 2_000 };
@@ -26,11 +32,11 @@ const maxOneShotAttempts = 3;
 /** Inspects a monitor's stack on request and, if the monitor is continuous, on a schedule. */
 export function createInspector(
   options: Parameters<CreateInspector>[0],
-  env: NodeJS.ProcessEnv,
+  readFailovers: InspectionOptions['readFailovers'],
   allowsClientProbes = true,
 ): Inspector {
   const { isContinuous, getState, onEvidence, emit, now } = options;
-  const inspectStack = createStackInspection({ env, isContinuous, emit, now });
+  const inspectStack = createStackInspection({ now, readFailovers });
   const deadlines = createDeadlineTracker();
   const compareInventories = createInventoryTracker();
   const nextInspection = createDeferredCall(() => void inspect());

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createDeadlineTracker } from '../../source/evidence/deadlines.ts';
+import { createDeadlineTracker } from '../../source/evidence/judge/deadlines.ts';
 import type { RecurringLogLine } from '../../source/model/evidence.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { explainFindings } from '../../source/evidence/explain/explanations.ts';
+import { explainFindings } from '../../source/evidence/advise/explanations.ts';
 import { loadInspections } from '../../source/evidence/inspect.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';

@@ -23,8 +23,7 @@ async function inspectRepeatedly(times: number, errors: string[]) {
       return {};
     },
   };
-  const env = { XDG_STATE_HOME: '/nonexistent' };
-  const inspect = createStackInspection({ env, isContinuous: false, emit: () => {}, now: () => now });
+  const inspect = createStackInspection({ readFailovers: async () => [], now: () => now });
   const input = { ...state, platform: {} as Platform, access: [], containers: [], logins: [] };
   let evidence = await inspect(input, new Map([['patroni', inspection]]));
   while (checked.length < times) {

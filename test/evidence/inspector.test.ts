@@ -18,7 +18,7 @@ async function inspectChangingStack(membersWithObstacle: readonly string[]) {
       emit: () => {},
       now: () => h.now,
     },
-    { XDG_STATE_HOME: '/nonexistent' },
+    async () => [],
   );
   const inspection = vi.spyOn(systems.patroni, 'inspection');
   onTestFinished(() => {

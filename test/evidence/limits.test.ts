@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { toDiskGauge } from '../../source/evidence/disk.ts';
-import { createTrendTracker } from '../../source/evidence/limits.ts';
+import { createTrendTracker } from '../../source/evidence/judge/limits.ts';
+import { toDiskGauge } from '../../source/evidence/observe/disk.ts';
 import { describeLosses } from '../../source/systems/kit/inspection.ts';
 
 const MiB = 2 ** 20;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findRecurrences, recurringLineReasons } from '../../source/evidence/recurring-lines.ts';
+import { findRecurrences, recurringLineReasons } from '../../source/evidence/judge/recurring-lines.ts';
 import { etcdInspection } from '../../source/systems/etcd/inspection.ts';
 import type { SystemInspection } from '../../source/systems/kit/inspection.ts';
 import { patroniInspection } from '../../source/systems/patroni/inspection/inspection.ts';

@@ -1,5 +1,5 @@
 import { formatAge, formatDuration, missingValue } from '../../base/format.ts';
-import { describeFailoverTest } from '../../evidence/failover-text.ts';
+import { describeFailoverTest } from '../../drills/report/failover-text.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { LimitRow } from '../../model/evidence.ts';
 import { formatAmount } from '../../model/limits.ts';

@@ -1,7 +1,7 @@
 /** The short form of `status`, for a terminal: one line for what is healthy, and details only for what is not. */
 
 import { clip, plural, sanitizeLine } from '../../base/format.ts';
-import { describeFailoverTest } from '../../evidence/failover-text.ts';
+import { describeFailoverTest } from '../../drills/report/failover-text.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow, FailoverRow, LimitRow } from '../../model/evidence.ts';
 import { problemsOf } from '../../model/finding.ts';

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Level } from '../../base/levels.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
-import { mayBeExplainedByLog } from '../../evidence/explain/explanations.ts';
+import { mayBeExplainedByLog } from '../../evidence/advise/explanations.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
 import { toJsonFinding } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';

@@ -1,6 +1,6 @@
 import { formatDuration, missingValue } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
-import { describeFailoverTest } from '../../evidence/failover-text.ts';
+import { describeFailoverTest } from '../../drills/report/failover-text.ts';
 import type { EntryPointRow, Evidence, LimitRow } from '../../model/evidence.ts';
 import { formatAmount } from '../../model/limits.ts';
 import type { DetailBlock, DetailEntry } from './values.ts';

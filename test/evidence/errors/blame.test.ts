@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { readClientSettings } from '../../../source/config/clients/variables.ts';
-import { hasJustCrashedWith } from '../../../source/evidence/errors/collector.ts';
-import type { ErrorGroup } from '../../../source/evidence/errors/error-list.ts';
-import { addErrors } from '../../../source/evidence/errors/findings.ts';
+import type { ErrorGroup } from '../../../source/evidence/classify/error-list.ts';
+import { addErrors } from '../../../source/evidence/judge/clients.ts';
+import { isOneClientsPassword } from '../../../source/evidence/judge/links.ts';
 import { judgeApplication } from '../../../source/evidence/links/applications.ts';
-import { isOneClientsPassword } from '../../../source/evidence/links/findings.ts';
 import type { LinkStack, Server } from '../../../source/evidence/links/stack.ts';
+import { hasJustCrashedWith } from '../../../source/evidence/observe/collector.ts';
 import type { ErrorRow } from '../../../source/model/errors.ts';
 import type { EntryPointRow, Evidence } from '../../../source/model/evidence.ts';
 import type { Link } from '../../../source/model/link.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createLogRedactor } from '../../../source/base/redact/log-redactor.ts';
-import { createErrorList, isRecurring, toErrorRows } from '../../../source/evidence/errors/error-list.ts';
-import { findClientErrors, findServerErrors } from '../../../source/evidence/errors/occurrences.ts';
+import { createErrorList, isRecurring, toErrorRows } from '../../../source/evidence/classify/error-list.ts';
+import { findClientErrors, findServerErrors } from '../../../source/evidence/classify/occurrences.ts';
 import { findLastError } from '../../../source/logs/last-error.ts';
 
 const env = { DATABASE_URL: 'postgres://shop:s3cret-word@dbx:5439/shop', API_URL: 'http://api:8080' };

@@ -1,8 +1,8 @@
 // The messages are those in the programs of PostgreSQL 15, PgBouncer 1.18 and Redis 7.0.
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { LogSource } from '../../../source/evidence/errors/log-source.ts';
-import { findClientErrors, findServerErrors } from '../../../source/evidence/errors/occurrences.ts';
+import { findClientErrors, findServerErrors } from '../../../source/evidence/classify/occurrences.ts';
+import { LogSource } from '../../../source/evidence/observe/log-source.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { classifyError, classifyErrorCounter } from '../../../source/systems/kit/client-errors/classify.ts';
 import { rememberOwnStatement } from '../../../source/systems/kit/own-statements.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fitsIdleTimeout } from '../../../source/evidence/links/idle-timeouts.ts';
+import { fitsIdleTimeout } from '../../../source/evidence/judge/idle-timeouts.ts';
 import { findNamesakeNetwork } from '../../../source/evidence/links/namesakes.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findRepeatedAttempts } from '../../../source/evidence/attempts.ts';
+import { findRepeatedAttempts } from '../../../source/evidence/judge/attempts.ts';
 import { judgeAttempts, judgeBacklog } from '../../../source/systems/kit/prerequisites/backlogs.ts';
 import { patroniInspection } from '../../../source/systems/patroni/inspection/inspection.ts';
 import { redisInspection } from '../../../source/systems/redis/inspection/inspection.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { probeEntryPoint } from '../../../source/evidence/entry-points.ts';
+import { probeEntryPoint } from '../../../source/evidence/observe/entry-points.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Report } from '../../../source/model/report.ts';
 import type { InspectionContext } from '../../../source/systems/kit/inspection.ts';

@@ -2,18 +2,22 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { EventInput } from '../../source/base/events.ts';
-import { describeLostSettings, hashConfiguration, readConfiguration } from '../../source/drills/plan/configuration.ts';
-import { saveDrillReport } from '../../source/drills/report/history.ts';
-import { describeFailoverTest } from '../../source/evidence/failover-text.ts';
-import { createFailoverTracker } from '../../source/evidence/failovers.ts';
-import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
-import { createReadFailureCollector } from '../../source/systems/kit/read-failures.ts';
-import { patroniLeaderKill } from '../helpers/drill-reports.ts';
-import * as h from '../helpers/snapshots.ts';
-import { startRedis } from '../systems/fake-redis.ts';
-import { accessTo } from '../systems/fake-server.ts';
+import type { EventInput } from '../../../source/base/events.ts';
+import {
+  describeLostSettings,
+  hashConfiguration,
+  readConfiguration,
+} from '../../../source/drills/plan/configuration.ts';
+import { describeFailoverTest } from '../../../source/drills/report/failover-text.ts';
+import { createFailoverTracker } from '../../../source/drills/report/failovers.ts';
+import { saveDrillReport } from '../../../source/drills/report/history.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { createReadFailureCollector } from '../../../source/systems/kit/read-failures.ts';
+import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
+import * as h from '../../helpers/snapshots.ts';
+import { startRedis } from '../../systems/fake-redis.ts';
+import { accessTo } from '../../systems/fake-server.ts';
 
 // Most tests use etcd, whose configuration is its members and images, so no server is queried.
 

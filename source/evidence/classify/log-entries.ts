@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../base/format.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import { summarizeLogLine, type TimedLine } from '../recurring-lines.ts';
+import { summarizeLogLine, type TimedLine } from '../judge/recurring-lines.ts';
 
 /** One message of a log, which may have taken many lines. */
 export type LogEntry = {

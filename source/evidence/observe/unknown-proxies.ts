@@ -1,21 +1,21 @@
 /** Probes the containers that applications use as their database, but that are no members: Pgpool-II, PgCat, Envoy. */
-import { fallbackOnStackError } from '../base/errors.ts';
-import { clip, sanitizeLine } from '../base/format.ts';
-import { createLogRedactor } from '../base/redact/log-redactor.ts';
-import { displayName } from '../base/replicas.ts';
-import type { SystemName } from '../base/topology.ts';
-import { type ClientSettings, defaultPorts } from '../config/clients/settings.ts';
-import { readClientSettings } from '../config/clients/variables.ts';
-import type { ErrorRow } from '../model/errors.ts';
-import type { EntryPointRow } from '../model/evidence.ts';
-import type { Finding } from '../model/finding.ts';
-import { createReason } from '../model/member-reasons.ts';
-import type { ContainerDetails } from '../platform/container.ts';
-import { isRecentlyStarted } from '../systems/find/start-cache.ts';
-import { classifyError, isRoutineError } from '../systems/kit/client-errors/classify.ts';
-import { expensiveCheckIntervalMs, notProbed } from '../systems/kit/inspection.ts';
+import { fallbackOnStackError } from '../../base/errors.ts';
+import { clip, sanitizeLine } from '../../base/format.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import { displayName } from '../../base/replicas.ts';
+import type { SystemName } from '../../base/topology.ts';
+import { type ClientSettings, defaultPorts } from '../../config/clients/settings.ts';
+import { readClientSettings } from '../../config/clients/variables.ts';
+import type { ErrorRow } from '../../model/errors.ts';
+import type { EntryPointRow } from '../../model/evidence.ts';
+import type { Finding } from '../../model/finding.ts';
+import { createReason } from '../../model/member-reasons.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { isRecentlyStarted } from '../../systems/find/start-cache.ts';
+import { classifyError, isRoutineError } from '../../systems/kit/client-errors/classify.ts';
+import { expensiveCheckIntervalMs, notProbed } from '../../systems/kit/inspection.ts';
+import { describeStack, type LinkContext } from '../links/stack.ts';
 import { probeEntryPoint } from './entry-points.ts';
-import { describeStack, type LinkContext } from './links/stack.ts';
 
 type ProxyUse = {
   readonly client: ContainerDetails;

@@ -1,7 +1,7 @@
-import { fallbackOnStackError } from '../base/errors.ts';
-import type { ProbedMember } from '../model/by-system.ts';
-import type { Link } from '../model/link.ts';
-import { describeStack, type LinkContext } from './links/stack.ts';
+import { fallbackOnStackError } from '../../base/errors.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import type { Link } from '../../model/link.ts';
+import { describeStack, type LinkContext } from '../links/stack.ts';
 
 /**
  * Lists the members that refuse paws-top, but listen on their port and have connected clients. Such a server is bound

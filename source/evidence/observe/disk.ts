@@ -1,11 +1,11 @@
 import { statfs } from 'node:fs/promises';
-import { StackError } from '../base/errors.ts';
-import { judgeLimit, nearLimitRatio } from '../model/limits.ts';
-import type { ContainerDetails } from '../platform/container.ts';
-import type { Platform } from '../platform/platform.ts';
-import { requireCapability } from '../platform/platform.ts';
-import { systemErrorCodeOf } from '../systems/kit/failures.ts';
-import type { Gauge } from '../systems/kit/inspection.ts';
+import { StackError } from '../../base/errors.ts';
+import { judgeLimit, nearLimitRatio } from '../../model/limits.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { requireCapability } from '../../platform/platform.ts';
+import { systemErrorCodeOf } from '../../systems/kit/failures.ts';
+import type { Gauge } from '../../systems/kit/inspection.ts';
 
 export type DiskSpace = { readonly usedBytes: number; readonly availableBytes: number };
 

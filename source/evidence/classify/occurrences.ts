@@ -7,7 +7,7 @@ import { joinHostPort } from '../../systems/find/ports.ts';
 import { classifyError, guessProtocol } from '../../systems/kit/client-errors/classify.ts';
 import { allAddressesRefused, findAddress } from '../../systems/kit/client-errors/network.ts';
 import { isOwnStatement } from '../../systems/kit/own-statements.ts';
-import type { TimedLine } from '../recurring-lines.ts';
+import type { TimedLine } from '../judge/recurring-lines.ts';
 
 /** One error at one time. Its texts are not redacted. */
 export type Occurrence = Pick<ErrorRow, 'kind' | 'protocol' | 'address' | 'text' | 'statement'> & {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { createFrameReader } from '../../logs/frames.ts';
 import { type Platform, requireCapability } from '../../platform/platform.ts';
-import type { TimedLine } from '../recurring-lines.ts';
+import type { TimedLine } from '../judge/recurring-lines.ts';
 
 /** What one request may deliver in one period. A follower that exceeds it is replaced by one sample each period. */
 const budget = { lines: 500, bytes: 2 * 2 ** 20, periodMs: 2_000 };

@@ -14,9 +14,9 @@ import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
 import type { InspectionContext } from '../../systems/kit/inspection.ts';
 import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/kit/restart-causes.ts';
-import { readRecentLines } from '../recurring-lines.ts';
-import { chooseQuote, type Quote, type QuoteScope } from './choose-quote.ts';
-import { assembleEntries, type LogEntry } from './log-entries.ts';
+import { chooseQuote, type Quote, type QuoteScope } from '../classify/choose-quote.ts';
+import { assembleEntries, type LogEntry } from '../classify/log-entries.ts';
+import { readRecentLines } from '../judge/recurring-lines.ts';
 
 type Context = Pick<InspectionContext, 'snapshot' | 'report' | 'platform' | 'containers' | 'inspections' | 'unchecked'>;
 

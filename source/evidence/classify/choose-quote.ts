@@ -1,7 +1,7 @@
 /** Ranks the messages of a log by how well they explain a failure. Nothing here knows a particular fault. */
 import type { LogLevel } from '../../logs/types.ts';
 import type { LogRules } from '../../systems/kit/inspection.ts';
-import { toLineTemplate } from '../recurring-lines.ts';
+import { toLineTemplate } from '../judge/recurring-lines.ts';
 import type { LogEntry } from './log-entries.ts';
 
 /** The part of a log that can explain a state. Times are by the engine's clock. */

@@ -1,11 +1,11 @@
 /** Notices when a step of a failover or recovery takes longer than the configuration allows. */
 
-import { formatDuration } from '../base/format.ts';
-import type { SystemName } from '../base/topology.ts';
-import type { RecurringLogLine } from '../model/evidence.ts';
-import type { Finding } from '../model/finding.ts';
-import type { StackState } from '../model/view.ts';
-import type { SystemInspection } from '../systems/kit/inspection.ts';
+import { formatDuration } from '../../base/format.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { RecurringLogLine } from '../../model/evidence.ts';
+import type { Finding } from '../../model/finding.ts';
+import type { StackState } from '../../model/view.ts';
+import type { SystemInspection } from '../../systems/kit/inspection.ts';
 
 const keyOf = ({ code, member, cluster }: Finding): string => JSON.stringify([code, member, cluster]);
 

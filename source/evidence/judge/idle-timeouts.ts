@@ -6,7 +6,7 @@ import type { Link } from '../../model/link.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import { parseAddressPort } from '../../systems/find/ports.ts';
 import type { ProxyRoute } from '../../systems/kit/connection-strings.ts';
-import type { LinkStack } from './stack.ts';
+import type { LinkStack } from '../links/stack.ts';
 
 /** A failover closes connections in one burst, whereas a timeout goes on closing them. */
 export function fitsIdleTimeout(

@@ -5,10 +5,10 @@ import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { TimedLine } from '../recurring-lines.ts';
-import { errorWindowMs } from './error-list.ts';
+import { errorWindowMs } from '../classify/error-list.ts';
+import { findClientErrors, findServerErrors, type Occurrence } from '../classify/occurrences.ts';
+import type { TimedLine } from '../judge/recurring-lines.ts';
 import { LogTail } from './log-tail.ts';
-import { findClientErrors, findServerErrors, type Occurrence } from './occurrences.ts';
 
 type Options = {
   readonly platform: Platform;

@@ -4,7 +4,7 @@ import type { Finding } from '../../model/finding.ts';
 import type { Link } from '../../model/link.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import { classifyError } from '../../systems/kit/client-errors/classify.ts';
-import type { JudgedLink } from './applications.ts';
+import type { JudgedLink } from '../links/applications.ts';
 
 const recreateText = 'Apply a change to the Compose file with: docker compose up -d';
 

@@ -10,9 +10,9 @@ import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { classifyErrorCounter, isRoutineError, isSetupError } from '../../systems/kit/client-errors/classify.ts';
 import { listLoggingServers, listServers } from '../../systems/kit/client-errors/servers.ts';
 import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
-import { createErrorList, type ErrorGroup, errorWindowMs, isRecurring, toErrorRows } from './error-list.ts';
+import { createErrorList, type ErrorGroup, errorWindowMs, isRecurring, toErrorRows } from '../classify/error-list.ts';
+import type { Occurrence } from '../classify/occurrences.ts';
 import { LogSource } from './log-source.ts';
-import type { Occurrence } from './occurrences.ts';
 
 const maxSources = 24;
 /** An error explains an exit if it was logged at most this long before. */

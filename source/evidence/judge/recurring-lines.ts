@@ -1,21 +1,21 @@
 /** Finds the warnings and errors that a member keeps logging, and turns them into findings. */
-import { clip, formatDuration, sanitizeLine } from '../base/format.ts';
-import { toPlainPostgresLine } from '../base/log-formats/postgres-json.ts';
-import { findMemberByAddress } from '../base/members.ts';
-import { createLogRedactor } from '../base/redact/log-redactor.ts';
-import type { SystemName } from '../base/topology.ts';
-import { parseLogLevel } from '../logs/levels.ts';
-import { parseLogLine } from '../logs/parse-line.ts';
-import type { ProbedMember } from '../model/by-system.ts';
-import type { RecurringLogLine } from '../model/evidence.ts';
-import type { Finding } from '../model/finding.ts';
-import { createObstacle, createReason } from '../model/member-reasons.ts';
-import type { Snapshot } from '../model/snapshot.ts';
-import type { ContainerDetails } from '../platform/container.ts';
-import type { Platform } from '../platform/platform.ts';
-import { readLogText } from '../systems/kit/facts-logs.ts';
-import type { LogRules } from '../systems/kit/inspection.ts';
-import { findCrashCause } from '../systems/kit/restart-causes.ts';
+import { clip, formatDuration, sanitizeLine } from '../../base/format.ts';
+import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
+import { findMemberByAddress } from '../../base/members.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import type { SystemName } from '../../base/topology.ts';
+import { parseLogLevel } from '../../logs/levels.ts';
+import { parseLogLine } from '../../logs/parse-line.ts';
+import type { ProbedMember } from '../../model/by-system.ts';
+import type { RecurringLogLine } from '../../model/evidence.ts';
+import type { Finding } from '../../model/finding.ts';
+import { createObstacle, createReason } from '../../model/member-reasons.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { readLogText } from '../../systems/kit/facts-logs.ts';
+import type { LogRules } from '../../systems/kit/inspection.ts';
+import { findCrashCause } from '../../systems/kit/restart-causes.ts';
 
 export type TimedLine = { readonly at: number; readonly text: string };
 export type Recurrence = Omit<RecurringLogLine, 'system' | 'member'> & {

@@ -1,13 +1,13 @@
 /** Keeps the errors in the evidence up to date between inspections, which are too rare for that. */
-import type { Evidence } from '../../model/evidence.ts';
-import type { StackState } from '../../model/view.ts';
-import { createDeferredCall } from '../../monitor/deferred-call.ts';
-import type { CreateInspector } from '../../monitor/types.ts';
-import { systemNames } from '../../systems/by-system.ts';
-import { isRoutineError } from '../../systems/kit/client-errors/classify.ts';
-import { listClusterLeaders } from '../inspect.ts';
-import { ErrorCollector } from './collector.ts';
-import { addErrors } from './findings.ts';
+import type { Evidence } from '../model/evidence.ts';
+import type { StackState } from '../model/view.ts';
+import { createDeferredCall } from '../monitor/deferred-call.ts';
+import type { CreateInspector } from '../monitor/types.ts';
+import { systemNames } from '../systems/by-system.ts';
+import { isRoutineError } from '../systems/kit/client-errors/classify.ts';
+import { listClusterLeaders } from './inspect.ts';
+import { addErrors } from './judge/clients.ts';
+import { ErrorCollector } from './observe/collector.ts';
 
 const refreshMs = 1_000;
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { StackError, toProblem } from '../base/errors.ts';
-import { sanitizeLine } from '../base/format.ts';
-import { findMemberByAddress } from '../base/members.ts';
-import type { SystemName } from '../base/topology.ts';
-import type { EntryPointRow } from '../model/evidence.ts';
-import type { Finding } from '../model/finding.ts';
-import { createReason } from '../model/member-reasons.ts';
-import { clustersIn } from '../stack/clusters.ts';
+import { StackError, toProblem } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { findMemberByAddress } from '../../base/members.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { EntryPointRow } from '../../model/evidence.ts';
+import type { Finding } from '../../model/finding.ts';
+import { createReason } from '../../model/member-reasons.ts';
+import { clustersIn } from '../../stack/clusters.ts';
 import {
   type EntryPoint,
   type InspectionContext,
@@ -14,9 +14,9 @@ import {
   notProbed,
   type ProbeOutcome,
   probeFailed,
-} from '../systems/kit/inspection.ts';
-import type { System } from '../systems/system.ts';
-import { systems } from '../systems/systems.ts';
+} from '../../systems/kit/inspection.ts';
+import type { System } from '../../systems/system.ts';
+import { systems } from '../../systems/systems.ts';
 
 /** A failed probe is repeated after this delay, because one connection can be caught by a restart or a burst. */
 const retryDelayMs = 300;

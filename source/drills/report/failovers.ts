@@ -1,20 +1,20 @@
 /** Tells whether a drill has verified each cluster's failover, and which settings a failover has lost. */
 
-import type { EventInput } from '../base/events.ts';
-import { formatList, sanitizeLine } from '../base/format.ts';
-import type { SystemName } from '../base/topology.ts';
-import { isUnplannedFault } from '../drills/inject/request-faults.ts';
-import { type Configuration, describeLostSettings, readConfiguration } from '../drills/plan/configuration.ts';
-import { createRecentReportsReader } from '../drills/report/history.ts';
-import type { FailoverRow } from '../model/evidence.ts';
-import { clustersIn } from '../stack/clusters.ts';
-import { systemNames } from '../systems/by-system.ts';
-import type { DrillReport, SystemDrillResult } from '../systems/kit/drills/types.ts';
-import { expensiveCheckIntervalMs, type InspectionContext, probeTimeoutMs } from '../systems/kit/inspection.ts';
-import type { System } from '../systems/system.ts';
-import { systems } from '../systems/systems.ts';
+import type { EventInput } from '../../base/events.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { FailoverRow } from '../../model/evidence.ts';
+import { clustersIn } from '../../stack/clusters.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import type { DrillReport, SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import { expensiveCheckIntervalMs, type InspectionContext, probeTimeoutMs } from '../../systems/kit/inspection.ts';
+import type { System } from '../../systems/system.ts';
+import { systems } from '../../systems/systems.ts';
+import { isUnplannedFault } from '../inject/request-faults.ts';
+import { type Configuration, describeLostSettings, readConfiguration } from '../plan/configuration.ts';
+import { createRecentReportsReader } from './history.ts';
 
-export type FailoverTrackerOptions = {
+type FailoverTrackerOptions = {
   readonly env: NodeJS.ProcessEnv;
   /** Whether to compare the settings of successive leaders. */
   readonly isContinuous: boolean;

@@ -16,7 +16,7 @@ import {
 } from '../../systems/kit/client-errors/classify.ts';
 import { listServers, listServingSystems } from '../../systems/kit/client-errors/servers.ts';
 import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
-import { hasExitedWith } from './collector.ts';
+import { hasExitedWith } from '../observe/collector.ts';
 
 /** The state has the results of polling only. */
 type Context = StackState & {
