@@ -22,6 +22,10 @@ type Subscription = {
   since: number | null;
 };
 
+/** The rest of a member's description, such as its aliases, can change while the connection stays valid. */
+const toConnectionKey = ({ endpoint, credentials, tls }: MemberAccess): string =>
+  JSON.stringify([endpoint, credentials, tls]);
+
 /** Stays subscribed to every Sentinel passed to `follow` until closed. Duplicate events are emitted only once. */
 export function subscribeToSentinels(emit: (push: PushNotification) => void) {
   let access: readonly MemberAccess[] = [];
@@ -88,7 +92,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
     const { name } = member;
     if (endpoint === null) return;
 
-    const entry: Subscription = { key: JSON.stringify(sentinel), closing: new AbortController(), since: null };
+    const entry: Subscription = { key: toConnectionKey(sentinel), closing: new AbortController(), since: null };
     subscriptions.set(name, entry);
     void maintainSentinelSubscription({
       name,
@@ -114,7 +118,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
       const sentinelConnections = connections.filter(({ member }) => member.system === 'sentinel');
       for (const [name, entry] of [...subscriptions]) {
         const sentinel = sentinelConnections.find(({ member }) => member.name === name);
-        if (sentinel !== undefined && JSON.stringify(sentinel) === entry.key) continue;
+        if (sentinel !== undefined && toConnectionKey(sentinel) === entry.key) continue;
 
         entry.closing.abort();
         subscriptions.delete(name);

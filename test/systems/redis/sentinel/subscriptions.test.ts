@@ -119,3 +119,15 @@ test('a Sentinel that moves is subscribed to at its new address, and a removed o
   one.publish('+tilt', '#tilt mode entered');
   expect(two.queries()).toBe(1);
 });
+
+test('a Sentinel whose aliases change keeps its subscription, and causes no event', async () => {
+  const server = await startSentinel();
+  const access = sentinel(server.port, 1);
+  const { follow, next, signals } = await subscribeTo(access);
+  await expect.poll(server.queries).toBe(1);
+  follow({ ...access, member: { ...access.member, aliases: ['other'] } });
+  server.publish('+tilt', '#tilt mode entered');
+  await next(/TILT/);
+  expect(signals).toHaveLength(1);
+  expect(server.listeners()).toBe(1);
+});
