@@ -32,7 +32,14 @@ export type LayerOfKind<Kind extends Layer['kind']> = Extract<Layer, { kind: Kin
 
 export type DrillLayer =
   /** The drill menu. `drill` is the id of the selected drill, or null for the first. Those of `member` come first. */
-  | { readonly kind: 'drills'; readonly drill: string | null; readonly filter: string; readonly member?: string }
+  | {
+      readonly kind: 'drills';
+      readonly drill: string | null;
+      readonly filter: string;
+      readonly member?: string;
+      /** `drill` was chosen in another menu, so its confirmation opens as soon as it is planned. */
+      readonly isChosen?: boolean;
+    }
   /** Asks for confirmation of a drill, or explains why it cannot run. `plan` is the plan that the user was shown. */
   | {
       readonly kind: 'confirm';

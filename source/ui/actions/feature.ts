@@ -7,7 +7,7 @@ import { refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionController } from '../../systems/kit/types.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import { markedOrSelectedTargets } from '../detail/targets.ts';
-import { drillBusyReason, startMenuAtMember, toggleDrillScreen } from '../drills/state-drills.ts';
+import { chooseDrill, drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../layers.ts';
 import { engineUnavailableReason, toActionMenuItem } from './action-menu-items.ts';
@@ -231,10 +231,8 @@ function accept(context: ActionContext): boolean {
       const item = actionMenuItems[top.index];
       const drill = memberDrillIds[top.index - actionMenuItems.length];
       if (item !== undefined) openMenuItem(context, item);
-      if (drill !== undefined) {
-        const menu = toggleDrillScreen(closeTopActionLayers(state()), layout(), drill);
-        setState(startMenuAtMember(menu, top.subjects[0]?.member ?? undefined));
-      }
+      const member = top.subjects[0]?.member ?? undefined;
+      if (drill !== undefined) setState(chooseDrill(closeTopActionLayers(state()), layout(), drill, member));
       return true;
     }
     case 'action-input': {

@@ -10,6 +10,7 @@ import { listFailoverWaits } from '../frame/activity-header.ts';
 import type { Clock } from '../frame/use-view.ts';
 import { replaceTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import {
+  confirmChosenDrill,
   drillRunStatus,
   isDrillRunning,
   openDrillConfirmation,
@@ -72,6 +73,11 @@ export const drillsFeature: Feature = {
           if (isDone) effects.refresh();
         }, [isDone, effects.refresh]);
         useEffect(effects.updatePrerequisites);
+        useEffect(() => {
+          if (state().layers.at(-1)?.kind !== 'drills') return;
+          const next = confirmChosenDrill(state(), layout());
+          if (next !== state()) setState(next);
+        });
       },
     };
   },

@@ -62,6 +62,22 @@ export function startMenuAtMember(state: UiState, member: string | undefined): U
   return top?.kind === 'drills' && member !== undefined ? replaceTopLayer(state, { ...top, member }) : state;
 }
 
+/** Opens the menu at a drill that the user has chosen elsewhere. `confirmChosenDrill` continues from there. */
+export function chooseDrill(state: UiState, layout: ScreenLayout, drill: string, member: string | undefined): UiState {
+  const opened = startMenuAtMember(toggleDrillScreen(state, layout, drill), member);
+  const top = opened.layers.at(-1);
+  return top?.kind === 'drills' ? replaceTopLayer(opened, { ...top, isChosen: true }) : opened;
+}
+
+/** Returns the same state unless a chosen drill is waiting and the plans have arrived. */
+export function confirmChosenDrill(state: UiState, layout: ScreenLayout): UiState {
+  const top = state.layers.at(-1);
+  if (top?.kind !== 'drills' || !top.isChosen || layout.plans.length === 0) return state;
+
+  const menu = replaceTopLayer(state, { ...top, isChosen: false });
+  return layout.plans.some(({ drill }) => drill.id === top.drill) ? openDrillConfirmation(menu, layout) : menu;
+}
+
 export const toggleHealDialog = (state: UiState): UiState =>
   toggleLayer(state, { kind: 'heal', stage: 'confirming', message: [] });
 

@@ -29,13 +29,21 @@ async function openWithDrills() {
     abandonedEntries: [],
     perSecond: 20,
   });
-  return { screen: await openScreen({ size: [120, 40], drills }), started: started.promise };
+  return { screen: await openScreen({ size: [120, 40], drills, actions: fakeActions() }), started: started.promise };
 }
 
 test('the drill menu starts at the selected member', async () => {
   const { screen } = await openWithDrills();
   screen.type('4!');
   await screen.until(/SYSTEM.*\n.*Redis .* redis1 /);
+});
+
+test("a drill that is chosen in a member's menu asks for confirmation once it is planned", async () => {
+  const { screen } = await openWithDrills();
+  screen.type('3jxkill and hold\r');
+  await screen.until(/Type patroni2/);
+  screen.type('\x1b');
+  await screen.until((text) => !text.includes('Type patroni2'));
 });
 
 test("a fault is held from a member's row, shows in other views, and H releases it", async () => {
