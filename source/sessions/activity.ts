@@ -61,7 +61,7 @@ export class ActivitySource implements SessionSource {
         ...statement,
         ...origin,
         key: sessionKeyOf(origin, statement.id),
-        share: 0,
+        share: null,
       })),
       connectionGroups: this.#clients.groups,
       errors: this.#rollbacks === undefined ? [] : [this.#rollbacks],

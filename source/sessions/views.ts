@@ -8,10 +8,9 @@ import {
   type Session,
   type SessionsState,
   type SessionView,
-  type StatementRow,
   sessionKeyOf,
 } from '../systems/kit/sessions.ts';
-import { compareStatements } from '../systems/kit/statements.ts';
+import { rankStatements } from '../systems/kit/statements.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { ActivitySource } from './activity.ts';
@@ -117,11 +116,6 @@ const toSessionRow = (session: Session, origin: Origin, client: string): Require
   depth: 0,
   blockedCount: 0,
 });
-
-function rankStatements(rows: readonly StatementRow[]): readonly StatementRow[] {
-  const totalLoad = rows.reduce((sum, { load }) => sum + load, 0);
-  return rows.map((row) => ({ ...row, share: totalLoad > 0 ? row.load / totalLoad : 0 })).sort(compareStatements);
-}
 
 export const mergeSessionData = (
   parts: readonly MemberSessionData[],

@@ -106,8 +106,8 @@ export type ClientRowFields = { readonly client: string };
 
 export type SessionRow = Session & MemberRowFields & ClientRowFields;
 
-/** `share` is the statement's part of the load of all listed statements, from 0 to 1. */
-export type StatementRow = StatementLoad & MemberRowFields & { readonly share: number };
+/** `share` is the statement's part of the load of all counted statements, from 0 to 1; null if it is only sampled. */
+export type StatementRow = StatementLoad & MemberRowFields & { readonly share: number | null };
 
 export type QueryRow = QueryExample & Pick<SessionRow, 'system' | 'member' | 'query'>;
 

@@ -83,3 +83,13 @@ const isBlocked = ({ current }: StatementLoad): boolean => (current?.blockedBy.l
 /** Blocked statements come first, then the busiest. */
 export const compareStatements = (a: StatementLoad, b: StatementLoad): number =>
   Number(isBlocked(b)) - Number(isBlocked(a)) || b.load - a.load;
+
+/** Sorts statements, and gives each its share of the load. Samples get none: they miss whole statements. */
+export function rankStatements<Row extends StatementLoad>(
+  rows: readonly Row[],
+): readonly (Row & { share: number | null })[] {
+  const countedLoad = rows.filter(({ source }) => source !== 'samples').reduce((sum, { load }) => sum + load, 0);
+  return rows
+    .map((row) => ({ ...row, share: row.source === 'samples' ? null : row.load / (countedLoad || 1) }))
+    .sort(compareStatements);
+}

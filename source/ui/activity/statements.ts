@@ -29,7 +29,11 @@ function formatCalls({ callsPerSecond, source }: StatementRow): string {
   return source === 'samples' ? `${rate}+` : rate;
 }
 
-const formatShare = (share: number): string => (share < 0.005 ? '<1%' : `${Math.round(100 * share)}%`);
+function formatShare(share: number | null): string {
+  if (share === null) return missingValue;
+  return share < 0.005 ? '<1%' : `${Math.round(100 * share)}%`;
+}
+
 const countBlocked = ({ current }: StatementRow): number => (current?.blockedBy.length ? current.count : 0);
 
 /** An ORM's list of columns would push the table out of sight. */
@@ -84,7 +88,10 @@ export const statementsTab = createSessionTab<StatementRow>({
       ['now', describeCurrentCalls(row)],
       ['calls/s', formatCalls(row)],
       ['mean time', formatMean(row.meanMs)],
-      ['load', `${formatShare(row.share)} of the time of all statements in the ${period}`],
+      [
+        'load',
+        row.share === null ? '' : `${formatShare(row.share)} of the time of all counted statements in the ${period}`,
+      ],
       ['login', row.example === undefined ? '' : `${row.example.user}@${row.example.database}`],
       ['source', sourceDescriptions[row.source]],
     ],

@@ -7,7 +7,7 @@
 import { isOwnStatement } from '../../kit/own-statements.ts';
 import { AmountWindow, maxStatements, type StatementLoad } from '../../kit/statements.ts';
 import type { PostgresClient } from '../client.ts';
-import { toStatementText } from './samples.ts';
+import { toStatementText } from './text.ts';
 
 export type Queryable = Pick<PostgresClient, 'query'>;
 
@@ -33,13 +33,17 @@ const maxTextLength = 20_000;
 const maxNewTexts = 40;
 
 type Counter = { readonly calls: number; readonly ms: number };
+type Entry = readonly [id: string, total: Counter];
+/** Entries with the same login and text have the same `id` here. */
+type Description = Pick<StatementLoad, 'id' | 'text' | 'example'>;
+type MergedEntry = { readonly description: Description; total: Counter };
 type TextRow = Readonly<{ id: string; user: string; database: string | null; query: string | null; hidden: boolean }>;
 
 export class StatementCounters {
   readonly #extension: Extension;
   readonly #window = new AmountWindow<keyof Counter>();
   /** Null for a statement of paws-top. */
-  readonly #described = new Map<string, Pick<StatementLoad, 'text' | 'example'> | null>();
+  readonly #described = new Map<string, Description | null>();
   #previous: { readonly at: number; readonly counters: Readonly<Record<string, Counter>> } | null = null;
   entryCount = 0;
 
@@ -69,28 +73,49 @@ export class StatementCounters {
       if (described !== null && !totals.has(id)) this.#described.delete(id);
     }
     const ranked = [...totals].filter(([id]) => this.#described.get(id) !== null).sort((a, b) => b[1].ms - a[1].ms);
-    const unknown = ranked.slice(0, maxStatements).filter(([id]) => !this.#described.has(id));
-    if (unknown.length > 0)
-      await this.#readTexts(
-        client,
-        unknown.slice(0, maxNewTexts).map(([id]) => id),
-      );
+    const unknown = this.#listUndescribed(ranked);
+    if (unknown.length > 0) await this.#readTexts(client, unknown);
 
-    const statements: StatementLoad[] = [];
-    const rest = { count: 0, calls: 0, ms: 0 };
-    for (const [id, total] of ranked) {
-      const described = this.#described.get(id);
-      if (described === null) continue;
-      if (described !== undefined && statements.length < maxStatements - 1) {
-        statements.push({ id, ...described, ...toRates(total, spanMs) });
-        continue;
-      }
-      rest.count += 1;
-      rest.calls += total.calls;
-      rest.ms += total.ms;
-    }
-    if (rest.count > 0) statements.push({ id: 'rest', text: `(${rest.count} more)`, ...toRates(rest, spanMs) });
+    const merged = this.#mergeByText(ranked);
+    const statements = merged
+      .slice(0, maxStatements - 1)
+      .map(({ description, total }): StatementLoad => ({ ...description, ...toRates(total, spanMs) }));
+    const rest = [
+      ...merged.slice(maxStatements - 1).map(({ total }) => total),
+      ...ranked.filter(([id]) => !this.#described.has(id)).map(([, total]) => total),
+    ];
+    if (rest.length > 0)
+      statements.push({ id: 'rest', text: `(${rest.length} more)`, ...toRates(rest.reduce(addCounters), spanMs) });
     return statements;
+  }
+
+  /** Returns the busiest entries whose texts are still needed to fill the list. */
+  #listUndescribed(ranked: readonly Entry[]): readonly string[] {
+    const rows = new Set<string>();
+    const unknown: string[] = [];
+    for (const [id] of ranked) {
+      if (rows.size >= maxStatements || unknown.length >= maxNewTexts) break;
+      rows.add(this.#described.get(id)?.id ?? id);
+      if (!this.#described.has(id)) unknown.push(id);
+    }
+    return unknown;
+  }
+
+  /**
+   * One text has many query IDs: they differ by the length of VALUES, before PostgreSQL 18 by that of IN, and in 15
+   * by a savepoint's name. The busiest statement comes first.
+   */
+  #mergeByText(entries: readonly Entry[]): readonly MergedEntry[] {
+    const merged = new Map<string, MergedEntry>();
+    for (const [id, total] of entries) {
+      const description = this.#described.get(id);
+      if (description == null) continue;
+
+      const existing = merged.get(description.id);
+      if (existing === undefined) merged.set(description.id, { description, total });
+      else existing.total = addCounters(existing.total, total);
+    }
+    return [...merged.values()].sort((a, b) => b.total.ms - a.total.ms);
   }
 
   /** Leaves out the texts, for which the server reads a file, and nested statements, whose time would count twice. */
@@ -116,13 +141,17 @@ export class StatementCounters {
   }
 }
 
-function describeEntry({ user, database, query, hidden }: TextRow): Pick<StatementLoad, 'text' | 'example'> | null {
-  if (hidden || query === null) return { text: `(hidden statements of ${user}@${database ?? ''})` };
+function describeEntry({ user, database, query, hidden }: TextRow): Description | null {
+  const login = `${user}@${database ?? ''}`;
+  if (hidden || query === null) return { id: login, text: `(hidden statements of ${login})` };
   if (isOwnStatement(query)) return null;
 
   const statement = { text: query, partial: query.length >= maxTextLength };
-  return { text: toStatementText(query), example: { id: '', user, database: database ?? '', statement } };
+  const text = toStatementText(query);
+  return { id: `${login} ${text}`, text, example: { id: '', user, database: database ?? '', statement } };
 }
+
+const addCounters = (a: Counter, b: Counter): Counter => ({ calls: a.calls + b.calls, ms: a.ms + b.ms });
 
 const toRates = ({ calls, ms }: Counter, spanMs: number): Omit<StatementLoad, 'id' | 'text'> => ({
   source: 'pg_stat_statements',

@@ -4,18 +4,14 @@
  */
 import type { Session } from '../../kit/sessions.ts';
 import { AmountWindow, type StatementLoad } from '../../kit/statements.ts';
-import { toSqlShape } from '../relay/shape.ts';
+import { toStatementText } from './text.ts';
 
 /** `startedAt` is epoch ms on the server's clock. `tookMs` is the statement's duration, so far if it is running. */
 export type SampledSession = Session & { readonly startedAt: number | null; readonly tookMs: number };
 
-/** Within PostgreSQL's default track_activity_query_size, so that both sources give a statement the same text. */
-const shapeLength = 1_000;
 const longRunningMs = 1_000;
 /** Limits the work of one sample. Running statements come first in it. */
 const maxNewTexts = 60;
-
-export const toStatementText = (sql: string): string => toSqlShape(sql.slice(0, shapeLength)).text;
 
 type Field = 'calls' | 'endedCalls' | 'endedMs' | 'activeMs';
 type Described = Pick<StatementLoad, 'text' | 'example'>;
