@@ -82,12 +82,14 @@ export type Relay = AsyncDisposable & {
   readonly variables: StackEnvironment;
   /** An outage affects all connections; the other faults only those that are open now. */
   hold(fault: 'outage' | 'demotion' | 'blackhole'): Promise<AsyncDisposable & { release(): Promise<void> }>;
-  /** The next statement that contains this text, in any case, runs; its connection then closes without the answer. */
+  /** The next statement that contains these words, in any case, runs; its connection then closes without the answer. */
   loseAnswer(text: string): Promise<void>;
-  /** The connection closes before the next statement that contains this text reaches the server. */
+  /** The connection closes before the next statement that contains these words reaches the server. */
   cutBefore(text: string): Promise<void>;
   /** Returns how many of these cuts have happened, so that a test can assert that its statement was reached. */
   countCuts(): Promise<number>;
+  /** Returns the statement that was cut last, without its values; null before the first cut. */
+  lastCut(): Promise<string | null>;
   close(): Promise<void>;
 };
 

@@ -98,7 +98,7 @@ export const startRelay: typeof Api.startRelay = async (address, options = {}) =
     return answer;
   }
 
-  function send(instruction: string): Promise<{ cuts: number }> {
+  function send(instruction: string): Promise<{ cuts: number; lastCut: string | null }> {
     child.stdin.write(`${instruction.replace(/\s+/g, ' ')}\n`);
     return keepAlive(readAnswer());
   }
@@ -122,6 +122,7 @@ export const startRelay: typeof Api.startRelay = async (address, options = {}) =
     loseAnswer: async (text) => void (await send(`lose-answer ${text}`)),
     cutBefore: async (text) => void (await send(`cut-before ${text}`)),
     countCuts: async () => (await send('status')).cuts,
+    lastCut: async () => (await send('status')).lastCut,
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -30,10 +30,11 @@ function observeRelays(
   onAnswer: (traced: TracedStatement, ...event: Parameters<StatementObserver['shouldLoseAnswer']>) => boolean,
 ): () => void {
   const records = new WeakMap<RelayedStatement, TracedStatement>();
-  function findRecord(relay: Relay, statement: RelayedStatement): TracedStatement {
+  function findRecord(relay: Relay, statement: RelayedStatement, bytes: Buffer = Buffer.alloc(0)): TracedStatement {
     const known = records.get(statement);
     if (known !== undefined) return known;
-    const shape = relay.target.toShape(statement.text);
+    const { text, role } = relay.target.describe(statement.text, bytes);
+    const shape: StatementShape = { text, effect: role === 'begin' || role === 'write' ? role : 'other' };
     const key = `${relays.indexOf(relay)} ${shape.text}`;
     const unknown = { mentionsId: false, hasData: false, isAfterResponse: false };
     const record = { relay, shape, key, triggers: {}, isComplete: statement.isQueued, ...unknown };
@@ -43,7 +44,7 @@ function observeRelays(
 
   for (const relay of relays) {
     relay.observe({
-      shouldCutBefore: (statement, bytes) => onRequest(findRecord(relay, statement), statement, bytes),
+      shouldCutBefore: (statement, bytes) => onRequest(findRecord(relay, statement, bytes), statement, bytes),
       shouldLoseAnswer: (statement, ...answer) => onAnswer(findRecord(relay, statement), statement, ...answer),
     });
   }

@@ -54,6 +54,8 @@ export class RelayConnection {
     this.#session = target.startSession({
       shouldCutBefore: (statement, bytes) => isOpen() && events.shouldCutBefore(statement, bytes),
       shouldLoseAnswer: (statement, bytes, hasData) => isOpen() && events.shouldLoseAnswer(statement, bytes, hasData),
+      onCopyData: (statement, bytes) => events.onCopyData?.(statement, bytes),
+      onProgress: (statement) => events.onProgress?.(statement),
       onClientName: events.onClientName,
       onWriteRefused: () => this.setbacks++,
       toServer: (bytes) => this.#toServer.push(bytes),
@@ -85,12 +87,14 @@ export class RelayConnection {
   silence(): void {
     if (this.#state !== 'open') return;
     this.#state = 'silent';
+    this.#session.end();
     for (const socket of this.#serverSockets) socket.destroy();
     this.#client.resume();
   }
 
   destroy(): void {
     this.#state = 'closed';
+    this.#session.end();
     this.setbacks++;
     for (const socket of [this.#client, ...this.#serverSockets]) socket.destroy();
   }
@@ -149,6 +153,7 @@ export class RelayConnection {
 
     this.#flush();
     this.#state = 'closed';
+    this.#session.end();
     this.setbacks++;
     for (const socket of [this.#client, this.#server]) {
       socket.setTimeout(closeTimeoutMs, () => socket.destroy());

@@ -38,6 +38,8 @@ export async function startRelay(system: string, target: RelayTarget, listenAt: 
   const events: ConnectionEvents = {
     shouldCutBefore: (statement, bytes) => observer?.shouldCutBefore(statement, bytes) ?? false,
     shouldLoseAnswer: (statement, bytes, hasData) => observer?.shouldLoseAnswer(statement, bytes, hasData) ?? false,
+    onCopyData: (statement, bytes) => observer?.onCopyData?.(statement, bytes),
+    onProgress: (statement) => observer?.onProgress?.(statement),
     onClientName(clientName) {
       if (clientNames.size < maxClientNames) clientNames.add(clientName);
     },

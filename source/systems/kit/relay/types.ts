@@ -1,6 +1,7 @@
 /** What a system provides so that a relay can stand between an application and its server. */
 import type { Socket } from 'node:net';
 import type { ClusterSearch } from '../../find/discovery-types.ts';
+import type { CommandResult, StatementEffect } from './effects.ts';
 
 /** An SQL statement or a command, as one execution of it passes through the relay. */
 export type RelayedStatement = {
@@ -10,6 +11,9 @@ export type RelayedStatement = {
   readonly isQueued: boolean;
   /** The statements of one transaction share this object. */
   readonly transaction: object;
+  readonly connection: object;
+  /** One for each command in it that has ended. The session adds to them. */
+  readonly results: CommandResult[];
 };
 
 export type StatementShape = {
@@ -23,6 +27,9 @@ export type StatementObserver = {
   shouldCutBefore(statement: RelayedStatement, bytes: Buffer): boolean;
   /** Called for each part of an answer. `hasData` is false for a part such as "no rows". */
   shouldLoseAnswer(statement: RelayedStatement, bytes: Buffer, hasData: boolean): boolean;
+  onCopyData?(statement: RelayedStatement, bytes: Buffer): void;
+  /** The statement has a new result, or the fate of one has changed. */
+  onProgress?(statement: RelayedStatement): void;
 };
 
 /** The relay's side of one connection. */
@@ -44,6 +51,8 @@ export type RelaySession = {
   fromServer(chunk: Buffer): void;
   /** While demoted, the connection refuses writes as a replica does. */
   setDemoted(isDemoted: boolean): void;
+  /** No further answer will arrive. Settles the fate of the open statements. */
+  end(): void;
 };
 
 export type HostAndPort = { readonly host: string; readonly port: number };
@@ -53,7 +62,8 @@ export type RelayTarget = {
   /** Connects without logging in. `onSocket` receives each new socket at once. */
   connect(onSocket: (socket: Socket) => void): Promise<Socket>;
   startSession(link: RelayLink): RelaySession;
-  toShape(text: string): StatementShape;
+  /** `bytes` are those that `shouldCutBefore` got with the statement. */
+  describe(text: string, bytes: Buffer): StatementEffect;
   /** Returns the URL and the variables that lead a client to the relay. An undefined variable must be unset. */
   describeAccess(relay: HostAndPort): { url: string; variables: NodeJS.ProcessEnv };
 };

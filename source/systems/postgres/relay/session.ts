@@ -12,18 +12,25 @@ import {
   maxStatementLength,
 } from '../../kit/relay/messages.ts';
 import type { RelayedStatement, RelayLink, RelaySession } from '../../kit/relay/types.ts';
+import { CommitTracker, type PreparedTransactions } from './commits.ts';
 import { demoteParse, demoteQuery, guardMessages, guardName, needsGuard } from './demotion.ts';
 import { createLoginFilter } from './login.ts';
-import { createEndFinder, findStringEnd, headerBytes, readType } from './wire.ts';
+import {
+  type AnswerType,
+  createEndFinder,
+  findStringEnd,
+  headerBytes,
+  readAnswerType,
+  readRequestType,
+} from './wire.ts';
 
 type Position = { round: number; step: number };
 /** A simple query has no step: all answers of its round are its own. */
 type PendingStatement = Readonly<{ round: number; step: number | null; statement: RelayedStatement }>;
 
-/** ParseComplete, BindComplete, CloseComplete, CommandComplete, EmptyQueryResponse and PortalSuspended. */
-const stepAnswers = '123CIs';
-/** DataRow, CommandComplete, EmptyQueryResponse and ErrorResponse. */
-const resultAnswers = 'DCIE';
+const commandEnds: readonly AnswerType[] = ['CommandComplete', 'EmptyQueryResponse', 'PortalSuspended'];
+const stepAnswers: readonly AnswerType[] = ['ParseComplete', 'BindComplete', 'CloseComplete', ...commandEnds];
+const resultAnswers: readonly AnswerType[] = ['DataRow', 'CommandComplete', 'EmptyQueryResponse', 'ErrorResponse'];
 const maxNames = 2_000;
 const maxNameBytes = 256;
 const unknownStatement = 'EXECUTE';
@@ -38,14 +45,17 @@ function remember(texts: Map<string, string>, name: string, text: string): void 
 }
 
 /** Whether an answer is a row, or a command tag with a count above 0, such as `UPDATE 1`. */
-const hasData = (type: string, head: Buffer): boolean =>
-  type === 'D' || (type === 'C' && / [1-9]\d*.$/.test(head.toString('latin1', headerBytes)));
+const hasData = (type: AnswerType, head: Buffer): boolean =>
+  type === 'DataRow' || (type === 'CommandComplete' && / [1-9]\d*.$/.test(head.toString('latin1', headerBytes)));
+
+const readSqlState = (error: Buffer): string => /\0C(\w{5})\0/.exec(error.toString('latin1'))?.[1] ?? 'XX000';
 
 export class PostgresRelaySession implements RelaySession {
   readonly fromClient: RelaySession['fromClient'];
   readonly fromServer: RelaySession['fromServer'];
   readonly #link: RelayLink;
   readonly #login: ReturnType<typeof createLoginFilter>;
+  readonly #commits: CommitTracker;
   /** Round 0 is the login. */
   readonly #sent: Position = { round: 1, step: 0 };
   readonly #answered: Position = { round: 0, step: 0 };
@@ -64,9 +74,11 @@ export class PostgresRelaySession implements RelaySession {
   /** The connection is cut once the server has ended the rounds before this one. */
   #cutRound: number | null = null;
   #isLosingAnswer = false;
+  #losesAnswerAfterSync = false;
 
-  constructor(link: RelayLink, allowedMethods: readonly AuthMethod[]) {
+  constructor(link: RelayLink, allowedMethods: readonly AuthMethod[], prepared: PreparedTransactions = new Map()) {
     this.#link = link;
+    this.#commits = new CommitTracker((statement) => link.onProgress?.(statement), prepared);
     this.#login = createLoginFilter(link, allowedMethods);
     this.#mustAwaitLogin = !allowedMethods.includes('none');
     const findRequestEnd = createEndFinder(this.#login.isStartup);
@@ -79,33 +91,47 @@ export class PostgresRelaySession implements RelaySession {
     this.#isDemoted = isDemoted;
   }
 
+  end(): void {
+    // The server rolls back when it loses a client, but first runs what it has received.
+    const unanswered = this.#pending.splice(0).map(({ statement }) => statement);
+    const hasSentCommit = unanswered.some(({ text }) => /\b(commit|end|call|do)\b/i.test(text));
+    const fate = hasSentCommit || this.#answered.round < this.#sent.round ? 'unknown' : 'rolled-back';
+    this.#commits.endTransaction(fate);
+    for (const statement of unanswered) this.#commits.abandon(statement, fate);
+  }
+
   #handleRequest(head: Buffer): Buffer | null {
     if (this.#login.isStartup()) return this.#login.handleStartup(head);
     if (this.#cutRound !== null) return null;
-    const type = readType(head);
+    const type = readRequestType(head);
     // A server that trusts the relay would run such a statement before the relay could refuse the login.
-    if (this.#mustAwaitLogin && this.#answered.round === 0 && type !== 'p')
+    if (this.#mustAwaitLogin && this.#answered.round === 0 && type !== 'Password')
       throw malformedMessageError('a request before the end of the login');
 
     switch (type) {
-      case 'Q':
+      case 'Query':
         return this.#handleQuery(head);
-      case 'P':
+      case 'Parse':
         return this.#handleParse(head);
-      case 'B':
+      case 'Bind':
         return this.#handleBind(head);
-      case 'E':
+      case 'Execute':
         return this.#handleExecute(head);
-      case 'C':
+      case 'Close':
         this.#sent.step++;
         this.#forgetName(head);
         return head;
-      case 'S':
-      case 'F':
+      case 'Sync':
+      case 'FunctionCall':
         this.#endSentRound();
         return head;
-      case 'c':
-      case 'f':
+      case 'CopyData': {
+        const copy = this.#pending.at(-1)?.statement;
+        if (copy !== undefined) this.#link.onCopyData?.(copy, head);
+        return head;
+      }
+      case 'CopyDone':
+      case 'CopyFail':
         // The server has ignored each Sync between the Execute of a COPY and this CopyDone or CopyFail.
         if (this.#executeRound !== null) this.#sent.round = Math.max(this.#executeRound, this.#answered.round);
         return head;
@@ -166,18 +192,27 @@ export class PostgresRelaySession implements RelaySession {
   /** Returns whether the statement may go to the server. */
   #admit(text: string, bytes: Buffer, step: number | null): boolean {
     const { round } = this.#sent;
-    const statement = { text, isQueued: false, transaction: this.#transaction };
+    const statement = { text, isQueued: false, transaction: this.#transaction, connection: this, results: [] };
     if (this.#link.shouldCutBefore(statement, bytes)) {
+      this.#commits.abandon(statement, 'rolled-back');
       this.#cutAtRound(round);
       return false;
     }
     if (this.#pending.length < maxPendingStatements) this.#pending.push({ round, step, statement });
+    else this.#commits.abandon(statement, 'unknown');
     return true;
   }
 
   #endSentRound(): void {
     this.#sent.round++;
     this.#sent.step = 0;
+    if (this.#losesAnswerAfterSync) this.#loseAnswers();
+  }
+
+  /** The server runs the rest of a pipeline in any case, so the relay still reads those answers. */
+  #loseAnswers(): void {
+    this.#isLosingAnswer = true;
+    this.#cutAtRound(this.#sent.round);
   }
 
   #cutAtRound(round: number): void {
@@ -186,14 +221,15 @@ export class PostgresRelaySession implements RelaySession {
   }
 
   #handleAnswer(head: Buffer): Buffer | null {
-    const type = readType(head);
-    if (type === 'R') return this.#login.handleAuthentication(head);
-    if (type === 'Z') return this.#handleReady(head);
-    if (this.#isLosingAnswer) return null;
-    if (type === 'E' && head.includes('\0C25006\0')) this.#link.onWriteRefused();
+    const type = readAnswerType(head);
+    if (type === 'Authentication') return this.#login.handleAuthentication(head);
+    if (type === 'ReadyForQuery') return this.#handleReady(head);
+    if (type === 'ErrorResponse' && readSqlState(head) === '25006') this.#link.onWriteRefused();
+    // A client that is being cut off sends no data for a later COPY, so the server would wait for ever.
+    if (type === 'CopyInResponse' && this.#cutRound !== null) this.#link.cut();
 
     const isGuardAnswer = this.#takeGuardAnswer(type, head);
-    if (!isGuardAnswer && resultAnswers.includes(type)) this.#observeResult(type, head);
+    if (!isGuardAnswer) this.#observeResult(type, head);
     if (stepAnswers.includes(type)) {
       if (this.#isBeingAnswered(this.#pending[0])) this.#pending.shift();
       this.#answered.step++;
@@ -205,7 +241,7 @@ export class PostgresRelaySession implements RelaySession {
     return position?.round === this.#answered.round && position.step === this.#answered.step;
   }
 
-  #takeGuardAnswer(type: string, head: Buffer): boolean {
+  #takeGuardAnswer(type: AnswerType, head: Buffer): boolean {
     if (stepAnswers.includes(type) && this.#isBeingAnswered(this.#guardSteps[0])) {
       this.#guardSteps.shift();
       return true;
@@ -213,20 +249,24 @@ export class PostgresRelaySession implements RelaySession {
     if (this.#answered.round > this.#lastGuardedRound) return false;
 
     // In a simple query, the guard is known by the name of its column.
-    if (type === 'T') this.#isInGuardAnswer = head.includes(guardName);
-    const isGuardAnswer = this.#isInGuardAnswer && (type === 'T' || type === 'C');
-    if (type === 'C' || type === 'E') this.#isInGuardAnswer = false;
+    if (type === 'RowDescription') this.#isInGuardAnswer = head.includes(guardName);
+    const isGuardAnswer = this.#isInGuardAnswer && (type === 'RowDescription' || type === 'CommandComplete');
+    if (type === 'CommandComplete' || type === 'ErrorResponse') this.#isInGuardAnswer = false;
     return isGuardAnswer;
   }
 
-  #observeResult(type: string, head: Buffer): void {
-    const pending = this.#pending[0];
-    if (pending?.round !== this.#answered.round) return;
-    if (!this.#link.shouldLoseAnswer(pending.statement, head, hasData(type, head))) return;
+  #observeResult(type: AnswerType, head: Buffer): void {
+    const { round } = this.#answered;
+    const statement = this.#pending[0]?.round === round ? this.#pending[0].statement : undefined;
+    const isResult = statement !== undefined && resultAnswers.includes(type);
+    if (isResult && this.#link.shouldLoseAnswer(statement, head, hasData(type, head))) {
+      // An implicit transaction commits at Sync, which a client that has sent Flush sends only after this answer.
+      if (round === this.#sent.round) this.#losesAnswerAfterSync = true;
+      else this.#loseAnswers();
+    }
 
-    this.#isLosingAnswer = true;
-    // An implicit transaction commits at the end of its round. A client that has sent only Flush never ends it.
-    this.#cutAtRound(Math.min(pending.round + 1, this.#sent.round));
+    if (type === 'ErrorResponse') this.#commits.fail(statement, readSqlState(head));
+    else if (commandEnds.includes(type)) this.#commits.complete(statement, readString(head, headerBytes, maxNameBytes));
   }
 
   #handleReady(head: Buffer): null {
@@ -234,9 +274,14 @@ export class PostgresRelaySession implements RelaySession {
     const round = ++this.#answered.round;
     this.#answered.step = 0;
     this.#sent.round = Math.max(this.#sent.round, round);
-    while ((this.#pending[0]?.round ?? round) < round) this.#pending.shift();
+    while ((this.#pending[0]?.round ?? round) < round) {
+      const statement = this.#pending.shift()?.statement;
+      // The server has skipped it after an error.
+      if (statement?.results.length === 0) this.#commits.abandon(statement, 'rolled-back');
+    }
     while ((this.#guardSteps[0]?.round ?? round) < round) this.#guardSteps.shift();
     const isIdle = head[headerBytes] === 'I'.charCodeAt(0);
+    this.#commits.endRound(isIdle);
     if (isIdle) this.#transaction = {};
 
     // It is forwarded here, so that it precedes a cut.

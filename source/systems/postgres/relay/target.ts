@@ -13,8 +13,9 @@ import { resolveStartLogins, toListedMember } from '../libpq.ts';
 import { openPostgresSocket } from '../login/socket.ts';
 import { isPostgresWritable } from '../markers.ts';
 import { withPostgresClient } from '../query-once.ts';
+import type { PreparedTransactions } from './commits.ts';
+import { createSqlDescriber, harmlessNamesSql } from './effect.ts';
 import { PostgresRelaySession } from './session.ts';
-import { toSqlShape } from './shape.ts';
 
 const loginTimeoutMs = 10_000;
 const refusedMethodCodes = ['precondition.require-auth', 'precondition.relay-needs-password'];
@@ -56,13 +57,22 @@ async function openServer(member: ListedMember, source: RelaySource): Promise<Re
     },
   );
 
+  const harmlessNames = await readHarmlessNames({ ...access, postgres: login });
+  const prepared: PreparedTransactions = new Map();
   return {
     server: endpoint,
     connect: (onSocket) => openPostgresSocket(login.endpoint, ssl.mode !== 'disable', onSocket),
-    startSession: (link) => new PostgresRelaySession(link, allowed),
-    toShape: toSqlShape,
+    startSession: (link) => new PostgresRelaySession(link, allowed, prepared),
+    describe: createSqlDescriber(harmlessNames),
     describeAccess: (relay) => describeAccess(source.text, login, relay),
   };
+}
+
+async function readHarmlessNames(access: MemberAccess): Promise<ReadonlySet<string>> {
+  const rows = await withPostgresClient(access, loginTimeoutMs, (client) =>
+    client.query<{ name: string }>(harmlessNamesSql),
+  );
+  return new Set(rows.map(({ name }) => name));
 }
 
 async function checkLogin(access: MemberAccess, hasRequireAuth: boolean): Promise<void> {

@@ -35,7 +35,44 @@ export function createEndFinder(isStartup: () => boolean): FindMessageEnd {
   };
 }
 
-export const readType = (head: Buffer): string => String.fromCharCode(head[0] ?? 0);
+const readType = (head: Buffer): string => String.fromCharCode(head[0] ?? 0);
+
+const requestTypes = {
+  B: 'Bind',
+  C: 'Close',
+  E: 'Execute',
+  F: 'FunctionCall',
+  P: 'Parse',
+  Q: 'Query',
+  S: 'Sync',
+  c: 'CopyDone',
+  d: 'CopyData',
+  f: 'CopyFail',
+  p: 'Password',
+} as const;
+const answerTypes = {
+  1: 'ParseComplete',
+  2: 'BindComplete',
+  3: 'CloseComplete',
+  C: 'CommandComplete',
+  D: 'DataRow',
+  E: 'ErrorResponse',
+  G: 'CopyInResponse',
+  I: 'EmptyQueryResponse',
+  R: 'Authentication',
+  T: 'RowDescription',
+  Z: 'ReadyForQuery',
+  s: 'PortalSuspended',
+} as const;
+
+/** The relay forwards any `Other` message without reading it. */
+function nameType<Name extends string>(names: Readonly<Record<string, Name>>, head: Buffer): Name | 'Other' {
+  return names[readType(head)] ?? 'Other';
+}
+
+export const readRequestType = (head: Buffer) => nameType(requestTypes, head);
+export const readAnswerType = (head: Buffer) => nameType(answerTypes, head);
+export type AnswerType = ReturnType<typeof readAnswerType>;
 
 /** Returns the index of the NUL that ends a string, or the end of a head that lacks it. */
 export function findStringEnd(head: Buffer, start: number): number {

@@ -1,7 +1,6 @@
 /** What the relay knows about Redis commands. Names are in upper case. */
 import { createHash } from 'node:crypto';
 import { arrayOrEmpty } from '../../kit/fields.ts';
-import type { StatementShape } from '../../kit/relay/types.ts';
 
 export type IsWrite = (name: string, subcommand: string) => boolean;
 
@@ -38,18 +37,17 @@ export function formatCommand(name: string, args: readonly string[]): string {
 }
 
 /** Keeps only the parts of a key that are plain words, since the others may be ids or tokens. */
-function hideIds(key: string): string {
+export function hideIds(key: string): string {
   const parts = key.split(':').map((part) => (/^[a-z_.{}-]{0,24}$/.test(part) ? part : '?'));
   return parts.join(':');
 }
 
-export function toCommandShape(command: string, isWrite: IsWrite): StatementShape {
+export function toCommandShape(command: string): string {
   const [name = '', first = '', keyCount = '0', firstKey = ''] = command.split(' ');
-  if (name === 'MULTI') return { text: name, effect: 'begin' };
   if (isScript(name)) {
     const script = name === 'FCALL' ? hideIds(first) : first.slice(0, 7);
     const key = keyCount === '0' ? '' : hideIds(firstKey);
-    return { text: `${name} ${script} ${key}`.trim(), effect: 'write' };
+    return `${name} ${script} ${key}`.trim();
   }
-  return { text: `${name} ${hideIds(first)}`.trim(), effect: isWrite(name, first) ? 'write' : 'other' };
+  return `${name} ${hideIds(first)}`.trim();
 }

@@ -1,4 +1,5 @@
 /** Pairs Redis's answers with their commands. Each command gets one answer, in order, except around subscriptions. */
+import type { CommandResult } from '../../kit/relay/effects.ts';
 import {
   createMessageFilter,
   malformedMessageError,
@@ -8,14 +9,15 @@ import {
 import type { RelayedStatement, RelayLink, RelaySession } from '../../kit/relay/types.ts';
 import { formatCommand, type IsWrite, isBlocking, isConnectionCommand } from './commands.ts';
 import { type DemotedCommand, demoteCommand, invalidCommand, readOnlyAnswer, unblockedAnswer } from './demotion.ts';
+import { emptyAnswer, inspectedBytes, readQueuedResults, readResult, withoutAnswer } from './results.ts';
 import { createEndFinder, readWords } from './wire.ts';
 
 /** In RESP2, these look like ordinary lists. RESP3 marks them as pushed. */
 const subscriptionChange = /^\*3\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n/;
 const publishedMessage = /^\*[34]\r\n\$\d\r\n[ps]?message\r\n/;
-/** An error, or nothing but nulls, zeros and lists of them. */
-const emptyAnswer = /^-|^(([*~%]-?\d+|\$-1|_|:0)\r\n)+$/;
-const inspectedBytes = 128;
+
+/** MULTI and the commands after it, each of which has an element in the answer to EXEC. */
+type Queue = RelayedStatement[];
 
 export class RedisRelaySession implements RelaySession {
   readonly fromClient: RelaySession['fromClient'];
@@ -25,15 +27,18 @@ export class RedisRelaySession implements RelaySession {
   /** Both maps are by the number of the answer. */
   readonly #pending = new Map<number, RelayedStatement>();
   readonly #replacements = new Map<number, DemotedCommand['replaceAnswer']>();
+  /** By the EXEC or DISCARD that ends them. */
+  readonly #queues = new WeakMap<RelayedStatement, Queue>();
   #sent = 0;
   #answered = 0;
-  #transaction: object | null = null;
+  #transaction: Queue | null = null;
   #replyMode = 'ON';
   #hasUsedSubscriptions = false;
   #isSubscribed = false;
   #isDemoted = false;
   /** The connection is cut once the earlier commands have their answers. */
   #isCutting = false;
+  #isLosingAnswers = false;
 
   constructor(link: RelayLink, isWrite: IsWrite) {
     this.#link = link;
@@ -56,8 +61,27 @@ export class RedisRelaySession implements RelaySession {
     this.#link.cut();
   }
 
+  end(): void {
+    for (const statement of this.#pending.values()) this.#settle(statement, withoutAnswer('unknown'));
+    for (const statement of this.#transaction?.splice(0) ?? []) this.#settle(statement, withoutAnswer('rolled-back'));
+    this.#pending.clear();
+  }
+
+  /** The result of an EXEC also settles its queue. */
+  #settle(statement: RelayedStatement, result: CommandResult, answer?: Buffer): void {
+    const queue = this.#queues.get(statement) ?? [];
+    const commands = queue.slice(1).map(({ text }) => text);
+    const hasRun = commands.length > 0 && answer !== undefined && result.fate === 'committed';
+    const results = hasRun ? readQueuedResults(commands, answer) : [];
+    for (const [index, queued] of queue.entries())
+      this.#settle(queued, results[index - 1] ?? withoutAnswer(result.fate));
+    statement.results.push(result);
+    this.#link.onProgress?.(statement);
+  }
+
   #cutIfDue(): void {
-    if (this.#isCutting && this.#answered === this.#sent) this.#link.cut();
+    const isBlocked = this.#isLosingAnswers && isBlocking(this.#pending.get(this.#answered)?.text ?? '');
+    if (this.#isCutting && (this.#answered === this.#sent || isBlocked)) this.#link.cut();
   }
 
   #handleRequest(head: Buffer): Buffer | null {
@@ -74,6 +98,7 @@ export class RedisRelaySession implements RelaySession {
 
     const statement = this.#toStatement(name, args);
     if (statement !== null && this.#link.shouldCutBefore(statement, head)) {
+      this.#settle(statement, withoutAnswer('rolled-back'));
       this.#isCutting = true;
       this.#cutIfDue();
       return null;
@@ -81,17 +106,23 @@ export class RedisRelaySession implements RelaySession {
 
     const demoted = this.#isDemoted ? demoteCommand(head, words, this.#isWrite) : null;
     if (this.#followClientSettings(name, args)) this.#expectAnswer(statement, demoted);
+    else if (statement?.isQueued === false) this.#settle(statement, withoutAnswer('unknown'));
     if (demoted === null) return head;
     if (demoted.head === null) this.#link.toServer(invalidCommand);
     return demoted.head;
   }
 
   #toStatement(name: string, args: readonly string[]): RelayedStatement | null {
-    const transaction = this.#transaction ?? {};
+    const transaction = this.#transaction ?? [];
     if (name === 'MULTI') this.#transaction = transaction;
     if (name === 'EXEC' || name === 'DISCARD' || name === 'RESET') this.#transaction = null;
-    if (isConnectionCommand(name)) return null;
-    return { text: formatCommand(name, args), isQueued: this.#transaction !== null, transaction };
+    const isQueued = this.#transaction !== null;
+    const isObserved = !isConnectionCommand(name);
+    const text = isObserved ? formatCommand(name, args) : name;
+    const statement = { text, isQueued, transaction, connection: this, results: [] };
+    if (isQueued && transaction.length < maxPendingStatements) transaction.push(statement);
+    if (!isQueued && transaction.length > 0) this.#queues.set(statement, transaction);
+    return isObserved ? statement : null;
   }
 
   /** Returns whether the server answers this command, which CLIENT REPLY can turn off. */
@@ -109,6 +140,7 @@ export class RedisRelaySession implements RelaySession {
     if (demoted !== null) this.#replacements.set(this.#sent, demoted.replaceAnswer);
     if (statement?.isQueued === false && this.#pending.size < maxPendingStatements)
       this.#pending.set(this.#sent, statement);
+    else if (statement?.isQueued === false) this.#settle(statement, withoutAnswer('unknown'));
     this.#sent++;
   }
 
@@ -123,7 +155,7 @@ export class RedisRelaySession implements RelaySession {
   #handleAnswer(head: Buffer): Buffer | null {
     const start = head.toString('latin1', 0, inspectedBytes);
     // The output of MONITOR answers no command.
-    if (this.#isPushed(head, start) || this.#answered === this.#sent) return head;
+    if (this.#isPushed(head, start) || this.#answered === this.#sent) return this.#isLosingAnswers ? null : head;
 
     const statement = this.#pending.get(this.#answered);
     const replacement = this.#replacements.get(this.#answered)?.(head.toString('latin1')) ?? null;
@@ -135,13 +167,17 @@ export class RedisRelaySession implements RelaySession {
     if (hasRun && this.#link.shouldLoseAnswer(statement, head, !emptyAnswer.test(start))) {
       // The answers to a transaction that was sent at once travel together, and are lost together.
       if (statement.text === 'EXEC') this.#link.discardAnswers();
-      this.#link.cut();
-      return null;
+      // The server runs the rest of a pipeline in any case, so the relay still reads those answers.
+      this.#isCutting = true;
+      this.#isLosingAnswers = true;
     }
 
+    const answer = replacement === null ? head : Buffer.from(replacement, 'latin1');
+    if (statement !== undefined) this.#settle(statement, readResult(statement.text, answer), answer);
+    if (this.#isLosingAnswers) return null;
     if (replacement === null) return head;
     if (replacement === readOnlyAnswer) this.#link.onWriteRefused();
-    this.#link.toClient(Buffer.from(replacement, 'latin1'));
+    this.#link.toClient(answer);
     return null;
   }
 }

@@ -11,7 +11,8 @@ import { memberTlsOptions } from '../../kit/tls.ts';
 import { pathToAddress } from '../drills/client-route.ts';
 import { openRedisMemberClient } from '../drills/ledger.ts';
 import { type RedisCommand, translateRedisError } from '../probes/client.ts';
-import { parseWriteCommands, toCommandShape } from './commands.ts';
+import { parseWriteCommands } from './commands.ts';
+import { describeCommand } from './effect.ts';
 import { RedisRelaySession } from './session.ts';
 
 const timeoutMs = 10_000;
@@ -48,7 +49,7 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
       return socket.setNoDelay();
     },
     startSession: (link) => new RedisRelaySession(link, isWrite),
-    toShape: (text) => toCommandShape(text, isWrite),
+    describe: (text, bytes) => describeCommand(text, bytes, isWrite),
     describeAccess(relay) {
       const login = formatUrlLogin(credentials.username, credentials.password);
       const url = redirectUrl(source.text.includes('://') ? source.text : 'redis://', relay, { login });

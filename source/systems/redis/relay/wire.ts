@@ -57,10 +57,20 @@ export function createEndFinder(side: 'requests' | 'answers'): FindMessageEnd {
   };
 }
 
-const maxWords = 8;
+/** Returns the complete elements in the beginning of a list. */
+export function splitElements(list: Buffer): Buffer[] {
+  const findEnd = createEndFinder('answers');
+  const elements: Buffer[] = [];
+  let start = list.indexOf(newline) + 1;
+  for (let end = findEnd(list, start); end >= 0; end = findEnd(list, start)) {
+    elements.push(list.subarray(start, end));
+    start = end;
+  }
+  return elements;
+}
 
 /** Returns the name and the first arguments of a command, with one character for each byte. */
-export function readWords(head: Buffer): string[] {
+export function readWords(head: Buffer, maxWords = 8): string[] {
   if (head.toString('latin1', 0, 1) !== '*') return head.toString('latin1').trim().split(/\s+/, maxWords);
 
   const words: string[] = [];

@@ -1,0 +1,28 @@
+/** A trace is the list of the statements that passed through the relays. It is plain data. */
+import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { Change, Fate, StatementEffect } from '../../systems/kit/relay/effects.ts';
+
+export type TracedChange = Change & { rows: number | null; fate: Fate };
+
+/** Only `changes` contains the application's values. The fields that are not read-only change as answers arrive. */
+export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'> & {
+  /** Statements, connections and transactions are numbered across all relays. */
+  readonly number: number;
+  readonly connection: number;
+  readonly transaction: number;
+  /** The index of its relay. */
+  readonly server: number;
+  readonly system: string;
+  /** By `performance.now()`. */
+  readonly sentAt: number;
+  readonly changes: readonly TracedChange[];
+  /** Null until it has ended. */
+  durationMs: number | null;
+  rows: number | null;
+  error: string | null;
+  fate: Fate;
+  cut: CutKind | null;
+};
+
+/** It is the same for each execution of a statement. */
+export const toStatementKey = ({ server, text }: TracedStatement): string => `${server} ${text}`;

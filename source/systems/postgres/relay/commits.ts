@@ -1,0 +1,105 @@
+/**
+ * Follows which of a connection's commands are committed, from the server's answers alone. A command stays open until
+ * the tag COMMIT or ROLLBACK, or until ReadyForQuery says "idle". The COMMIT of a failed transaction has the tag ROLLBACK
+ * (src/backend/tcop/utility.c).
+ */
+import type { CommandResult, Fate } from '../../kit/relay/effects.ts';
+import type { RelayedStatement } from '../../kit/relay/types.ts';
+import { isSyntax, parseCommands, type Terms } from './sql-terms.ts';
+
+type OpenCommand = { readonly statement: RelayedStatement; readonly result: CommandResult };
+/** By their identifiers. The connections to a server share them, because any of them can commit one. */
+export type PreparedTransactions = Map<string, readonly OpenCommand[]>;
+
+/** The fate of further commands in one transaction is unknown. */
+const maxOpenCommands = 2_000;
+const maxPreparedTransactions = 100;
+
+export class CommitTracker {
+  readonly #onProgress: (statement: RelayedStatement) => void;
+  readonly #prepared: PreparedTransactions;
+  readonly #open: OpenCommand[] = [];
+  /** `position` is the number of commands that a rollback to it keeps. */
+  readonly #savepoints: { readonly name: string; readonly position: number }[] = [];
+  #hasRoundFailed = false;
+
+  constructor(onProgress: (statement: RelayedStatement) => void, prepared: PreparedTransactions) {
+    this.#onProgress = onProgress;
+    this.#prepared = prepared;
+  }
+
+  /** `statement` is undefined if the pipeline was too long to follow. */
+  complete(statement: RelayedStatement | undefined, tag: string): void {
+    const index = statement?.results.length ?? 0;
+    const count = / (\d+)$/.exec(tag)?.[1];
+    const rows = count === undefined ? null : Number(count);
+    if (statement !== undefined) this.#add(statement, { rows, error: null, fate: 'open' });
+
+    if (tag === 'COMMIT') this.endTransaction('committed');
+    else if (/^(SAVEPOINT|RELEASE|ROLLBACK|PREPARE TRANSACTION|COMMIT PREPARED)/.test(tag))
+      this.#followControl(tag, parseCommands(statement?.text ?? '')[index]);
+  }
+
+  /** An error without a statement is that of an implicit commit, as with a deferred constraint. */
+  fail(statement: RelayedStatement | undefined, error: string): void {
+    this.#hasRoundFailed = true;
+    if (statement !== undefined) this.#add(statement, { rows: null, error, fate: 'rolled-back' });
+  }
+
+  /** Records that the relay will see no answer to this statement. */
+  abandon(statement: RelayedStatement, fate: Fate): void {
+    this.#add(statement, { rows: null, error: null, fate });
+  }
+
+  endRound(isIdle: boolean): void {
+    if (isIdle) this.endTransaction(this.#hasRoundFailed ? 'rolled-back' : 'committed');
+    this.#hasRoundFailed = false;
+  }
+
+  endTransaction(fate: Fate): void {
+    this.#savepoints.length = 0;
+    this.#settle(this.#open.splice(0), fate);
+  }
+
+  #add(statement: RelayedStatement, result: CommandResult): void {
+    if (result.fate === 'open' && this.#open.length >= maxOpenCommands) result.fate = 'unknown';
+    if (result.fate === 'open') this.#open.push({ statement, result });
+    if (statement.results.length > maxOpenCommands) return;
+    statement.results.push(result);
+    this.#onProgress(statement);
+  }
+
+  #settle(commands: readonly OpenCommand[], fate: Fate): void {
+    for (const { statement, result } of commands) {
+      result.fate = fate;
+      this.#onProgress(statement);
+    }
+  }
+
+  #followControl(tag: string, terms: Terms | undefined): void {
+    const name = terms?.at(-1)?.text ?? '';
+    const index = this.#savepoints.findLastIndex((savepoint) => savepoint.name === name);
+    const savepoint = this.#savepoints[index];
+
+    if (terms === undefined || this.#savepoints.length > maxOpenCommands) this.endTransaction('unknown');
+    else if (tag === 'SAVEPOINT') this.#savepoints.push({ name, position: this.#open.length });
+    else if (tag.includes('PREPARE')) this.#followTwoPhases(tag, name);
+    else if (tag === 'ROLLBACK' && !terms.some((term) => isSyntax(term, 'to'))) this.endTransaction('rolled-back');
+    else if (savepoint === undefined) this.endTransaction('unknown');
+    else if (tag === 'RELEASE') this.#savepoints.length = index;
+    else {
+      this.#savepoints.length = index + 1;
+      this.#settle(this.#open.splice(savepoint.position), 'rolled-back');
+    }
+  }
+
+  #followTwoPhases(tag: string, name: string): void {
+    if (tag === 'PREPARE TRANSACTION') {
+      if (this.#prepared.size < maxPreparedTransactions) this.#prepared.set(name, [...this.#open]);
+      this.endTransaction('unknown');
+      return;
+    }
+    this.#settle(this.#prepared.get(name) ?? [], tag === 'COMMIT PREPARED' ? 'committed' : 'rolled-back');
+    this.#prepared.delete(name);
+  }
+}

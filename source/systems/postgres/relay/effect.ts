@@ -1,0 +1,58 @@
+/** Describes one execution of an SQL statement. */
+import type { StatementEffect } from '../../kit/relay/effects.ts';
+import { maxStatementLength } from '../../kit/relay/messages.ts';
+import type { RelayTarget } from '../../kit/relay/types.ts';
+import { createChange, readChanges } from './changes.ts';
+import { readParameters } from './parameters.ts';
+import { toSqlShape } from './shape.ts';
+import { isSyntax, parseCommands, type Terms } from './sql-terms.ts';
+import { readRequestType } from './wire.ts';
+
+/**
+ * Only a volatile function can change a table (PostgreSQL manual, "Function Volatility Categories"). Of those written in
+ * C, as the server's and pgcrypto's are, few do. A function that is created after this query counts as one that may write.
+ */
+export const harmlessNamesSql = `select proname::text as name
+from pg_catalog.pg_proc p join pg_catalog.pg_language l on l.oid = prolang
+where proname !~ '^(lo_|lowrite|dblink)'
+group by proname having bool_and(provolatile <> 'v' or lanname in ('internal', 'c'))
+union select word from pg_catalog.pg_get_keywords()`;
+
+const maxCachedStatements = 200;
+
+function findRole(commands: readonly Terms[]): StatementEffect['role'] {
+  const [first, second] = commands.at(-1) ?? [];
+  if (isSyntax(first, 'prepare') && isSyntax(second, 'transaction')) return 'prepare';
+  if (isSyntax(first, 'commit', 'rollback') && isSyntax(second, 'prepared')) return 'resolve';
+  if (isSyntax(first, 'commit', 'end', 'rollback', 'abort') && !isSyntax(second, 'to')) return 'end';
+  return commands.length === 1 && isSyntax(first, 'begin', 'start') ? 'begin' : 'read';
+}
+
+/** An ORM's list of columns would push the table's name out of sight. */
+const summarize = (text: string): string => text.replace(/^(select) (?:(?! from ).){24,}? (from) /i, '$1 … $2 ');
+
+function parseStatement(sql: string) {
+  const { text } = toSqlShape(sql);
+  const commands = parseCommands(sql);
+  const isTruncated = Buffer.byteLength(sql) >= maxStatementLength;
+  // The rest of a long INSERT or SELECT is usually a list, but that of another statement may do anything.
+  const isPlain = commands.length === 1 && isSyntax(commands[0]?.[0], 'insert', 'select', 'delete');
+  return { text, summary: summarize(text), commands, role: findRole(commands), hasHiddenEnd: isTruncated && !isPlain };
+}
+
+export function createSqlDescriber(harmlessNames: ReadonlySet<string>): RelayTarget['describe'] {
+  const cache = new Map<string, ReturnType<typeof parseStatement>>();
+  const isHarmless = (name: string): boolean => harmlessNames.has(name);
+
+  return (sql, bytes) => {
+    const parsed = cache.get(sql) ?? parseStatement(sql);
+    if (cache.size >= maxCachedStatements) cache.clear();
+    cache.set(sql, parsed);
+
+    const parameters = readRequestType(bytes) === 'Bind' ? readParameters(bytes) : [];
+    const commands = parsed.commands.map((terms) => [...readChanges(terms, { parameters, isHarmless })]);
+    if (parsed.hasHiddenEnd) commands.at(-1)?.push(createChange('opaque', 'execute', '(a long statement)'));
+    const isWrite = parsed.role !== 'prepare' && commands.some((changes) => changes.length > 0);
+    return { role: isWrite ? 'write' : parsed.role, text: parsed.text, summary: parsed.summary, commands };
+  };
+}

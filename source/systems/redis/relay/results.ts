@@ -1,0 +1,35 @@
+/** Reads from Redis's answers whether commands took effect (Redis documentation, "Transactions"). */
+import type { CommandResult, Fate } from '../../kit/relay/effects.ts';
+import { isScript } from './commands.ts';
+import { splitElements } from './wire.ts';
+
+export const inspectedBytes = 128;
+/** An error, or nothing but nulls, zeros and lists of them. */
+export const emptyAnswer = /^-|^(([*~%]-?\d+|\$-1|_|:0)\r\n)+$/;
+/** After any other error, a script keeps what it has written so far. */
+const errorsBeforeWriting = ['NOSCRIPT', 'READONLY', 'LOADING', 'NOAUTH', 'BUSY', 'OOM'];
+
+export const withoutAnswer = (fate: Fate): CommandResult => ({ rows: null, error: null, fate });
+
+/** `rows` is 1 if the command found or changed anything. */
+export function readResult(command: string, answer: Buffer): CommandResult {
+  const start = answer.toString('latin1', 0, inspectedBytes);
+  const [name = ''] = command.split(' ', 1);
+  if (start.startsWith('-')) {
+    const error = /^-([A-Z]+)\b/.exec(start)?.[1] ?? 'ERR';
+    const mayHaveWritten = isScript(name) && !errorsBeforeWriting.includes(error);
+    return { rows: null, error, fate: mayHaveWritten ? 'unknown' : 'rolled-back' };
+  }
+  // EXEC answers null if a watched key has changed.
+  const isAborted = name === 'DISCARD' || (name === 'EXEC' && !/^\*\d/.test(start));
+  return { rows: emptyAnswer.test(start) ? 0 : 1, error: null, fate: isAborted ? 'rolled-back' : 'committed' };
+}
+
+/** Returns a result for each command after MULTI. A command whose answer lies beyond the head has run too. */
+export function readQueuedResults(commands: readonly string[], execAnswer: Buffer): readonly CommandResult[] {
+  const elements = splitElements(execAnswer);
+  return commands.map((command, index) => {
+    const element = elements[index];
+    return element === undefined ? withoutAnswer('committed') : readResult(command, element);
+  });
+}
