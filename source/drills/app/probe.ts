@@ -9,9 +9,10 @@ import { maxLateAnswerMs, slowResponseMs } from '../plan/readiness.ts';
 import { median } from '../report/format-durations.ts';
 import { type AppResponse, type CheckApp, checkApp, redactedAppName } from './app.ts';
 import { createAppWriter } from './app-writes.ts';
+import { createPace, firstTimeoutMs } from './pace.ts';
 import { findAppRuntime } from './runtime.ts';
 
-/** Requests are sent ten times per second, without waiting for earlier ones. */
+/** The interval and the timeouts are those for a fast application; see pace.ts. */
 const probeIntervalMs = 100;
 const requestTimeoutMs = 1_000;
 /** Commands can be slow to start, so they get a longer timeout and run one at a time. */
@@ -40,8 +41,8 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp,
   const { signal } = stopping;
   const request = 'write' in app ? app.write : app;
   const isCommand = 'command' in request;
-  const timeoutMs = isCommand ? commandTimeoutMs : requestTimeoutMs;
-  const writer = 'write' in app ? createAppWriter(app, timeoutMs + patienceMs) : null;
+  const pace = createPace(isCommand ? commandTimeoutMs : requestTimeoutMs);
+  const writer = 'write' in app ? createAppWriter(app, firstTimeoutMs + patienceMs) : null;
   /** The times at which the unanswered checks were sent. */
   const unanswered = new Set<number>();
   const findings: ProbeFindings = {};
@@ -58,34 +59,37 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp,
     if (response.isFromOtherPage) record({ isRedirected: true });
   }
 
-  /** Returns the failure of a check that is late. It counts as unanswered until anything but a timeout arrives. */
-  const markOverdue = (answer: Promise<DrillReason | null>, at: number): DrillReason => {
-    unanswered.add(at);
-    void answer.then((failure) => {
-      if (failure?.code !== 'app.timeout') unanswered.delete(at);
-    });
-    return { code: 'app.timeout', text: `no answer within ${timeoutMs / 1_000} s` };
-  };
-
-  const checkOnce = async (): Promise<void> => {
-    const at = performance.now();
-    const answer = writer?.write(onResponse) ?? check(request, timeoutMs + patienceMs, onResponse);
+  async function send(at: number, timeoutMs: number): Promise<DrillReason | null> {
     inProgress += 1;
-    void answer.finally(() => {
-      inProgress -= 1;
-    });
-    const failure = await (patienceMs === 0 ? answer : withTimeout(answer, timeoutMs, () => markOverdue(answer, at)));
-    if (!signal.aborted) samples.push({ at, endedAt: performance.now(), failure });
-  };
+    const failure = await (writer?.write(onResponse) ?? check(request, timeoutMs + patienceMs, onResponse));
+    inProgress -= 1;
+    if (failure === null) pace.recordSuccess(performance.now() - at);
+    if (failure?.code !== 'app.timeout') unanswered.delete(at);
+    return failure;
+  }
 
-  const checkLoop = async (): Promise<void> => {
+  /** Resolves when the next check may follow. */
+  async function checkOnce(): Promise<void> {
+    const at = performance.now();
+    const timeoutMs = pace.timeoutMs();
+    const answer = send(at, timeoutMs);
+    const recorded = withTimeout(answer, timeoutMs, () => {
+      if (patienceMs > 0) unanswered.add(at);
+      return { code: 'app.timeout', text: `no answer within ${timeoutMs / 1_000} s` };
+    }).then((failure) => {
+      if (!signal.aborted) samples.push({ at, endedAt: performance.now(), failure });
+    });
+    await (isCommand ? recorded : withTimeout(answer, pace.overdueMs(), () => null));
+  }
+
+  async function checkLoop(): Promise<void> {
     while (!signal.aborted) {
       const isHeldBack = isPaused || (!mayOverlap && inProgress > 0);
       const pending = isHeldBack ? null : checkOnce();
       if (isCommand) await pending;
-      await pause(probeIntervalMs, signal);
+      await Promise.all([pending, pause(probeIntervalMs, signal)]);
     }
-  };
+  }
 
   void checkLoop();
   return {
@@ -93,6 +97,7 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp,
     isDiscovered: 'isDiscovered' in app,
     /** Present if the checks are writes. */
     writer,
+    pace,
     samples: (): readonly AppCheckSample[] => samples,
     /** Counts the checks that were left open and have had no answer. */
     countUnanswered: (since = 0): number => [...unanswered].filter((at) => at >= since).length,
@@ -106,7 +111,7 @@ export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp,
     setPaused(value: boolean): void {
       isPaused = value;
     },
-    /** From now on, each check waits for the answer to the previous one. */
+    /** From now on, not even an overdue check is overtaken. */
     stopOverlapping(): void {
       mayOverlap = false;
     },
@@ -136,7 +141,7 @@ function assessChecks(checks: readonly AppCheckSample[], faultAt: number, steady
   const dated = checks.map((check) =>
     check.failure?.code === 'app.timeout' ? { ...check, endedAt: check.at } : check,
   );
-  // Responses from a slow command are always one run time apart.
+  // Responses from a slow application are always one response time apart.
   const toleratedGapMs = outageThresholdMs + (median(listDurations(checks)) ?? 0);
   const to = longest(checks.map(({ endedAt }) => endedAt));
   return assessAvailability(dated.map(toAttempt), { faultAt, to, toleratedGapMs, steadyMs });
@@ -145,6 +150,9 @@ function assessChecks(checks: readonly AppCheckSample[], faultAt: number, steady
 /** Whether the checks have succeeded for long enough, after `since` and after the last failure. */
 export const isAppSteady = ({ samples }: Pick<AppProbe, 'samples'>, since: number, steadyMs = appSteadyMs): boolean =>
   assessChecks(samples(), since, steadyMs).ending === 'steady';
+
+/** How long it takes to see that the checks are steady: a slow one may straddle each end of the period. */
+export const measureProofMs = ({ pace }: AppProbe): number => appSteadyMs + 2 * pace.usualMs();
 
 /** An application that fails on and off has a few good seconds by chance, so it is watched for longer. */
 const flapping = { minOutages: 8, steadyMs: 10_000 };
@@ -170,7 +178,7 @@ export async function waitForAppRecovery(
 export async function endAppChecks(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
   const endings = probes.map(async (probe) => {
     const isDecided = (): boolean => probe.findings.unrecovered !== undefined || isAppSteady(probe, 0);
-    await waitUntil(isDecided, { intervalMs: probeIntervalMs, timeoutMs: 2 * appSteadyMs, signal });
+    await waitUntil(isDecided, { intervalMs: probeIntervalMs, timeoutMs: 2 * measureProofMs(probe), signal });
     probe.stop();
   });
   await Promise.all(endings);
@@ -185,7 +193,8 @@ export async function waitForHealthyApps(probes: readonly AppProbe[], signal: Ab
   const required = probes.filter((probe) => !probe.isDiscovered);
   const isLate = ({ samples }: AppProbe) =>
     samples().length === 0 || findLatest(samples()).failure?.code === 'app.timeout';
-  const haveAnswered = () => !required.some(isLate);
+  const isLearningPace = ({ error, pace }: AppProbe) => error() === null && !pace.isKnown();
+  const haveAnswered = () => !required.some(isLate) && !probes.some(isLearningPace);
   await waitUntil(haveAnswered, { intervalMs: probeIntervalMs, timeoutMs: maxLateAnswerMs, signal });
 }
 
@@ -289,9 +298,9 @@ function measureEnding(checks: readonly AppCheckSample[], times: DrillTimes): Re
   return { ...recovery, ...measureFailing({ start, end: checks.at(-1)?.endedAt ?? start }, times) };
 }
 
-function measureRecovery({ outages, longestGapMs }: Availability, times: DrillTimes): Recovery {
+function measureRecovery({ outages, downtimeMs }: Availability, times: DrillTimes): Recovery {
   const { injectedAt, writableAt, databaseOutages = [] } = times;
-  const outageMs = Math.round(longestGapMs);
+  const outageMs = Math.round(downtimeMs);
   const lastOutage = outages.at(-1);
   if (lastOutage === undefined) return { outageMs, backMs: 0, ownMs: null };
 

@@ -6,7 +6,7 @@ import { plural } from '../../base/format.ts';
 import { pause, waitUntil, whenAborted } from '../../base/wait.ts';
 import { appSteadyMs } from '../../systems/kit/drills/durations.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
-import { type AppProbe, isAppSteady } from './probe.ts';
+import { type AppProbe, isAppSteady, measureProofMs } from './probe.ts';
 
 type ProofOptions = {
   /** How long an application may take to recover. The steady period and `read.within` are added. */
@@ -16,7 +16,7 @@ type ProofOptions = {
   /** When the injection began, if that was before this call. */
   readonly faultAt?: number;
   /** What became of the connections from before the fault. While they are `kept`, successful checks prove nothing. */
-  readonly describeConnections?: (probe: AppProbe) => 'replaced' | 'per-request' | 'kept';
+  readonly describeConnections?: (probe: AppProbe) => 'replaced' | 'per-request' | 'unused' | 'kept';
   /** No connection outlasts its request, so the request that the fault happened to catch leaks nothing from a pool. */
   readonly hasNoPool?: boolean;
   readonly signal: AbortSignal;
@@ -40,7 +40,7 @@ async function proveWork(probe: AppProbe, options: ProofOptions): Promise<void> 
   const start = performance.now();
   const { limitMs, faultAt = start, describeConnections, signal } = options;
   const limitAt = start + limitMs;
-  const endAt = limitAt + appSteadyMs;
+  const endAt = limitAt + (options.isLengthFixed ? appSteadyMs : measureProofMs(probe));
   const countUnanswered = (): number => probe.countUnanswered(options.hasNoPool ? start : 0);
   const findFailureSince = (since: number) =>
     probe.samples().findLast(({ at, failure }) => at >= since && failure !== null)?.failure;
@@ -64,10 +64,11 @@ async function proveWork(probe: AppProbe, options: ProofOptions): Promise<void> 
 }
 
 /** An acknowledgement may only mean that a job is queued, for a worker that hangs. */
-async function proveWritesStored({ writer, record }: AppProbe, endAt: number, options: ProofOptions): Promise<void> {
+async function proveWritesStored(probe: AppProbe, endAt: number, options: ProofOptions): Promise<void> {
+  const { writer, record } = probe;
   if (writer === null) return;
   const { isLengthFixed, signal } = options;
-  const steadySince = performance.now() - appSteadyMs;
+  const steadySince = performance.now() - measureProofMs(probe);
   const dueAt = performance.now() + writer.withinMs;
   const deadline = isLengthFixed ? endAt : Math.max(endAt, dueAt);
 

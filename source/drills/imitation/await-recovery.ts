@@ -52,7 +52,7 @@ export async function prepareImitationHold(context: ImitationContext) {
     const start = performance.now();
     const isLengthFixed = typeof plan.drill.hold === 'object';
     const holdMs = maxFaultHoldMs(plan);
-    const hasNoPool = habits?.hasLastingConnections === false;
+    const hasNoPool = habits?.isPerRequest === true;
     let hasReconnected = false;
     let isHeld = true;
 
@@ -64,9 +64,10 @@ export async function prepareImitationHold(context: ImitationContext) {
     }
 
     function describeConnections({ samples }: AppProbe) {
+      if (hasNoPool) return 'per-request';
       // Only a connection from before the fault can fail a request that was sent after it.
-      const hasUsedPool = !hasNoPool && samples().some(({ at, failure }) => at >= start && failure !== null);
-      if (habits?.isPerRequest && !hasUsedPool) return 'per-request';
+      const hasUsedPool = samples().some(({ at, failure }) => at >= start && failure !== null);
+      if (habits?.mayBypassPool && !hasUsedPool) return 'unused';
       return hasReconnected ? 'replaced' : 'kept';
     }
 
@@ -82,6 +83,8 @@ export async function prepareImitationHold(context: ImitationContext) {
 
     await Promise.all([watchConnections(), prove()]);
     await endAppChecks(probes, signal);
+    // The connections that the checks open for themselves replace nothing.
+    if (probes.every((probe) => describeConnections(probe) === 'unused')) hasReconnected = false;
     return { heldMs: performance.now() - start, hasReconnected };
   };
 }

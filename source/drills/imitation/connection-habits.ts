@@ -6,13 +6,15 @@ import { pause, waitUntil } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { OpenConnections } from '../../systems/kit/drills/single-server.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
+import { classifyConnectionUse } from '../app/connection-use.ts';
 import type { AppProbe } from '../app/probe.ts';
 import { listOpenConnections, noOpenConnectionError } from './single-server.ts';
 
 export type ConnectionHabits = {
-  /** Each check opens a connection to every target. */
+  /** Every target gets a connection for each check, and has no other. */
   readonly isPerRequest: boolean;
-  readonly hasLastingConnections: boolean;
+  /** A target gets a connection for each check, so the checks may never use its lasting ones. */
+  readonly mayBypassPool: boolean;
   /** The targets that get a connection for each check, and have no other. */
   readonly withoutPool: readonly string[];
 };
@@ -25,8 +27,6 @@ type HabitContext = {
 };
 
 const checksToWatch = 10;
-/** A connection at either end of the period may be counted outside it. */
-const minConnectionsPerCheck = 0.6;
 const intervalMs = 50;
 const maxWaitMs = 10_000;
 /** A connection is closed, and then counted, shortly after its response. */
@@ -39,15 +39,15 @@ export async function observeConnectionHabits(context: HabitContext, hasWorkload
   for (const { fault, targets } of context.plan.breaks) {
     for (const target of targets) {
       const habit = await observeServer(() => listOpenConnections(fault, target, context.access), context);
-      if (!habit.isPerRequest && !habit.hasClients && !hasWorkload) throw noOpenConnectionError(target);
+      if (habit.use === 'pooled' && !habit.hasClients && !hasWorkload) throw noOpenConnectionError(target);
       habits.push({ ...habit, name: target.name });
     }
   }
 
-  const withoutPool = habits.filter(({ isPerRequest, isLasting }) => isPerRequest && !isLasting);
+  const withoutPool = habits.filter(({ use }) => use === 'per-request');
   return {
-    isPerRequest: habits.every(({ isPerRequest }) => isPerRequest),
-    hasLastingConnections: withoutPool.length < habits.length,
+    isPerRequest: withoutPool.length === habits.length,
+    mayBypassPool: habits.some(({ use }) => use === 'mixed'),
     withoutPool: withoutPool.map(({ name }) => name),
   };
 }
@@ -77,14 +77,15 @@ async function observeServer(list: () => Promise<OpenConnections>, { probes, sig
       checks: countChecks(),
       ms: performance.now() - start,
       hasClients: after.clients.length > 0,
-      isLasting: after.clients.some(({ id }) => before.clients.some((client) => client.id === id)),
+      hasLasting: after.clients.some(({ id }) => before.clients.some((client) => client.id === id)),
     };
   }
 
   const busy = await watch(() => waitForChecks(checksToWatch));
-  const { hasClients, isLasting } = busy;
-  const minOpened = Math.max(1, minConnectionsPerCheck * busy.checks);
-  if (busy.opened < minOpened) return { hasClients, isLasting, isPerRequest: false };
+  const { hasClients, hasLasting, checks: requests } = busy;
+  const toHabit = (opened: number) => ({ hasClients, use: classifyConnectionUse({ requests, opened, hasLasting }) });
+  const habit = toHabit(busy.opened);
+  if (habit.use === 'pooled') return habit;
 
   // The server counts every client's connections. Those of the applications stop when the checks do.
   for (const probe of probes) probe.setPaused(true);
@@ -97,10 +98,7 @@ async function observeServer(list: () => Promise<OpenConnections>, { probes, sig
   await waitForChecks(2);
 
   const openedByOthers = (quiet.opened / quiet.ms) * busy.ms;
+  const openedByChecks = busy.opened - openedByOthers;
   // With many other connections, their variation alone could make up the difference.
-  return {
-    hasClients,
-    isLasting,
-    isPerRequest: busy.opened - openedByOthers >= Math.max(minOpened, openedByOthers / 2),
-  };
+  return toHabit(openedByChecks >= openedByOthers / 2 ? openedByChecks : 0);
 }

@@ -6,7 +6,7 @@ import type { DrillEvidence, ImitatedFault } from './evidence.ts';
 import { reasonIf } from './reasons.ts';
 
 const unaffectedText =
-  'No check failed and no connection was replaced, so the fault was not seen to reach the application; check a URL that writes to the database';
+  'No check failed and no connection was replaced, so the fault was not seen to reach the application; check a URL that writes through its pool, and close any other clients';
 
 export function findImitationDoubts(
   imitation: ImitatedFault,

@@ -33,8 +33,11 @@ export type Availability = {
   readonly outages: readonly FoundOutage[];
   /** The gaps that only paws-top's own trouble explains. They are neither outages nor proof of service. */
   readonly untested: readonly (Interval & { readonly ownTrouble: OwnTrouble })[];
-  /** The longest gap between successes, even if it is too short for an outage. Untested gaps are left out. */
-  readonly longestGapMs: number;
+  /**
+   * The longest gap between successes, even if it is too short for an outage. Gaps with failed attempts add up until the
+   * service is steady, because an occasional success is no recovery. Untested gaps are left out.
+   */
+  readonly downtimeMs: number;
   readonly firstSuccessAt: number | null;
   /** The end of the last outage or, without one, the first success after the fault. Null unless the ending is steady. */
   readonly recoveredAt: number | null;
@@ -63,16 +66,21 @@ export function assessAvailability(attempts: readonly TimedAttempt[], rules: Out
   const errors = attempts.filter(isError);
   const unsuccessful = attempts.filter((attempt) => !isSuccess(attempt));
   const takeErrors = createSweep(errors, endOf);
+  const takeIgnored = createSweep(listIgnored(attempts, rules), ({ sentAt }) => sentAt);
   const takeUnsuccessful = createSweep(unsuccessful, ({ sentAt }) => sentAt);
 
   const outages: FoundOutage[] = [];
   const untested: Availability['untested'][number][] = [];
+  const failingGaps: Interval[] = [];
   let longestGapMs = 0;
   let isEndHidden = false;
   for (const gap of listGaps(successes, rules)) {
     const { start, end } = gap;
     // The late failure of a request from an earlier outage is not a new one.
     const errorsInGap = takeErrors(gap).filter(({ sentAt }) => sentAt > start - rules.toleratedGapMs);
+    const ignored = takeIgnored(gap);
+    // A longer gap is an outage anyway, and is reported as silence.
+    if (lengthOf(gap) <= rules.toleratedGapMs && gap.closedBy !== null) errorsInGap.push(...ignored);
     const isOutage = (ms: number): boolean => errorsInGap.length > 0 || ms > rules.toleratedGapMs;
     const { tested, ownTrouble } = findTestedPart(gap, takeUnsuccessful(gap), rules);
     // A used-up budget widens the bound, but excuses nothing: the server has left all our connections waiting.
@@ -87,6 +95,7 @@ export function assessAvailability(attempts: readonly TimedAttempt[], rules: Out
 
     longestGapMs = Math.max(longestGapMs, lengthOf(gap));
     if (!isOutage(lengthOf(gap))) continue;
+    if (errorsInGap.length + ignored.length > 0) failingGaps.push(gap);
     const why = errorsInGap[0]?.why ?? null;
     const outage = { start, end, isOngoing, errors: errorsInGap.length, why, ownTrouble, minMs: lengthOf(tested) };
     outages.push(discountStall(outage, gap.closedBy?.stalledMs ?? 0));
@@ -95,7 +104,43 @@ export function assessAvailability(attempts: readonly TimedAttempt[], rules: Out
   const firstSuccessAt = successes.find((success) => endOf(success) >= rules.faultAt)?.endedAt ?? null;
   const ending = isEndHidden ? 'unknown' : classifyEnding(outages.at(-1), successes, errors, rules);
   const recoveredAt = ending === 'steady' ? (outages.at(-1)?.end ?? firstSuccessAt) : null;
-  return { outages, untested, longestGapMs, firstSuccessAt, recoveredAt, ending };
+  const downtimeMs = Math.max(longestGapMs, sumLongestSeries(failingGaps, rules));
+  return { outages, untested, downtimeMs, firstSuccessAt, recoveredAt, ending };
+}
+
+/** A series consists of the gaps that no steady period separates. */
+function sumLongestSeries(gaps: readonly Interval[], { steadyMs }: OutageRules): number {
+  let longestMs = 0;
+  let seriesMs = 0;
+  let previousEnd = Number.NEGATIVE_INFINITY;
+  for (const gap of gaps) {
+    if (gap.start - previousEnd >= steadyMs) seriesMs = 0;
+    seriesMs += lengthOf(gap);
+    longestMs = Math.max(longestMs, seriesMs);
+    previousEnd = gap.end;
+  }
+  return longestMs;
+}
+
+/** A busy machine explains a few unanswered attempts, but not this share of those in a steady period's length. */
+const ignoredAttempts = { minCount: 3, minShare: 0.3 };
+
+/** Lists the unanswered attempts that are too frequent for chance, as when one server behind a balancer is silent. */
+function listIgnored(attempts: readonly TimedAttempt[], { steadyMs }: OutageRules): TimedAttempt[] {
+  const sent = attempts.filter(({ ownTrouble }) => ownTrouble === undefined).sort((a, b) => a.sentAt - b.sentAt);
+  const ignored: TimedAttempt[] = [];
+  let first = 0;
+  let count = 0;
+  for (const [index, attempt] of sent.entries()) {
+    if (!attempt.isUnanswered) continue;
+    count += 1;
+    for (; (sent[first] ?? attempt).sentAt < attempt.sentAt - steadyMs; first++) {
+      if (sent[first]?.isUnanswered) count -= 1;
+    }
+    const share = count / (index - first + 1);
+    if (count >= ignoredAttempts.minCount && share >= ignoredAttempts.minShare) ignored.push(attempt);
+  }
+  return ignored;
 }
 
 /** If our own stall is most of a silence, only the rest is certain. The service may have stalled too. */

@@ -72,14 +72,14 @@ export function tallyWrites(history: History): WriteTally {
 
   const wasRead = history.read !== null || lossUnknown !== undefined;
   const hasStart = history.isUserFault || acks.length > lost.length;
-  const mayBeLonger = durable.untested.some((gap) => lengthOf(gap) > durable.longestGapMs);
+  const mayBeLonger = durable.untested.some((gap) => lengthOf(gap) > durable.downtimeMs);
   return {
-    outageMs: wasRead && hasStart && !mayBeLonger ? Math.round(durable.longestGapMs) : null,
+    outageMs: wasRead && hasStart && !mayBeLonger ? Math.round(durable.downtimeMs) : null,
     outages,
     serviceOutages: served.outages,
     availability: {
       outages: outages.slice(0, maxReportedOutages),
-      unavailableMs: Math.round(served.longestGapMs),
+      unavailableMs: Math.round(served.downtimeMs),
       lostSpanMs: read === null ? null : Math.round(measureLostSpanMs(acks, lostIds)),
       recoveredMs: durable.recoveredAt === null ? null : Math.round(durable.recoveredAt - rules.faultAt),
       ending: durable.ending,
@@ -118,10 +118,10 @@ export function chooseOutageRules(
   return { faultAt, to, toleratedGapMs, steadyMs: writeSteadyMs };
 }
 
-/** If a client could have written to another member, an error is no outage by itself, and so counts like silence. */
+/** If a client could have written to another member, a failure is no outage by itself, and so counts as still waiting. */
 function discountMemberError(attempt: WriteAttempt, { isMultiWriter }: History): WriteAttempt {
   const hasAlternative = isMultiWriter || attempt.isToOldPrimary;
-  return hasAlternative && attempt.outcome !== 'acked' ? { ...attempt, isUnanswered: true } : attempt;
+  return hasAlternative && attempt.outcome !== 'acked' ? { ...attempt, outcome: null, isUnanswered: false } : attempt;
 }
 
 export const toGap = (outage: FoundOutage, faultAt: number): Gap => ({

@@ -2,22 +2,20 @@
 
 import type { AppRequest } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
-import { pause, waitUntil } from '../../base/wait.ts';
-import { appSteadyMs } from '../../systems/kit/drills/durations.ts';
+import { pause } from '../../base/wait.ts';
 import type { RelayFault, TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
 import { checkApp } from '../app/app.ts';
-import { type AppProbe, measureAppDowntime, startAppProbe, waitForHealthyApps } from '../app/probe.ts';
-import { proveAppWork } from '../app/proof.ts';
+import { classifyConnectionUse } from '../app/connection-use.ts';
+import { type AppProbe, measureAppDowntime, waitForHealthyApps } from '../app/probe.ts';
 import type { HeldRelayFault, Relay } from '../relay/relay.ts';
 import { type Application, toHealth } from './application.ts';
 import type { WritePath } from './learn.ts';
+import { type RecoveryCheck, startRecoveryChecks } from './recovery.ts';
 import type { TestWrites } from './writes.ts';
 
 const outageMs = 2_000;
 /** Lets an application close the connection of its last request. */
 const closingMs = 150;
-const intervalMs = 20;
 
 type FaultContext = {
   readonly application: Application;
@@ -30,15 +28,21 @@ type FaultContext = {
 
 /** @throws StackError `precondition` */
 export async function runFaultTrial(context: FaultContext, relay: Relay, fault: RelayFault): Promise<TrialObservation> {
-  const { application, signal } = context;
-  const { probes, betweenRequests, stopProbes, findRealFailure } = startProbes(context);
+  const { application, limitMs, signal } = context;
+  const options = { limitMs, signal, hasExited: () => application.hasExited() };
+  const { probes, waitForAnswers, waitForRecovery, stop } = startRecoveryChecks(listChecks(context), options);
   let held: HeldRelayFault | undefined;
   try {
     await requireHealthy(probes, signal);
     // Overlapping requests would make a pool open a new connection, on which a retry hides the read-only ones.
     if (fault === 'demotion') for (const probe of probes) probe.stopOverlapping();
     // The cuts cover what happens within a request. A fault between two gives the same result in every run.
-    held = await betweenRequests(() => relay.hold(fault));
+    for (const probe of probes) probe.setPaused(true);
+    await waitForAnswers();
+    await pause(closingMs, signal);
+    held = relay.hold(fault);
+    for (const probe of probes) probe.setPaused(false);
+
     const faultAt = performance.now();
     const acceptedBefore = relay.counts.accepted;
     if (fault === 'outage') {
@@ -47,26 +51,25 @@ export async function runFaultTrial(context: FaultContext, relay: Relay, fault: 
     }
 
     const writableAt = performance.now();
-    const suspicion = await waitForRecovery(context, probes, faultAt);
-    stopProbes();
-    const realFailure = await findRealFailure();
-    // A probe also counts a late answer as a timeout, which a busy machine can cause.
-    const failure = suspicion?.code === 'app.timeout' ? realFailure : suspicion;
+    const failure = await waitForRecovery();
     const health = failure === null ? await application.checkHealth() : application.withExit(toHealth(failure));
     const results = probes.map((probe) => measureAppDowntime(probe, { injectedAt: faultAt, writableAt }));
     const backAt = faultAt + Math.max(...results.map(({ backMs }) => backMs ?? 0));
-    const isTimed = health.health === 'working' && suspicion === null;
+    const isTimed = health.health === 'working' && results.every(({ backMs }) => backMs !== null);
     const recoveryMs = isTimed ? Math.max(0, Math.round(backAt - writableAt)) : null;
 
     const hasFailed = health.health !== 'working' || results.some(({ backMs }) => backMs !== 0);
     // A health check that succeeds without its database shows nothing about it.
     const isUnnoticed = fault === 'outage' && context.path === null && !hasFailed;
-    const requests = Math.min(...results.map((result) => result.requests));
-    const connectsPerRequest = relay.counts.accepted - acceptedBefore >= (held.connections === 0 ? 1 : requests / 2);
-    const contact = held.wasMet() ? 'met' : explainUnmetFault(context, relay, connectsPerRequest);
+    const use = classifyConnectionUse({
+      requests: Math.min(...probes.map(({ samples }) => samples().filter(({ at }) => at >= writableAt).length)),
+      opened: relay.counts.accepted - acceptedBefore,
+      hasLasting: held.connections > 0,
+    });
+    const contact = held.wasMet() ? 'met' : explainUnmetFault(context, relay, use === 'per-request');
     return { ...health, contact: isUnnoticed ? 'missed' : contact, recoveryMs };
   } finally {
-    stopProbes();
+    stop();
     held?.release();
   }
 }
@@ -80,43 +83,10 @@ function explainUnmetFault(
   return path === null || path.written.has(relay) ? 'missed' : 'no-writes';
 }
 
-function startProbes({ checks, writes, limitMs, signal }: FaultContext) {
-  let running = 0;
-  let hang: DrillReason | null = null;
-  let lastError: { readonly reason: DrillReason; readonly at: number } | null = null;
-  async function track(request: Promise<DrillReason | null>): Promise<DrillReason | null> {
-    running++;
-    const reason = await request.finally(() => running--);
-    if (reason?.code === 'app.timeout') hang = reason;
-    else if (reason !== null) lastError = { reason, at: performance.now() };
-    return reason;
-  }
-
-  const probes = checks.map((check) => startAppProbe(check, (...request) => track(checkApp(...request)), limitMs));
-  if (writes !== null) probes.push(startAppProbe(writes.request, () => track(writes.start().failure), limitMs));
-  // Each request has its own timeout.
-  const polling = { intervalMs, timeoutMs: Number.POSITIVE_INFINITY, signal };
-  const waitForAnswers = () => waitUntil(() => running === 0 || hang !== null, polling);
-
-  return {
-    probes,
-    async betweenRequests<T>(act: () => T): Promise<T> {
-      for (const probe of probes) probe.setPaused(true);
-      await waitForAnswers();
-      await pause(closingMs, signal);
-      for (const probe of probes) probe.setPaused(false);
-      return act();
-    },
-    stopProbes(): void {
-      for (const probe of probes) probe.stop();
-    },
-    /** Waits for the open requests. Returns a timeout of the whole limit, or else a recent error. */
-    async findRealFailure(): Promise<DrillReason | null> {
-      const since = performance.now() - appSteadyMs;
-      await waitForAnswers();
-      return hang ?? (lastError !== null && lastError.at >= since ? lastError.reason : null);
-    },
-  };
+function listChecks({ checks, writes, limitMs }: FaultContext): RecoveryCheck[] {
+  const healthChecks = checks.map((request) => ({ request, send: () => checkApp(request, limitMs) }));
+  if (writes === null) return healthChecks;
+  return [...healthChecks, { request: writes.request, send: () => writes.start().failure }];
 }
 
 async function requireHealthy(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
@@ -124,24 +94,6 @@ async function requireHealthy(probes: readonly AppProbe[], signal: AbortSignal):
   signal.throwIfAborted();
   const error = probes.map((probe) => probe.error()).find((text) => text !== null);
   if (error === undefined) return;
-  const message = `Without any fault, the application fails at ten requests a second (${error}); check its log`;
+  const message = `Without any fault, the application fails when the request is repeated (${error}); check its log`;
   throw new StackError('precondition.app-unsteady', message);
-}
-
-/** Returns why requests do not succeed steadily; null once they do, or if the application exits. */
-async function waitForRecovery(
-  context: FaultContext,
-  probes: readonly AppProbe[],
-  faultAt: number,
-): Promise<DrillReason | null> {
-  const { application, limitMs } = context;
-  const ended = new AbortController();
-  const signal = AbortSignal.any([context.signal, ended.signal]);
-  const exit = waitUntil(() => application.hasExited(), { intervalMs, timeoutMs: Number.POSITIVE_INFINITY, signal });
-  await Promise.race([proveAppWork(probes, { limitMs, faultAt, signal }), exit]);
-  ended.abort();
-  context.signal.throwIfAborted();
-
-  const reason = probes.map(({ findings }) => findings.unrecovered?.reason).find((found) => found !== undefined);
-  return reason ?? null;
 }

@@ -79,7 +79,12 @@ describe('holding the fault', () => {
   const never = new Promise<null>(() => {});
 
   /** The server has the connection 1 before the fault, and `after` during it. `answer` gets the number of the request. */
-  async function hold(id: string, after: readonly string[], answer: (request: number) => ReturnType<CheckApp>) {
+  async function hold(
+    id: string,
+    after: readonly string[],
+    answer: (request: number) => ReturnType<CheckApp>,
+    mayBypassPool = false,
+  ) {
     vi.useFakeTimers();
     const toList = (ids: readonly string[]) => ({
       port: 5432,
@@ -91,10 +96,11 @@ describe('holding the fault', () => {
       .mockResolvedValue(toList(after));
     const plan = planDrill(findDrill(id, single), single, emptyDrillFacts);
     const access = [{ member: { name: 'a', system: 'postgres' } } as MemberAccess];
+    const habits = { isPerRequest: false, mayBypassPool, withoutPool: [] };
     let requests = 0;
     const probe = startProbeFor(plan, { url: 'http://app/' }, () => answer(requests++));
     const held = (
-      await prepareImitationHold({ plan, access, probes: [probe], signal: new AbortController().signal })
+      await prepareImitationHold({ plan, access, habits, probes: [probe], signal: new AbortController().signal })
     )?.();
     await vi.advanceTimersByTimeAsync(20_000);
     const outcome = await held;
@@ -115,6 +121,11 @@ describe('holding the fault', () => {
   test('a pool that has only grown has not recovered from a demotion', async () => {
     const outcome = await hold('postgres-demote', ['1', '2'], async (request) => (request === 1 ? refused : null));
     expect(outcome).toMatchObject({ hasReconnected: false, failure: refused.code });
+  });
+
+  test('a check with its own connections proves nothing about a pool beside it', async () => {
+    const outcome = await hold('postgres-blackhole', ['1', '2'], async () => null, true);
+    expect(outcome).toMatchObject({ hasReconnected: false, failure: undefined });
   });
 
   test('one request that is never answered is no recovery, but one that fails late is', async () => {

@@ -19,6 +19,7 @@ const attemptFields = {
   ok: { outcome: 'acked', why: null },
   lost: { outcome: 'acked', why: null },
   refused: { outcome: 'failed', why: 'connection refused' },
+  ignored: { outcome: 'indeterminate', why: 'no answer', isUnanswered: true },
   expired: { outcome: 'failed', why: 'expired', ownTrouble: { cause: 'credentials', text: 'the password expired' } },
 } as const;
 /** What happens after the fault, and for how long. */
@@ -128,7 +129,10 @@ test('the same attempts give the same outages and the same recovery through ever
     const finalServiceMs = last === null ? (steps.at(-1)?.[1] ?? 0) : 0;
     const isSteady = finalServiceMs > 2_000;
     const recoveredMs = isSteady ? elapsedMs - finalServiceMs + 1 : null;
-    const outageMs = Math.max(...outages.map(({ durationMs }) => durationMs));
+    const longestMs = Math.max(...outages.map(({ durationMs }) => durationMs));
+    const totalMs = outages.reduce((sum, { durationMs }) => sum + durationMs, 0);
+    const areSeparate = pairs.every(([, [, ms]]) => ms > 2_000);
+    const outageMs = areSeparate ? longestMs : expect.toSatisfy((ms: number) => ms >= longestMs && ms <= totalMs);
 
     for (const { systems, apps } of Object.values(buildReports(steps, { hasApp: true }))) {
       expect(systems).toMatchObject([{ outageMs, availability: { outages, recoveredMs } }]);
@@ -174,6 +178,42 @@ test.each<[string, Step[], Options, string[]]>([
   ['a limit that only the lost writes exceed', [lost, refused, ok], maxDowntime(6_000), ['drill.limit-downtime']],
 ])('%s', (_, steps, options, codes) => {
   expect(buildReports(steps, options)).toMatchObject({ drill: { codes }, measure: { codes } });
+});
+
+/** One request in `period` succeeds, for 15 s. */
+function flap(kind: Step[0], period: number): Step[] {
+  const cycle: Step[] = [
+    [kind, (period - 1) * intervalMs],
+    ['ok', intervalMs],
+  ];
+  return Array.from({ length: 15_000 / intervalMs / period }, () => cycle).flat();
+}
+
+test.each([
+  ['refused', 5],
+  ['refused', 2],
+  ['ignored', 5],
+  ['ignored', 2],
+  ['ignored', 10],
+] as const)('requests that are %s, except for one in %i, are downtime throughout', (kind, period) => {
+  const limits = { redis: { outageMs: 1_000 }, app: { outageMs: 1_000 } };
+  const { drill, measure } = buildReports([...flap(kind, period), ok], { limits, hasApp: true });
+  for (const { codes, systems, apps } of [drill, measure]) {
+    expect(codes).toContain('drill.limit-downtime');
+    expect(systems[0]?.outageMs).toBeGreaterThan(14_000);
+    expect(apps?.[0]?.outageMs).toBe(15_000);
+  }
+});
+
+test('writes that are mostly unanswered until the end have not recovered, but a single one is no outage', () => {
+  const unsteady = { verdict: 'inconclusive', systems: [{ availability: { ending: 'unsteady' } }] };
+  expect(buildReports(flap('ignored', 5))).toMatchObject({ drill: unsteady, measure: unsteady });
+  expect(buildReports([ok, ['ignored', 50], ok]).drill.systems[0]?.availability?.outages).toEqual([]);
+});
+
+test('the good time between two failures is no downtime', () => {
+  const { measure } = buildReports([['refused', 50], ['ok', 800], ['refused', 50], ok], { hasApp: true });
+  expect(measure).toMatchObject({ systems: [{ outageMs: 200 }], apps: [{ outageMs: 200 }] });
 });
 
 test('writes that could not survive are no downtime, and meet no limit on loss', () => {

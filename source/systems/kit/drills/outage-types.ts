@@ -29,7 +29,7 @@ export type TimedAttempt = {
   readonly outcome: 'acked' | 'failed' | 'indeterminate' | null;
   /** Why it was not acknowledged. */
   readonly why: string | null;
-  /** paws-top stopped waiting. That is no error: only the length of the silence can make it an outage. */
+  /** paws-top stopped waiting. That is no error: only a long silence, or many such attempts, make an outage. */
   readonly isUnanswered?: boolean;
   /** It says nothing about the service, which is untested from `sentAt` until the next attempt without this mark. */
   readonly ownTrouble?: OwnTrouble;
