@@ -21,7 +21,7 @@ test.each<[string, Record<string, () => string>]>([
   ['drills', { drills: drillsMarkdown }],
   ['commands', { commands: commandsMarkdown }],
   ['checks', { checks: checksMarkdown }],
-  ['versions', { versions: versionsMarkdown }],
+  ['support', { versions: versionsMarkdown }],
   [
     'configuration',
     {

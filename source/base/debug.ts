@@ -1,7 +1,7 @@
 /** The debug log. Write `debug?.write(…)`: while the log is off, JavaScript does not even evaluate the arguments. */
 import type { SystemName } from './topology.ts';
 
-/** manual/debugging.md says what each topic holds. */
+/** manual/troubleshooting.md says what each topic holds. */
 export type DebugTopic =
   | ('run' | 'platform' | 'discovery' | 'route' | 'login' | 'tls' | 'poll' | 'verdict' | 'ignored')
   | ('docker' | 'kubernetes' | 'http' | 'process')

@@ -6,7 +6,7 @@ import { commands, flagsTopic } from '../../source/commands/command-table.ts';
 import { faultOptions } from '../../source/drills/file/schema.ts';
 import { drillCatalogue } from '../../source/drills/plan/catalogue.ts';
 import { roleSelectors } from '../../source/drills/plan/targets.ts';
-import { listTopics } from '../../source/manual/manual.ts';
+import { formatTopic } from '../../source/manual/manual.ts';
 import { findCommandLines } from './command-lines.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -113,7 +113,7 @@ test('every page that a message refers to exists', () => {
   const source = listFiles('source', /\.tsx?$/).map(read);
   const named = source.flatMap((text) => [...text.matchAll(/paws-top help ([a-z-]+)/g)].map(([, name = '']) => name));
   // The help command's own example is a search.
-  const known = [...listTopics(), ...Object.keys(commands), flagsTopic, 'sentinel'];
+  const known = [...Object.keys(commands), flagsTopic, 'sentinel'];
   expect(named.length).toBeGreaterThan(10);
-  expect(named.filter((name) => !known.includes(name))).toEqual([]);
+  expect(named.filter((name) => !known.includes(name) && formatTopic(name, 100) === null)).toEqual([]);
 });

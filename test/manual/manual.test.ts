@@ -63,8 +63,14 @@ test('every released topic still prints a page', () => {
   const released = `manual alerts app-failover benchmarks checks ci clients codes commands configuration data-safety drills
     evidence glossary heartbeat images included-stack install key-bindings kubernetes log-view managed-services measuring
     operations own-stack postgresql prometheus remote-engines security sessions testing timeline tls topology
-    troubleshooting versions virtual-machines`;
-  expect(listTopics()).toEqual(expect.arrayContaining(released.split(/\s+/)));
+    troubleshooting versions virtual-machines debugging discovery errors laptops links methods overview patroni
+    podman-and-swarm quick-start redis rehearsing tested tutorial upgrading`;
+  expect(released.split(/\s+/).filter((topic) => formatTopic(topic, 100) === null)).toEqual([]);
+});
+
+test('a topic that names a section prints it with its subsections, and nothing else of the page', () => {
+  const headings = formatTopic('log-view', 100)?.match(/^.+(?=\n[-=]+$)/gm);
+  expect(headings).toEqual(['Logs', 'Without a screen']);
 });
 
 test.each([

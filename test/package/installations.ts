@@ -103,7 +103,7 @@ function shareDownloadCache(cache: string): void {
 }
 
 /** Returns the first `sh` block after a heading. */
-function readCommands(heading: string, file = 'source/manual/install.md'): string {
+function readCommands(heading: string, file = 'source/manual/quick-start.md'): string {
   const section = readFileSync(join(root, file), 'utf8').split(`# ${heading}\n`)[1] ?? '';
   const commands = /^```sh\n(.*?)\n```/ms.exec(section)?.[1];
   if (commands === undefined) throw new Error(`${file} has no commands under "${heading}"`);

@@ -18,8 +18,7 @@ const [taskIndex = ''] = read('README').split('\n## Reference');
 const taskPages = findAll(taskIndex, /\]\(([a-z-]+)\.md/g).filter((topic) => !setUpPages.includes(topic));
 
 test.each(taskPages)('the page %s begins with a command and its output, or with a picture', (topic) => {
-  const [, name, scene] = /^# .*\n\n<!-- scene (\S+) -->\n([\s\S]*?)<!-- \/scene -->/.exec(read(topic)) ?? [];
-  expect(name).toBe(topic);
+  const [, scene] = /^# .*\n\n(?:## .*\n\n)?<!-- scene \S+ -->\n([\s\S]*?)<!-- \/scene -->/.exec(read(topic)) ?? [];
   expect(scene).toMatch(/^```console\n\$ [\s\S]*\n[^$` ]|^!\[.{40,}\]\(pictures\//);
 });
 
