@@ -22,6 +22,8 @@ export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'>
   error: string | null;
   fate: Fate;
   cut: CutKind | null;
+  /** It, or its answer, contains the id of a test request. */
+  carriesId?: boolean;
 };
 
 /** It is the same for each execution of a statement. */

@@ -35,6 +35,27 @@ export type TrialObservation = {
   readonly output?: readonly string[];
 };
 
+/** How one write of a trial differs from that of a clean request. It contains no values. */
+export type WriteDifference = {
+  /** `changed`: it has other values. `unobserved`: the relay did not see what became of it. */
+  readonly kind: 'missing' | 'repeated' | 'changed' | 'taken-back' | 'unexpected' | 'unobserved';
+  readonly weight: 'damage' | 'unknown' | 'harmless';
+  /** Why it is harmless or unknown, unless its kind says so. */
+  readonly reason?: 'same-result' | 'bookkeeping' | 'cache' | 'transient' | 'accepted' | 'opaque';
+  readonly system: string;
+  /** The table, function or key. */
+  readonly target: string;
+  readonly statement: string;
+};
+
+/** What the servers committed, compared with a clean request. */
+export type WriteComparison = {
+  readonly result: 'all' | 'nothing' | 'partial' | 'dropped' | 'repeated' | 'unknown';
+  /** Such as `INSERT orders`. */
+  readonly committed: readonly string[];
+  readonly differences: readonly WriteDifference[];
+};
+
 export type TrialReadBack = {
   readonly lostIds: readonly string[];
   readonly duplicatedIds: readonly string[];

@@ -11,13 +11,15 @@
  */
 export type ChangeAction = 'add' | 'adjust' | 'set' | 'remove' | 'opaque';
 
-/** `selector` and `values` are the application's data. They must reach no report and no file. */
+/** `exactKey`, `selector` and `values` are the application's data. They must reach no report and no file. */
 export type Change = {
   readonly action: ChangeAction;
   /** Such as UPDATE or LPUSH. */
   readonly verb: string;
   /** A table, a function, or a key without its ids. */
   readonly target: string;
+  /** The key with its ids. A table has none. */
+  readonly exactKey?: string;
   /** The columns that an UPDATE assigns. */
   readonly columns: readonly string[];
   /** The values that choose the rows or the key. */

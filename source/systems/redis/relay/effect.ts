@@ -44,6 +44,7 @@ function readChanges(name: string, args: readonly string[]): readonly Change[] {
     action,
     verb: name,
     target: hideIds(key),
+    exactKey: key,
     columns: [],
     selector: [key, ...selector],
     values,
@@ -52,7 +53,10 @@ function readChanges(name: string, args: readonly string[]): readonly Change[] {
   };
   if (!/^(B?RPOPLPUSH|B?LMOVE|SMOVE)$/.test(name)) return [change];
   const [destination = ''] = rest;
-  return [change, { ...change, action: 'add', target: hideIds(destination), selector: [destination] }];
+  return [
+    change,
+    { ...change, action: 'add', target: hideIds(destination), exactKey: destination, selector: [destination] },
+  ];
 }
 
 export function describeCommand(command: string, bytes: Buffer, isWrite: IsWrite): StatementEffect {

@@ -1,0 +1,124 @@
+/** Learns from clean requests which writes a request makes, which of their values are constant, and what they are for. */
+import { computedValue, timeValue } from '../../systems/kit/relay/effects.ts';
+import { idValue, listAllValues, listStoredWrites, nameObject, type RequestTrace, type Write } from './stored.ts';
+
+/**
+ * Only a difference in `data` fails a trial. `bookkeeping` records when something was last used. A `transient` write is
+ * removed by the same request, as a job or a lock is, and is judged by the data that it leads to.
+ */
+export type WritePurpose = 'data' | 'accepted' | 'bookkeeping' | 'cache' | 'transient';
+
+export type ExpectedWrite = {
+  readonly example: Write;
+  readonly purpose: WritePurpose;
+  /** True for `data`. In a request without any, the other writes take its place. */
+  readonly isJudged: boolean;
+  /** Every clean request made it. */
+  readonly isRequired: boolean;
+  /** Otherwise, clean requests made different numbers of such writes, and this stands for them all. */
+  readonly isRegular: boolean;
+  /** The selector, and then the values. Null where they vary. */
+  readonly constants: readonly (string | null)[];
+  /** By how much each value changed from the first clean request to the second; NaN if it is no number. */
+  readonly steps: readonly number[];
+  /** Null if the number varies. */
+  readonly rows: number | null;
+  /** Its transaction carries the id, so that a late repetition can be told from the next request. */
+  readonly isTraceable: boolean;
+};
+
+const activityName = /updat|modif|last|seen|touch|access|activ|heartbeat|expir/i;
+
+/** A pattern is a table or a key, in which `*` stands for any text. A table also matches without its schema. */
+function isAccepted({ target, exactKey }: Write, patterns: readonly string[]): boolean {
+  const names = [target, exactKey ?? target.replace(/^.*\./, '')];
+  return patterns.some((pattern) => {
+    const source = pattern.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*');
+    return names.some((name) => new RegExp(`^${source}$`, 'is').test(name));
+  });
+}
+
+function isBookkeeping(write: Write, isConstant: boolean): boolean {
+  const { action, columns, values } = write;
+  if (action !== 'set' || !values.some((value) => value.includes(timeValue))) return false;
+  const setsOnlyTimes = values.every((value) => value.startsWith(timeValue));
+  if (setsOnlyTimes && columns.length > 0 && columns.every((column) => activityName.test(column))) return true;
+  return isConstant && !listAllValues(write).some((value) => value.includes(idValue) || value === computedValue);
+}
+
+/** `writes` are those of one request to one table or key, in order. */
+function isTransient(writes: readonly Write[]): boolean {
+  const added = writes.find(({ action, columns }) => action === 'add' || (action === 'set' && columns.length === 0));
+  const removed = writes.findLast(({ action }) => action === 'remove');
+  if (added === undefined || removed === undefined) return false;
+  // A worker's blocking command is sent before the job that it receives.
+  const isByWorker = removed.statement.connection !== added.statement.connection;
+  if (isByWorker && removed.exactKey !== undefined) return true;
+  // A request that adds its own row and removes another one, such as the oldest, leaves data.
+  const isSameItem = isByWorker || removed.statement.carriesId === added.statement.carriesId;
+  return isSameItem && removed.statement.number > added.statement.number;
+}
+
+function findPurpose(write: Write, request: readonly Write[], isConstant: boolean): WritePurpose {
+  const related = request.filter((other) => nameObject(other) === nameObject(write));
+  if (isTransient(related)) return 'transient';
+  const expires = write.action !== 'add' && related.some((other) => other.expires);
+  if (expires || /(^|[^a-z])cache([^a-z]|$)/i.test(write.target)) return 'cache';
+  return isBookkeeping(write, isConstant) ? 'bookkeeping' : 'data';
+}
+
+/** `samples` are the same write in different requests. */
+function describeSamples(example: Write, samples: readonly Write[]) {
+  const valueLists = samples.map(listAllValues);
+  const isConstant = (value: string, index: number): boolean => valueLists.every((list) => list[index] === value);
+  return {
+    constants: listAllValues(example).map((value, index) => (isConstant(value, index) ? value : null)),
+    steps: example.values.map((value, index) => Number(samples[1]?.values[index]) - Number(value)),
+    rows: samples.every(({ rows }) => rows === example.rows) ? example.rows : null,
+  };
+}
+
+/** The first of these groups that a request always writes is judged, together with those before it. */
+const judgedPurposes: readonly (readonly WritePurpose[])[] = [
+  ['data', 'accepted'],
+  ['cache', 'transient'],
+  ['bookkeeping'],
+];
+
+function markJudged(writes: readonly Omit<ExpectedWrite, 'isJudged'>[]): ExpectedWrite[] {
+  const last = judgedPurposes.findIndex((group) =>
+    writes.some(({ purpose, isRequired }) => isRequired && group.includes(purpose)),
+  );
+  const judged = judgedPurposes.slice(0, Math.max(0, last) + 1).flat();
+  return writes.map((write) => ({
+    ...write,
+    isJudged: write.purpose !== 'accepted' && judged.includes(write.purpose),
+  }));
+}
+
+/** The first two traces should be consecutive. Returns the writes in the order in which they were first seen. */
+export function learnWrites(traces: readonly RequestTrace[], accepted: readonly string[] = []): ExpectedWrite[] {
+  const requests = traces.map(listStoredWrites);
+  const requestsByKey = requests.map((writes) => Map.groupBy(writes, ({ key }) => key));
+  const carriers = traces.flatMap(({ statements }) => statements.filter(({ carriesId }) => carriesId));
+  const traceable = new Set(carriers.map(({ transaction }) => transaction));
+  const learned: Omit<ExpectedWrite, 'isJudged'>[] = [];
+
+  for (const key of new Set(requests.flat().map((write) => write.key))) {
+    const lists = requestsByKey.map((byKey) => byKey.get(key) ?? []);
+    const isRegular = lists.every(({ length }) => length === lists[0]?.length);
+    const isRequired = lists.every(({ length }) => length > 0);
+    const request = requests[lists.findIndex(({ length }) => length > 0)] ?? [];
+    const examples = isRegular ? (lists[0] ?? []) : lists.flat().slice(0, 1);
+
+    for (const [position, example] of examples.entries()) {
+      const samples = isRegular ? lists.map((list) => list[position] ?? example) : lists.flat();
+      const described = describeSamples(example, samples);
+      const isConstant = samples.length > 1 && !described.constants.includes(null);
+      const purpose = isAccepted(example, accepted) ? 'accepted' : findPurpose(example, request, isConstant);
+      const isTraceable = traceable.has(example.statement.transaction);
+      learned.push({ ...described, example, purpose, isRequired, isRegular, isTraceable });
+    }
+  }
+  return markJudged(learned.toSorted((a, b) => a.example.statement.number - b.example.statement.number));
+}

@@ -1,0 +1,47 @@
+/** Lists what one request has stored, from its statements. */
+import type { TracedChange, TracedStatement } from './types.ts';
+
+export type RequestTrace = {
+  /** The unique value that the request carried, if any. */
+  readonly id?: string;
+  readonly statements: readonly TracedStatement[];
+};
+
+export type Write = TracedChange & {
+  /** It is the same for writes of one kind to one target, whatever their aliases and values. */
+  readonly key: string;
+  readonly statement: TracedStatement;
+};
+
+export const idValue = '{id}';
+
+/** Lists every write that was sent, with the request's id replaced by `idValue`. */
+export function listWrites({ id, statements }: RequestTrace): Write[] {
+  const hideId = (value: string): string =>
+    id === undefined ? value : value.replaceAll(id, idValue).replaceAll(id.replaceAll('-', ''), idValue);
+
+  return statements.flatMap((statement) =>
+    statement.changes.map((change) => ({
+      ...change,
+      key: [statement.server, change.action, change.verb, change.target, ...change.columns.toSorted()].join(' '),
+      selector: change.selector.map(hideId),
+      values: change.values.map(hideId),
+      statement,
+    })),
+  );
+}
+
+const mayChangeData = ({ isCounted, rows }: TracedChange): boolean => !isCounted || rows !== 0;
+
+export const isStored = (change: TracedChange): boolean => change.fate === 'committed' && mayChangeData(change);
+export const isInDoubt = (change: TracedChange): boolean => change.fate === 'unknown' && mayChangeData(change);
+
+export const listStoredWrites = (trace: RequestTrace): Write[] => listWrites(trace).filter(isStored);
+export const listAllValues = ({ selector, values }: Write): readonly string[] => [...selector, ...values];
+
+/** Names the table, or the very key. */
+export const nameObject = ({ statement, exactKey, target }: Write): string =>
+  `${statement.server} ${exactKey ?? target}`;
+
+export const areEqual = (a: readonly string[], b: readonly string[]): boolean =>
+  a.length === b.length && a.every((value, index) => value === b[index]);
