@@ -116,9 +116,11 @@ export async function selectStartAddresses(
 
   const { registerStartAddress } = await import('../config/start-address.ts');
   let inFile: readonly string[] = [];
+  let envFileVariables: NodeJS.ProcessEnv = {};
   if (flags.envFile !== undefined) {
-    const { loadEnvFile } = await import('../platform/static/env-addresses.ts');
-    inFile = await loadEnvFile(flags.envFile, env);
+    const { loadEnvFile, readAddressVariables } = await import('../platform/static/env-addresses.ts');
+    envFileVariables = await readAddressVariables(flags.envFile, env);
+    inFile = await loadEnvFile(flags.envFile, env, envFileVariables);
   }
 
   const typedAddresses = [...typed, ...inFile];
@@ -126,7 +128,7 @@ export async function selectStartAddresses(
   const host = [...new Set(addresses)].join(startAddressSeparator);
   env[selectedEngineEnvVar] = host;
   const isRelayed = command === 'rehearse' || command === 'relay';
-  return { ...flags, host, ...(isRelayed && { typedAddresses }) };
+  return { ...flags, host, ...(isRelayed && { typedAddresses, envFileVariables }) };
 }
 
 /** Announces the login, because an unresponsive host takes 10 s to time out, and preloads the UI's modules meanwhile. */

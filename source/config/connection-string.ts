@@ -22,8 +22,8 @@ export type ConnectionString = {
 export const invalidAddressError = (problem: string): StackError =>
   new StackError('usage.invalid-address', `invalid address: ${problem}; see paws-top help own-stack`);
 
-/** Also matches JDBC's prefix, and the driver that SQLAlchemy adds to the scheme. */
-const postgresPrefix = /^(jdbc:)?(postgres(?:ql)?)(?:\+\w+)?:\/\//i;
+/** Also matches the prefixes of JDBC, R2DBC and Celery, frameworks' own schemes, and the driver that SQLAlchemy adds. */
+const postgresPrefix = /^(?:(jdbc:)|r2dbc:(?:pool:)?|db\+)?(postgres(?:ql)?|postgis|pgsql|psql|ecto)(?:\+\w+)?:\/\//i;
 export const isPostgresUri = (text: string): boolean => postgresPrefix.test(text);
 export const isPostgresScheme = (scheme: string): boolean => /^postgres(ql)?$/.test(scheme);
 
@@ -78,10 +78,11 @@ export function listLibpqServers({ host, hostaddr, port }: LibpqSettings): reado
   });
 }
 
+/** Matches `keyword = 'quoted value'` or `keyword=bare`. In both, a backslash escapes the next character. */
+export const keywordValuePair = /\s*(\w+)\s*=\s*(?:'((?:\\.|[^'\\])*)'|(?!')((?:\\.|[^\s\\])*))\s*/gsy;
+
 function parseKeywordValues(text: string): ConnectionString {
-  // Matches `keyword = 'quoted value'` or `keyword=bare`. In both, a backslash escapes the next character.
-  const pair = /\s*(\w+)\s*=\s*(?:'((?:\\.|[^'\\])*)'|(?!')((?:\\.|[^\s\\])*))\s*/gsy;
-  const matches = [...text.matchAll(pair)];
+  const matches = [...text.matchAll(keywordValuePair)];
   const matchedText = matches.map(([whole]) => whole).join('');
   if (matchedText.trim() !== text.trim())
     throw invalidAddressError('expected KEYWORD=VALUE pairs, with single quotes around a value that contains a space');
@@ -121,7 +122,7 @@ function parseUri(text: string, decode: (text: string) => string): ConnectionStr
   const isPasswordOnly = /^(redis|valkey)/i.test(scheme) && passwordPart === undefined;
   const password = isPasswordOnly ? userPart : passwordPart;
   return {
-    scheme: scheme.toLowerCase(),
+    scheme: postgres && !isPostgresScheme(scheme.toLowerCase()) ? 'postgres' : scheme.toLowerCase(),
     user: userPart && !isPasswordOnly ? decode(userPart) : null,
     password: queryPassword || (password ? decode(password) : null),
     servers: postgres ? parsePostgresServers(servers, decode) : parseServers(servers),

@@ -3,8 +3,8 @@ import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { rehearsalId, reportRehearsal } from '../../drills/rehearsal/report.ts';
-import { buildRelayVariables } from '../../drills/relay/open.ts';
 import type { Relay } from '../../drills/relay/relay.ts';
+import { buildRelayVariables } from '../../drills/relay/variables.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { parseAppFlags, removeInternalVariables } from '../drill/app-flags.ts';
 import { drillExitCodes, printDrillResults } from '../drill/drill-results.ts';
@@ -36,7 +36,7 @@ export async function rehearseCommand(dependencies: CommandDependencies): Promis
   const print = (line: string): void => void stderr.write(`${sanitizeLine(line)}\n`);
   for (const { name, address } of relays) print(`relaying port ${address.port} to ${name}`);
   const userEnv = removeInternalVariables(env);
-  const appEnv = { ...userEnv, ...buildRelayVariables(relays, userEnv) };
+  const appEnv = { ...userEnv, ...buildRelayVariables(relays, { ...userEnv, ...flags.envFileVariables }, addresses) };
   const options = { ...settings, relays, areRelaysNamed: addresses.length > 0, env: appEnv, signal, print };
   try {
     const report = await reportRehearsal(options, (id) => formatRepeatCommand(process.argv.slice(2), userEnv, id));

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { whenAborted } from '../../base/wait.ts';
 import { createRelayControl } from '../../drills/relay/control.ts';
-import { buildRelayVariables } from '../../drills/relay/open.ts';
+import { buildRelayVariables } from '../../drills/relay/variables.ts';
 import { canWaitForInput, createOrphanSignal } from '../break/caller.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';

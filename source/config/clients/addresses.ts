@@ -28,7 +28,10 @@ export function toAddress(settings: ClientSettings, variables: Env): string {
   const login = user === null && password === null ? '' : `${encode(user)}:${encode(password)}@`;
   // A Redis URL stays as it is, because its scheme and its options say how to verify the server.
   const value = variables[variable ?? ''] ?? '';
-  if (/^(redis|valkey)\S*:\/\//.test(value)) return value.includes('@') ? value : value.replace('://', `://${login}`);
+  if (/^(redis|valkey)\S*:\/\//.test(value)) {
+    const hasLoginBeside = (settings.partVariables.user ?? settings.partVariables.password) !== undefined;
+    return hasLoginBeside ? value.replace(/:\/\/([^/@]*@)?/, `://${login}`) : value;
+  }
 
   const hosts = servers.map(({ host, port }) => {
     const name = isIPv6(host) ? `[${host}]` : encode(host);

@@ -7,29 +7,41 @@ import { isRedisScheme } from '../redis-address.ts';
 import type { ClientSettings } from './settings.ts';
 
 type Parsed = Omit<ClientSettings, 'variable' | 'partVariables'>;
+export type StringForm = 'url' | 'semicolons' | 'keywords' | 'commas';
+
+const parseByForm: Readonly<Record<StringForm, (text: string) => Parsed | null>> = {
+  url: parseUrl,
+  semicolons: parseSemicolons,
+  keywords: parseLibpq,
+  commas: parseRedisCommas,
+};
+
+/** `docker run --env-file` and Compose's list form keep quotes as a part of the value. */
+export const removeQuotes = (value: string): string => /^(["'])(\w.*:\/\/.*)\1$/.exec(value)?.[2] ?? value;
 
 /** Returns null if the value is no connection string of PostgreSQL or Redis. */
 export function parseClientString(name: string, value: string): Parsed | null {
-  // `docker run --env-file` and Compose's list form keep quotes as a part of the value.
-  const unquoted = /^(["'])(\w.*:\/\/.*)\1$/.exec(value)?.[2];
+  const text = removeQuotes(value);
+  const form = classifyClientString(name, text);
+  if (form === null) return null;
   try {
-    const parsed = parseAnyForm(name, unquoted ?? value);
+    const parsed = parseByForm[form](text);
     if (parsed === null || parsed.servers.length === 0) return null;
-    return unquoted === undefined ? parsed : { ...parsed, flaw: 'quotes' };
+    return text === value ? parsed : { ...parsed, flaw: 'quotes' };
   } catch (error) {
     // Any variable of any program may look like a connection string.
     return fallbackOnStackError(null)(error);
   }
 }
 
-function parseAnyForm(name: string, text: string): Parsed | null {
-  if (/^[\w:+-]+:\/\//.test(text)) return parseUrl(text);
-  if (text.includes(';') && /(^|;|^pgsql:)\s*(host|server)\s*=[^;\s]*\s*(;|$)/i.test(text))
-    return parseSemicolons(text);
-  if (/(^|\s)host\s*=/.test(text)) return parseLibpq(text);
+export function classifyClientString(name: string, text: string): StringForm | null {
+  if (/^[\w:+-]+:\/\//.test(text)) return 'url';
+  if (text.includes(';') && /(^|;|^pgsql:)\s*(host|server)\s*=[^;\s]*\s*(;|$)/i.test(text)) return 'semicolons';
+  if (/(^|\s)host\s*=/.test(text)) return 'keywords';
+  if (/(redis|valkey)_*(ur[li]|dsn|endpoint)$/i.test(name) && /^[\w.-]+:\d+(,|$)/.test(text)) return 'commas';
   const isRedisString = /(redis|valkey)_*(connection_?(string)?|configuration)$|^ConnectionStrings.*redis/i.test(name);
   // Laravel's …_REDIS_CONNECTION holds a name, such as `default`.
-  return isRedisString && (/[:,]/.test(text) || /string/i.test(name)) ? parseRedisCommas(text) : null;
+  return isRedisString && (/[:,]/.test(text) || /string/i.test(name)) ? 'commas' : null;
 }
 
 /** Pairs hosts, which may have ports of their own, with a list of ports. Returns nothing if a host is not one. */
@@ -44,23 +56,30 @@ export function pairServers(hosts: string, ports = ''): ClientSettings['servers'
   return servers.every(({ host }) => /^([\w.-]+|[\da-f:.]+|\/[\w./:-]*)$/i.test(host)) ? servers : [];
 }
 
-function parseUrl(given: string): Parsed | null {
-  const url = given.replace(
-    /^(?:r2dbc:(?:pool:)?postgres(?:ql)?|postgis|pgsql|psql|db\+postgresql(?:\+\w+)?):/,
-    'postgres:',
-  );
+function parseUrl(url: string): Parsed | null {
+  if (url.startsWith('sentinel://')) return parseCelerySentinels(url);
   const isPostgres = isPostgresUri(url);
   if (!isPostgres && !isRedisScheme(url.slice(0, url.indexOf(':')))) return null;
 
-  // The password ends at the last @, unless that is in the query of a URL that is complete before it.
+  const repaired = escapePassword(url);
+  const parsed = isPostgres ? parseLibpq(repaired) : parseRedisUrl(repaired);
+  return repaired === url ? parsed : { ...parsed, flaw: 'unescaped-password' };
+}
+
+/** The login and the number in `sentinel://a/0;sentinel://b/0` are the master's. Its name is an option elsewhere. */
+function parseCelerySentinels(text: string): Parsed {
+  const urls = text.replace(/;$/, '').split(/;\s*(?=sentinel:)/);
+  const servers = urls.flatMap((url) => parseConnectionString(escapePassword(url)).servers);
+  return { protocol: 'sentinel', servers, user: null, password: null, database: null, options: {} };
+}
+
+/** The password ends at the last @, unless that is in the query of a URL that is complete before it. */
+export function escapePassword(url: string): string {
   const [, beforeQuery, query = ''] =
     /^(.*?:\/\/(?:.*@)?[\w.,-]*(?::\d[\w.,:-]*)?(?:\/[^?@]*)?)(\?\w+=.*)$/.exec(url) ?? [];
   const [, start, password = '', end] = /^(.*?:\/\/[^:/?]*:)(.*)(@[^@]*)$/.exec(beforeQuery ?? url) ?? [];
-  const isUnescaped = /[@/?#[\] ]|%(?![\da-f]{2})/i.test(password);
-  const escaped = password.replace(/[@/?#]/g, encodeURIComponent);
-  const repaired = isUnescaped ? `${start}${escaped}${end}${query}` : url;
-  const parsed = isPostgres ? parseLibpq(repaired) : parseRedisUrl(repaired);
-  return isUnescaped ? { ...parsed, flaw: 'unescaped-password' } : parsed;
+  const escaped = password.replace(/[@/?#[\] ]|%(?![\da-f]{2})/gi, encodeURIComponent);
+  return escaped === password ? url : `${start}${escaped}${end}${query}`;
 }
 
 function parseLibpq(text: string): Parsed {
@@ -78,12 +97,13 @@ function parseRedisUrl(text: string): Parsed {
   return /^[^/]*\/\/[^:@/]+@/.test(text) ? { ...parsed, lacksColon: true } : parsed;
 }
 
+/** Captures the key, the quote, and the quoted or the bare value. */
+export const semicolonPair = /(?:^(?:pgsql:)?|;)([\w ]+)= *(?:(["'])((?:\2\2|(?!\2).)*)\2|([^;]*))/g;
+
 /** Npgsql's keywords ignore case, and values may be quoted (npgsql.org, "Connection String Parameters"). */
 function parseSemicolons(text: string): Parsed | null {
   const values = new Map<string, string>();
-  for (const [, key = '', , quoted, bare = ''] of text.matchAll(
-    /(?:^(?:pgsql:)?|;)([\w ]+)= *(?:(["'])(.*?)\2|([^;]*))/g,
-  ))
+  for (const [, key = '', , quoted, bare = ''] of text.matchAll(semicolonPair))
     values.set(key.toLowerCase().replaceAll(' ', ''), quoted ?? bare.trim());
   const read = (...keys: readonly string[]): string | null => keys.map((key) => values.get(key)).find(Boolean) ?? null;
 

@@ -1,11 +1,7 @@
 /** The one reader of an application's variables, for containers and for `--env-file`. */
-import {
-  isSecurityOption,
-  type LibpqSettings,
-  readLibpqVariables,
-  securityVariables,
-  translateDriverOptions,
-} from '../libpq-options.ts';
+import { parseSwitch } from '../../base/switch.ts';
+import { readLibpqVariables, securityVariables } from '../libpq-options.ts';
+import { type GroupOption, toGroupOption, translateGroupOptions } from './group-options.ts';
 import type { ClientProtocol, ClientSettings } from './settings.ts';
 import { pairServers, parseClientString } from './strings.ts';
 
@@ -31,7 +27,9 @@ export function readClientSettings(env: Env): readonly ClientSettings[] {
     const defaults = settings.protocol === 'postgres' ? libpqOptions : {};
     found.push({ ...settings, options: { ...defaults, ...settings.options } });
   }
-  return found;
+  // A bare HOST is the weakest sign of a database.
+  const named = found.filter(({ variable, isProtocolAssumed }) => variable !== 'HOST' || !isProtocolAssumed);
+  return named.some(({ protocol }) => protocol === 'postgres') ? named : found;
 }
 
 /** Laravel writes an unset value as `null` (laravel/laravel, .env.example). */
@@ -47,8 +45,16 @@ function findVariable(env: Env, prefix: string, suffixes: readonly string[]): st
     .find(Boolean);
 }
 
-const userSuffixes = ['USER', 'USERNAME'];
-const passwordSuffixes = ['PASSWORD', 'PASS', 'PASSWD', 'PWD'];
+/** Nextcloud appends to the host's whole name, as in REDIS_HOST_PASSWORD (github.com/nextcloud/docker, README). */
+const userSuffixes = ['USER', 'USERNAME', 'HOST_USER'];
+const passwordSuffixes = ['PASSWORD', 'PASS', 'PASSWD', 'PWD', 'HOST_PASSWORD'];
+
+/** Langfuse's REDIS_AUTH is named after Redis's command. Elsewhere, that name is a switch. */
+function findPassword(env: Env, prefix: string): string | undefined {
+  const auth = /REDIS|VALKEY/i.test(prefix) ? findVariable(env, prefix, ['AUTH', 'AUTH_TOKEN']) : undefined;
+  const isSwitch = parseSwitch(readValue(env, auth) ?? '') !== null;
+  return findVariable(env, prefix, passwordSuffixes) ?? (isSwitch ? undefined : auth);
+}
 
 /** A URL without a login may have it beside it, as SPRING_DATASOURCE_URL has in SPRING_DATASOURCE_USERNAME. */
 function readString(variable: string, value: string, env: Env): ClientSettings | null {
@@ -56,26 +62,53 @@ function readString(variable: string, value: string, env: Env): ClientSettings |
   if (parsed === null) return null;
 
   const prefix = /^(.+?)(?:JDBC_?)?UR[LI]$/i.exec(variable)?.[1];
-  if (prefix === undefined || parsed.user !== null || parsed.password !== null)
-    return { ...parsed, variable, partVariables: {} };
+  const alone = { ...parsed, variable, partVariables: {} };
+  if (prefix === undefined) return alone;
 
   const user = findVariable(env, prefix, userSuffixes);
-  const password = findVariable(env, prefix, passwordSuffixes);
-  const partVariables = { user, password };
-  return { ...parsed, variable, user: readValue(env, user), password: readValue(env, password), partVariables };
+  const password = findPassword(env, prefix);
+  if (parsed.user === null && parsed.password === null)
+    return {
+      ...alone,
+      user: readValue(env, user),
+      password: readValue(env, password),
+      partVariables: { user, password },
+    };
+
+  // Any other word in `redis://WORD@host` may be a password, which must not be shown as a user name.
+  const { lacksColon, ...rest } = alone;
+  const isWordUser = lacksColon && ['default', readValue(env, user)].includes(parsed.password);
+  if (password === undefined || (parsed.password !== null && !isWordUser)) return alone;
+  const login = { user: isWordUser ? parsed.password : parsed.user, password: readValue(env, password) };
+  return { ...rest, ...login, partVariables: { password } };
+}
+
+/** Names the variable for a group's port, in the case of that for its host. */
+export function namePortVariable(hostVariable: string): string {
+  return hostVariable.replace(hostSuffix, (suffix) => {
+    if (suffix === suffix.toUpperCase()) return 'PORT';
+    return suffix === suffix.toLowerCase() ? 'port' : 'Port';
+  });
+}
+
+/** Odoo's image takes HOST, USER and PASSWORD. Elsewhere, HOST is an address to listen on or a public name. */
+function isBareGroup(variable: string, { HOST = '', PORT, USER, PASSWORD }: Env): boolean {
+  const isServiceName = /^[a-z][\w-]*$/i.test(HOST) && HOST !== 'localhost' && !otherDatabases.test(HOST);
+  return variable === 'HOST' && isServiceName && isSet(USER) && isSet(PASSWORD) && !isSet(PORT);
 }
 
 function readGroup(variable: string, hosts: string, env: Env): ClientSettings | null {
   if (!hostSuffix.test(variable) || generatedName.test(variable) || !isSet(hosts)) return null;
 
   const prefix = variable.replace(hostSuffix, '');
-  const find = (...suffixes: readonly string[]): string | undefined => findVariable(env, prefix, suffixes);
-  const port = find('PORT', 'PORT_NUMBER');
-  const driver = readValue(
-    env,
-    find('CONNECTION', 'ENGINE', 'TYPE', 'DB_TYPE', 'ADAPTER', 'DRIVER', 'CLIENT', 'DIALECT'),
-  );
-  const kind = classifyGroup(prefix, driver ?? '', readValue(env, port) ?? '');
+  // The login that goes with KC_DB_URL_HOST is in KC_DB_USERNAME, and the kind of database in KC_DB.
+  const stem = prefix.replace(/(?<=_)(URL|SERVER|CONNECTION)_+$/i, '');
+  const find = (...suffixes: readonly string[]): string | undefined =>
+    findVariable(env, prefix, suffixes) ?? findVariable(env, stem, suffixes);
+  const port = findVariable(env, prefix, ['PORT', 'PORT_NUMBER', 'HOST_PORT']);
+  const driverVariable = find('CONNECTION', 'ENGINE', 'TYPE', 'DB_TYPE', 'ADAPTER', 'DRIVER', 'CLIENT', 'DIALECT');
+  const driver = readValue(env, driverVariable ?? /^(.*DB)_$/.exec(stem)?.[1]) ?? '';
+  const kind = isBareGroup(variable, env) ? 'database' : classifyGroup(stem, driver, readValue(env, port) ?? '');
   const servers = pairServers(hosts, readValue(env, port) ?? '');
   if (kind === null || servers.length === 0) return null;
 
@@ -84,10 +117,16 @@ function readGroup(variable: string, hosts: string, env: Env): ClientSettings | 
     host: /:\d/.test(hosts) ? undefined : variable,
     port,
     user: find(...userSuffixes),
-    password: find(...passwordSuffixes),
+    password: findPassword(env, prefix) ?? findPassword(env, stem),
     database: isSentinel ? findMasterName(env, prefix) : find('DATABASE', 'DB', 'DBNAME', 'DATABASE_NAME', 'NAME'),
     sslmode: find('SSLMODE', 'SSL_MODE'),
   };
+  // Zabbix shares the server's variables for its login (github.com/zabbix/zabbix-docker, env_vars).
+  if (variable === 'DB_SERVER_HOST') {
+    partVariables.user ??= findVariable(env, 'POSTGRES_', userSuffixes);
+    partVariables.password ??= findPassword(env, 'POSTGRES_');
+    partVariables.database ??= findVariable(env, 'POSTGRES_', ['DB']);
+  }
   return {
     protocol: kind === 'database' ? 'postgres' : kind,
     variable,
@@ -95,7 +134,7 @@ function readGroup(variable: string, hosts: string, env: Env): ClientSettings | 
     user: readValue(env, partVariables.user),
     password: readValue(env, partVariables.password),
     database: readValue(env, partVariables.database),
-    options: readPrefixedOptions(prefix, env),
+    options: translateGroupOptions(listGroupOptions(variable, env)),
     partVariables,
     isProtocolAssumed: kind === 'database',
   };
@@ -120,19 +159,21 @@ function classifyGroup(prefix: string, driver: string, port: string): ClientProt
   return /(DB|DATABASE|SQL)[_.]*((READ|WRITE|REPLICA)_)?$/i.test(prefix) ? 'database' : null;
 }
 
-/** Reads variables such as DB_SSLMODE or DB_SSL_MODE. One that is not understood is kept, so that it prevents the login. */
-function readPrefixedOptions(prefix: string, env: Env): LibpqSettings {
+/** Lists the variables that protect the connection of the group with this host. */
+export function listGroupOptions(hostVariable: string, env: Env): readonly GroupOption[] {
+  const prefix = hostVariable.replace(hostSuffix, '');
   // libpq's own variables, such as PGSSLMODE, apply to every form.
-  if (prefix === 'PG') return {};
+  if (prefix === 'PG') return [];
 
-  const keywords = new Map(Object.keys(securityVariables).map((keyword) => [keyword.replaceAll('_', ''), keyword]));
-  keywords.set('tls', 'ssl').set('sslenabled', 'ssl');
-  const options = Object.entries(env)
-    .filter(([name, value]) => name.startsWith(prefix) && value)
-    .map(([name, value = '']) => {
-      const suffix = name.slice(prefix.length).toLowerCase();
-      return [keywords.get(suffix.replaceAll('_', '')) ?? suffix, value] as const;
-    });
-  // The official image's variable configures a server, and reaches applications through a shared env_file.
-  return translateDriverOptions(options.filter(([name]) => isSecurityOption(name) && name !== 'host_auth_method'));
+  const names = Object.keys(env).filter((name) => name.startsWith(prefix) && isSet(env[name]));
+  const options = names.map((name) => toGroupOption(name, prefix, env[name] ?? '')).filter((option) => option !== null);
+  // Without a prefix, an unknown name such as SSL_CERT_FILE is another program's.
+  if (prefix === '') return options.filter(({ keyword }) => keyword === 'ssl' || keyword in securityVariables);
+
+  // REDIS_CACHE_SSL belongs to REDIS_CACHE_HOST, not to REDIS_HOST.
+  const innerPrefixes = names
+    .filter((name) => hostSuffix.test(name) && !options.some(({ variable }) => variable === name))
+    .map((name) => name.replace(hostSuffix, ''))
+    .filter((inner) => inner.length > prefix.length);
+  return options.filter(({ variable }) => !innerPrefixes.some((inner) => variable.startsWith(inner)));
 }

@@ -1,8 +1,8 @@
-/** Opens a relay for each address, and builds the variables that lead an application to them. */
+/** Opens a relay for each address. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { ignoreError } from '../../base/debug.ts';
-import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { isLoopback, networkHostOf } from '../../base/members.ts';
 import { parseStartAddress } from '../../config/start-address.ts';
@@ -10,7 +10,6 @@ import { listLocalAddresses } from '../../monitor/clients/names.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { resolveListedMemberAccess } from '../../systems/find/listed-members.ts';
 import type { HostAndPort, RelaySource, RelaySupport } from '../../systems/kit/relay/types.ts';
-import { redirectUrl } from '../../systems/kit/relay/urls.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { type Relay, startRelay } from './relay.ts';
@@ -76,31 +75,4 @@ async function requireLocalServer(host: string): Promise<void> {
   if (resolved.every(({ address }) => isLoopback(address) || local.has(address))) return;
   const message = `${host} is another machine, and the application's test rows would stay there; confirm with --yes-remote`;
   throw new StackError('usage.confirmation-required', sanitizeLine(message));
-}
-
-function findRelayOf(url: string, relays: readonly Relay[]): Relay | undefined {
-  const toName = (host: string): string => (host === '127.0.0.1' || host === '::1' ? 'localhost' : host);
-  try {
-    const { scheme, servers } = parseStartAddress(url);
-    const support = findSupport(scheme);
-    const isNamed = (server: HostAndPort): boolean =>
-      servers.some(
-        ({ host, port }) => toName(host) === toName(server.host) && (port ?? support?.defaultPort) === server.port,
-      );
-    return relays.find(({ system, target }) => system === support?.system && isNamed(target.server));
-  } catch (error) {
-    return fallbackOnStackError(undefined)(error);
-  }
-}
-
-/** Returns the changes to `env`. Any variable with a URL of a relayed server, such as a queue's, is redirected too. */
-export function buildRelayVariables(relays: readonly Relay[], env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const variables: NodeJS.ProcessEnv = {};
-  for (const [name, value = ''] of Object.entries(env)) {
-    const relay = /^[\w:+-]+:\/\//.test(value) ? findRelayOf(value, relays) : undefined;
-    if (relay !== undefined) variables[name] = redirectUrl(value, relay.address);
-  }
-  // The first address of a system gets its usual variables.
-  for (const relay of relays.toReversed()) Object.assign(variables, relay.variables);
-  return variables;
 }

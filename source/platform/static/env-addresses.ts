@@ -16,7 +16,10 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 const serverVariables = ['PGSERVICE', 'PGHOST', 'PGHOSTADDR'];
 /** DATABASE_URL may also be a connection string such as `host=db user=app`. */
-const urlSchemes = { DATABASE_URL: /^(jdbc:)?postgres|^\s*\w+\s*=/i, REDIS_URL: /^(redis|valkey)/i };
+const urlSchemes = {
+  DATABASE_URL: /^(jdbc:)?postgres|^(postgis|pgsql|psql|ecto):\/\/|^\s*\w+\s*=/i,
+  REDIS_URL: /^(redis|valkey)/i,
+};
 
 /** Lists the variables that hold the address of a supported system. DATABASE_URL may be that of another database. */
 const findUrlVariables = (env: Env): readonly string[] =>
@@ -26,7 +29,7 @@ const findUrlVariables = (env: Env): readonly string[] =>
 
 const isUsedVariable = (name: string): boolean => Object.hasOwn(urlSchemes, name) || /^PG[A-Z_]+$/.test(name);
 
-async function readAddressVariables(path: string, env: Env): Promise<Env> {
+export async function readAddressVariables(path: string, env: Env): Promise<Env> {
   const variables: Record<string, string> = {};
   // The file's own PG variables win, so they must also be the ones that its URLs refer to.
   const others = Object.fromEntries(Object.entries(env).filter(([name]) => !isUsedVariable(name)));
@@ -41,9 +44,18 @@ async function readAddressVariables(path: string, env: Env): Promise<Env> {
 const hasStandardAddress = (variables: Env): boolean =>
   findUrlVariables(variables).length > 0 || serverVariables.some((name) => variables[name]);
 
+/** A URL that names only a user, such as `redis://default@cache`, takes the password from the variable beside it. */
+function completeUrl(name: string, variables: Env): string {
+  const url = variables[name] ?? '';
+  const settings = readClientSettings(variables).find(({ variable }) => variable === name);
+  if (settings?.partVariables.password === undefined) return url;
+  return url.replace(/(?<=:\/\/)([^:/?@]+):?@/, `$1:${encodeURIComponent(settings.password ?? '')}@`);
+}
+
 /** Returns the addresses in the file of `--env-file`, and copies its PG variables into `env`. @throws StackError `usage` */
-export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv): Promise<readonly string[]> {
-  const variables = await readAddressVariables(path, env);
+export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv, content?: Env): Promise<readonly string[]> {
+  // The file may be a pipe, which can be read only once.
+  const variables = content ?? (await readAddressVariables(path, env));
   const names = findUrlVariables(variables);
   debug?.hide(variables.PGPASSWORD);
   const others = hasStandardAddress(variables) ? [] : chooseServers(variables);
@@ -54,7 +66,7 @@ export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv): Promise
       warnOnce(sanitizeLine(`${path}: ${name} is ignored: it is not an address of PostgreSQL or Redis`));
   }
 
-  const addresses = names.map((name) => variables[name] ?? '');
+  const addresses = names.map((name) => completeUrl(name, variables));
   const hasServerVariable = serverVariables.some((name) => variables[name]);
   // An empty URL takes its server and login from the PG variables, as in libpq.
   if (hasServerVariable && !names.includes('DATABASE_URL')) addresses.unshift('postgres://');

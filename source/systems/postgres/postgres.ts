@@ -89,7 +89,6 @@ export function createPostgresSystem(
     writes: postgresWriteSupport('postgres'),
     relay: {
       schemes: ['postgres', 'postgresql'],
-      defaultPort: 5_432,
       urlVariable: 'DATABASE_URL',
       open: async (source) => (await import('./relay/target.ts')).openPostgresRelayTarget(source),
     },

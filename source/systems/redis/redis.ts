@@ -82,7 +82,6 @@ export const redis: System<Redis> = {
   reportingDelay: { ms: 3_000, of: 'sentinel' },
   relay: {
     schemes: ['redis', 'rediss'],
-    defaultPort: 6_379,
     urlVariable: 'REDIS_URL',
     open: async (source) => (await import('./relay/target.ts')).openRedisRelayTarget(source),
   },

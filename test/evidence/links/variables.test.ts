@@ -42,6 +42,25 @@ test.each([
   [{ BROKER: 'rediss://:pw@cache/1?ssl_cert_reqs=required' }, 'rediss://:pw@cache/1?ssl_cert_reqs=required'],
   [{ ConnectionStrings__Redis: 'cache:6380,password=pw,ssl=true' }, 'redis://:pw@cache:6380/?sslmode=require'],
   [{ REDIS_SENTINEL_NODES: 'a:1,b:2', REDIS_SENTINEL_MASTER: 'main' }, 'redis+sentinel://a:1,b:2/main'],
+  [{ REDIS_HOST: 'a', REDIS_INSECURE_SKIP_TLS_VERIFY: 'false' }, 'redis://a/'],
+  [{ REDIS_HOST: 'a', REDIS_AUTH: 'pw', REDIS_TLS_ENABLED: 'false', REDIS_TLS_CA: '/ca' }, 'redis://:pw@a/'],
+  [{ REDIS_HOST: 'a', REDIS_AUTH: 'false', REDIS_USE_TLS: 'true', REDIS_SSL: 'no' }, 'redis://a/?sslmode=require'],
+  [{ REDIS_HOST: 'a', REDIS_CACHE_HOST: 'a', REDIS_CACHE_SSL: 'true' }, 'redis://a/'],
+  [{ REDIS_HOST: 'a', REDIS_HOST_PORT: '7', REDIS_HOST_PASSWORD: 'pw' }, 'redis://:pw@a:7/'],
+  [{ REDIS_URL: 'redis://default@a', REDIS_PASSWORD: 'p$&' }, 'redis://default:p%24%26@a'],
+  [{ REDIS_URI: 'redis://default@a', REDIS_PASSWORD: 'pw' }, 'redis://default:pw@a'],
+  [{ REDIS_URL: 'redis://old@a', REDIS_PASSWORD: 'pw' }, 'redis://old@a'],
+  [{ REDIS_URI: 'redis:6379' }, 'redis://redis:6379/'],
+  [{ BROKER: 'sentinel://:pw@a:1/0;sentinel://:pw@b:2/0' }, 'redis+sentinel://a:1,b:2/'],
+  [{ DB_HOST: 'a', DB_AUTH_SCHEMA: 'auth', DB_ENCRYPTION_KEY: 'k' }, 'postgres://a/'],
+  [{ POOLER_URL: 'ecto://me:pw@a/shop' }, 'postgres://me:pw@a/shop'],
+  [{ HOST: 'a', USER: 'me', PASSWORD: 'pw', SSL_CERT_FILE: '/ca' }, 'postgres://me:pw@a/'],
+  [{ HOST: 'web', USER: 'me', PASSWORD: 'pw', DB_HOST: 'a' }, 'postgres://a/'],
+  [
+    { KC_DB_URL_HOST: 'a', KC_DB_URL_DATABASE: 'k', KC_DB_USERNAME: 'me', KC_DB_PASSWORD: 'pw' },
+    'postgres://me:pw@a/k',
+  ],
+  [{ DB_SERVER_HOST: 'a', POSTGRES_USER: 'me', POSTGRES_PASSWORD: 'pw', POSTGRES_DB: 'z' }, 'postgres://me:pw@a/z'],
 ])('%j is the address %s', async (env, address) => {
   expect(await load(env)).toEqual([address]);
 });
@@ -54,6 +73,15 @@ test.each(['a@b', 'a/b', 'a#b', 'a?b', '12/a@b', '100%', 'a?b=c'])(
   },
 );
 
+test.each([
+  [{ DB_SSL_CA: '/ca' }, 'ssl_ca'],
+  [{ DB_SSL_DISABLED: 'false' }, 'ssl_disabled'],
+  [{ DB_SSL: 'true', DB_SKIP_TLS_VERIFY: 'false' }, 'skip_tls_verify'],
+  [{ DB_SSL: 'true', DB_SSL_HOSTNAME: 'db' }, 'ssl_hostname'],
+])('%j may be a restriction, and is kept', (env, option) => {
+  expect(readClientSettings({ DB_HOST: 'a', ...env })[0]?.options).toHaveProperty(option);
+});
+
 test('an @ in the query is no password', () => {
   expect(readClientSettings({ URL: 'jdbc:postgresql://db:5432/shop?user=a@b' })).toMatchObject([
     { user: 'a@b', password: null },
@@ -62,6 +90,8 @@ test('an @ in the query is no password', () => {
 
 test.each([
   { DB_CONNECTION: 'mysql', DB_HOST: 'db' },
+  { KC_DB: 'mariadb', KC_DB_URL_HOST: 'db' },
+  { HOST: '0.0.0.0', USER: 'me', PASSWORD: 'pw' },
   { MONGODB_HOST: 'db' },
   { REDIS_SERVICE_HOST: '10.0.0.1' },
   { QUEUE_REDIS_CONNECTION: 'default' },

@@ -77,7 +77,6 @@ export type RelaySource = Pick<ClusterSearch, 'address' | 'env' | 'accessOf'> & 
 
 export type RelaySupport = {
   readonly schemes: readonly string[];
-  readonly defaultPort: number;
   /** The variable of `paws-top env` that has the address. */
   readonly urlVariable: string;
   /** Checks that the server can be relayed. Writes nothing. @throws StackError */

@@ -32,9 +32,10 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw noEndpointError(member.name);
 
-  const [masters, slots, commands] = await ask(access, [['sentinel', 'masters'], ['cluster', 'slots'], ['command']]);
-  if (Array.isArray(masters)) throw redirectingServerError(`the Sentinel ${member.name}`);
-  if (Array.isArray(slots)) throw redirectingServerError(`the Redis Cluster at ${member.name}`);
+  const [info, commands] = await ask(access, [['info', 'server'], ['command']]);
+  const mode = /^(?:redis|server)_mode:(\w+)/m.exec(String(info))?.[1] ?? (await probeMode(access));
+  if (mode === 'sentinel') throw redirectingServerError(`the Sentinel ${member.name}`);
+  if (mode === 'cluster') throw redirectingServerError(`the Redis Cluster at ${member.name}`);
   if (source.isExposed) await requirePassword(access);
   const isWrite = parseWriteCommands(commands);
 
@@ -56,6 +57,16 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
       return { url, variables: { REDIS_URL: url } };
     },
   };
+}
+
+/** Only for a user who may not run INFO, because a single server counts both commands as errors. */
+async function probeMode(access: MemberAccess): Promise<string> {
+  const [masters, slots] = await ask(access, [
+    ['sentinel', 'masters'],
+    ['cluster', 'slots'],
+  ]);
+  if (Array.isArray(masters)) return 'sentinel';
+  return Array.isArray(slots) ? 'cluster' : 'standalone';
 }
 
 async function ask(access: MemberAccess, commands: readonly RedisCommand[]): Promise<readonly unknown[]> {

@@ -1,0 +1,42 @@
+/** Reads the variables that protect a group's connection, such as DB_SSLMODE or REDIS_TLS_ENABLED. */
+import { parseSwitch } from '../../base/switch.ts';
+import { isSecurityOption, type LibpqSettings, securityVariables, translateDriverOptions } from '../libpq-options.ts';
+
+/** `keyword` is libpq's, `ssl` for a switch, or else the end of the variable's name in lower case. */
+export type GroupOption = { readonly variable: string; readonly keyword: string; readonly value: string };
+
+const keywordsByLetters = new Map(Object.keys(securityVariables).map((name) => [name.replaceAll('_', ''), name]));
+const tlsSwitch = /^(use|enable|require)?(ssl|tls)(enabled?|required?)?$/;
+/** A group also has the application's own settings, such as DB_AUTH_SCHEMA and DB_ENCRYPTION_KEY. */
+const aboutTransport = /ssl|sl_?mode|tls|gss|cert|binding|^(verify|(in)?secure|encrypt(ed|ion)?)$/;
+/** Such a switch protects the connection when it is off. */
+const negatedName = /skip|insecure|disable|trust|(^|_)no/;
+
+export function toGroupOption(variable: string, prefix: string, value: string): GroupOption | null {
+  const suffix = variable.slice(prefix.length).toLowerCase();
+  const letters = suffix.replaceAll('_', '');
+  const keyword = tlsSwitch.test(letters) ? 'ssl' : keywordsByLetters.get(letters);
+  if (keyword !== undefined) return { variable, keyword, value };
+  return aboutTransport.test(suffix) && isSecurityOption(suffix) ? { variable, keyword: suffix, value } : null;
+}
+
+/** An option that is not understood is kept if it may restrict the connection, so that it prevents the login. */
+export function translateGroupOptions(options: readonly GroupOption[]): LibpqSettings {
+  const switches = options.filter(({ keyword }) => keyword === 'ssl' || keyword === 'sslmode');
+  const isOff = ({ value }: GroupOption): boolean => value === 'disable' || parseSwitch(value) === false;
+  const isTlsOn = !switches.every(isOff);
+
+  function mayRestrict(option: GroupOption): boolean {
+    const { keyword, value } = option;
+    if (keyword === 'ssl') return !isOff(option);
+    // Templates name a certificate even while TLS is off (github.com/langfuse/langfuse, docker-compose.yml).
+    const isInactive = switches.length > 0 && !isTlsOn;
+    if (Object.hasOwn(securityVariables, keyword)) return !(isInactive && /^ssl(cert|key)$/.test(keyword));
+    if (isInactive) return false;
+    if (!negatedName.test(keyword)) return parseSwitch(value) !== false;
+    // Not to skip the verification does not turn TLS on.
+    return parseSwitch(value) !== true && (isTlsOn || !/verif|cert/.test(keyword));
+  }
+
+  return translateDriverOptions(options.filter(mayRestrict).map(({ keyword, value }) => [keyword, value]));
+}
