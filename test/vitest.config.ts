@@ -1,8 +1,8 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { filesTagged, listFilesOfOtherShards, RankSequencer, tags, workers } from './setup/schedule.ts';
-import { listCompatibilityFiles } from './setup/shards.ts';
+import { filesTagged, RankSequencer, tags, workers } from './setup/schedule.ts';
+import { isSelected, listLiveFiles, readSelection } from './setup/suites.ts';
 import { summary } from './setup/summary.ts';
 
 const setup = (name: string): string[] => [join(import.meta.dirname, 'setup', name)];
@@ -14,12 +14,9 @@ process.env.NODE_COMPILE_CACHE ??= join(tmpdir(), 'node-compile-cache');
 const phases = { unit: 0, serial: 1, endToEnd: 2, parallel: 3 };
 type Phase = Exclude<keyof typeof phases, 'unit'>;
 
-const compatibilityFiles = listCompatibilityFiles(process.env.PAWS_TEST_SHARD);
-const filesOfOtherShards = listFilesOfOtherShards();
-const heavyFiles = filesTagged(['**/*.integration.test.ts', ...compatibilityFiles], 'heavy').length;
-const endToEndFiles = ['**/*.e2e.test.ts'];
-const smokeFiles = filesTagged(endToEndFiles, 'smoke');
-const earlyFiles = filesTagged(endToEndFiles, 'serial');
+const selectedFiles = listLiveFiles().filter((file) => isSelected(file, readSelection()));
+const listTier = (suffix: string): string[] => selectedFiles.filter((file) => file.endsWith(`.${suffix}.test.ts`));
+const heavyFiles = filesTagged(selectedFiles, 'heavy').length;
 
 /** A project of tests that need the build and the engine. */
 const project = (name: string, phase: Phase, include: string[], exclude: string[] = []) => ({
@@ -27,7 +24,7 @@ const project = (name: string, phase: Phase, include: string[], exclude: string[
   test: {
     name,
     include,
-    exclude: [...exclude, ...filesOfOtherShards],
+    exclude,
     globalSetup: setup('global.ts'),
     setupFiles: setup('worker-stack.ts'),
     // Heavy files wait for their slot in workers of their own.
@@ -41,9 +38,9 @@ const project = (name: string, phase: Phase, include: string[], exclude: string[
 });
 
 /** A tier is split into projects by tag. `--project 'NAME*'` selects all of them. */
-function tier(name: string, patterns: string[]) {
-  const serial = filesTagged(patterns, 'serial');
-  return [project(name, 'parallel', patterns, serial), project(`${name}:serial`, 'serial', serial)].filter(
+function tier(name: string, phase: Phase, files: string[]) {
+  const serial = filesTagged(files, 'serial');
+  return [project(name, phase, files, serial), project(`${name}:serial`, 'serial', serial)].filter(
     ({ test }) => test.include.length > 0,
   );
 }
@@ -73,13 +70,11 @@ export default defineConfig({
           sequence: { groupOrder: phases.unit },
         },
       },
-      ...tier('integration', ['**/*.integration.test.ts']),
-      ...tier('compatibility', compatibilityFiles),
+      ...tier('integration', 'parallel', listTier('integration')),
+      ...tier('compatibility', 'parallel', listTier('compat')),
       // Two cores carry one stack. With a second, healthy servers miss their timeouts and drills their predictions.
-      project('e2e:serial', 'serial', earlyFiles),
-      project('e2e:smoke', 'endToEnd', smokeFiles),
-      project('e2e', 'endToEnd', endToEndFiles, [...earlyFiles, ...smokeFiles]),
-      project('manual', 'serial', ['**/*.manual.test.ts']),
+      ...tier('e2e', 'endToEnd', listTier('e2e')),
+      ...tier('manual', 'serial', listTier('manual')),
     ],
   },
 });

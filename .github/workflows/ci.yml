@@ -14,15 +14,31 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # test/README.md describes the parts.
+  # test/README.md describes the suites.
   test:
-    name: .ci/run ${{ matrix.part }}
+    name: .ci/run ${{ matrix.suite }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        part: [0, 1, 2, 3]
+        suite:
+          - gate
+          - applications
+          - commands
+          - diagnosis
+          - docker
+          - drills
+          - included-stack
+          - kubernetes
+          - monitoring
+          - package
+          - podman
+          - remote
+          - screen
+          - swarm
+          - systems
+          - versions
     steps:
       - uses: actions/checkout@v6
         with:
@@ -30,9 +46,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .github/scripts/in-debian .ci/run "$PART"
+      - run: .github/scripts/in-debian .ci/run "$SUITE"
         env:
-          PART: ${{ matrix.part }}
+          SUITE: ${{ matrix.suite }}
 
   package:
     runs-on: ubuntu-24.04

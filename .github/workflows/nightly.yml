@@ -13,6 +13,25 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  long:
+    name: ${{ matrix.command }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [.ci/run manual, npm run bench -- goals]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .github/scripts/in-debian sh -c "$COMMAND"
+        env:
+          COMMAND: ${{ matrix.command }}
+
   real-images:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

@@ -2,7 +2,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ActionDriver, withActions } from '../helpers/action-driver.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { ensureStack } from '../helpers/stack.ts';
-import { isShardSelected } from '../setup/shards.ts';
 import { expectSwitchoverDowntime } from '../stack/downtime.ts';
 
 // Maintenance on a stack that is in use: each action is started as the UI would, while a plain script writes.
@@ -55,33 +54,31 @@ test('reload succeeds, and maintenance mode can be turned on and off', async () 
   expect(patroni()?.paused).toBe(false);
 });
 
-if (isShardSelected(3)) {
-  test('a rolling restart of Patroni with a pending setting causes no failover and no data loss', async ({
-    annotate,
-  }) => {
-    const wanted = (maxConnections()[0] ?? 0) + 1; // terminal/actions.e2e.test.ts lowers it
-    await editMaxConnections(wanted);
-    const startedAt = new Map(acting.stackState().report.containers.map((row) => [row.name, row.startedAt]));
-    const leader = patroni()?.leader ?? '';
-    await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
-    const writer = await startOutsideWriter();
-    try {
-      const { progress, ms } = await acting.act('patroni.rolling-restart');
-      expect(progress).toMatchObject({ stage: 'done' });
-      const { postgres } = await writer.stop();
-      await annotate(`restarted one by one in ${ms} ms, with ${postgres.longestGap.ms} ms of downtime`);
-      expect(postgres.lost).toBe(0);
-      expectSwitchoverDowntime('PostgreSQL downtime in a rolling restart', postgres.longestGap.ms);
-      const restarted = acting
-        .stackState()
-        .report.containers.filter((row) => row.role === 'patroni' && row.startedAt !== startedAt.get(row.name));
-      expect(restarted).toHaveLength(3);
-      expect(progress.steps.at(-1)?.text).toBe(`${leader} restarted`);
-    } finally {
-      await writer.remove();
-    }
-    await expect.poll(maxConnections, { timeout: 10_000 }).toEqual([wanted, wanted, wanted]);
-    await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
-    expect(acting.timelineMessages).toEqual(expect.arrayContaining(['rolling restart patroni', `${leader} restarted`]));
-  });
-}
+test('a rolling restart of Patroni with a pending setting causes no failover and no data loss', async ({
+  annotate,
+}) => {
+  const wanted = (maxConnections()[0] ?? 0) + 1; // terminal/actions.e2e.test.ts lowers it
+  await editMaxConnections(wanted);
+  const startedAt = new Map(acting.stackState().report.containers.map((row) => [row.name, row.startedAt]));
+  const leader = patroni()?.leader ?? '';
+  await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
+  const writer = await startOutsideWriter();
+  try {
+    const { progress, ms } = await acting.act('patroni.rolling-restart');
+    expect(progress).toMatchObject({ stage: 'done' });
+    const { postgres } = await writer.stop();
+    await annotate(`restarted one by one in ${ms} ms, with ${postgres.longestGap.ms} ms of downtime`);
+    expect(postgres.lost).toBe(0);
+    expectSwitchoverDowntime('PostgreSQL downtime in a rolling restart', postgres.longestGap.ms);
+    const restarted = acting
+      .stackState()
+      .report.containers.filter((row) => row.role === 'patroni' && row.startedAt !== startedAt.get(row.name));
+    expect(restarted).toHaveLength(3);
+    expect(progress.steps.at(-1)?.text).toBe(`${leader} restarted`);
+  } finally {
+    await writer.remove();
+  }
+  await expect.poll(maxConnections, { timeout: 10_000 }).toEqual([wanted, wanted, wanted]);
+  await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
+  expect(acting.timelineMessages).toEqual(expect.arrayContaining(['rolling restart patroni', `${leader} restarted`]));
+});

@@ -1,4 +1,3 @@
-// @module-tag shard-1
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openTerminal } from '../helpers/pty.ts';
 import { ensureStack, eventually, injectFaultForTest, okReport, projectArgs } from '../helpers/stack.ts';

@@ -16,7 +16,6 @@ import { ensureDebianPackages } from '../helpers/programs.ts';
 import { cli, openTerminal } from '../helpers/pty.ts';
 import { eventually } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
-import { selectShardRows } from '../setup/shards.ts';
 import { stopPostgres } from '../systems/versions/patroni-cluster.ts';
 import { sendCommand, startRedis, startReplicationSet } from '../systems/versions/redis-servers.ts';
 import { createServers, freePorts, password, startEtcd } from '../systems/versions/servers.ts';
@@ -113,7 +112,7 @@ describe('Patroni', () => {
     'its configuration file': () => [['--patroni-config', fileOf('pg3')], {}, true],
   };
 
-  test.for(selectShardRows(Object.entries(ways)))('the whole cluster is found from %s', async ([, way]) => {
+  test.for(Object.entries(ways))('the whole cluster is found from %s', async ([, way]) => {
     const [args, env, hasEtcd] = way();
     const { stack, verdict, patroni, etcd } = await healthy(args, env);
     expect({ stack, verdict, etcd: namesIn(etcd) }).toEqual({

@@ -8,7 +8,6 @@ import { type AddressBlock, reserveAddresses } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, project as workerProject } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
-import { isShardSelected } from '../setup/shards.ts';
 import { examineUntil } from './examine.ts';
 import {
   injectEtcdProblems,
@@ -79,27 +78,25 @@ test('on a custom stack the doctor finds exposed ports, weak passwords, paused a
   expect(diagnosis.findings.find(({ check }) => check === 'containers.drift')?.mend).toContain(`--file ${file} up`);
 });
 
-if (isShardSelected(2)) {
-  test('problems too destructive for the included stack are found on a misconfigured one', async () => {
-    onTestFinished(await startMisconfiguredStack(), 60_000);
-    await injectEtcdProblems();
-    const { diagnosis } = await examineUntil(misconfigured, ({ found }) => {
-      const checks = [
-        ...['etcd.clusters', 'etcd.even-voters', 'etcd.learner', 'etcd.space', 'etcd.term-churn'],
-        ...['redis.masterauth', 'redis.persistence', 'redis.requirepass'],
-        ...['sentinel.auth-pass', 'sentinel.config-file-mount', 'sentinel.config-lost', 'sentinel.even-voters'],
-        ...['sentinel.few', 'sentinel.quorum', 'sentinel.timings'],
-      ];
-      expect(checks.filter((check) => found(check).length === 0).join()).toBe('');
-      expect(['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found)).toEqual([
-        [expect.stringMatching(`^${misconfigured}-loop-1: .* cannot resolve`)],
-        expect.arrayContaining([
-          expect.stringMatching(/^sentinel1: .* open .* redis3$/),
-          expect.stringMatching(/^sentinel2: .* accepts host names/),
-        ]),
-        [expect.stringMatching(/^patroni1: .*module cdiff/)],
-      ]);
-    });
-    expect(JSON.stringify(diagnosis)).not.toContain(password);
+test('problems too destructive for the included stack are found on a misconfigured one', async () => {
+  onTestFinished(await startMisconfiguredStack(), 60_000);
+  await injectEtcdProblems();
+  const { diagnosis } = await examineUntil(misconfigured, ({ found }) => {
+    const checks = [
+      ...['etcd.clusters', 'etcd.even-voters', 'etcd.learner', 'etcd.space', 'etcd.term-churn'],
+      ...['redis.masterauth', 'redis.persistence', 'redis.requirepass'],
+      ...['sentinel.auth-pass', 'sentinel.config-file-mount', 'sentinel.config-lost', 'sentinel.even-voters'],
+      ...['sentinel.few', 'sentinel.quorum', 'sentinel.timings'],
+    ];
+    expect(checks.filter((check) => found(check).length === 0).join()).toBe('');
+    expect(['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found)).toEqual([
+      [expect.stringMatching(`^${misconfigured}-loop-1: .* cannot resolve`)],
+      expect.arrayContaining([
+        expect.stringMatching(/^sentinel1: .* open .* redis3$/),
+        expect.stringMatching(/^sentinel2: .* accepts host names/),
+      ]),
+      [expect.stringMatching(/^patroni1: .*module cdiff/)],
+    ]);
   });
-}
+  expect(JSON.stringify(diagnosis)).not.toContain(password);
+});

@@ -7,7 +7,6 @@ import type { RedisCommand } from '../../source/systems/redis/probes/client.ts';
 import { openRedisSession } from '../../source/systems/redis/probes/session.ts';
 import { listPatroniMembers } from '../helpers/patroni-cluster.ts';
 import { ensureStack, eventually, project, status, waitUntilHealthy } from '../helpers/stack.ts';
-import { isShardSelected } from '../setup/shards.ts';
 import { examineUntil } from './examine.ts';
 
 let access: readonly MemberAccess[];
@@ -51,46 +50,44 @@ const waitForPendingRestart = (isPending: boolean) =>
     })
     .toBe(isPending);
 
-if (isShardSelected(1)) {
-  test('bad Patroni settings on a running cluster are found, and the findings disappear when the settings are restored', async () => {
-    // Read the current value, because an interrupted run may have left a different one.
-    const connections = await eventually(
-      async () => (await status()).report.patroni?.members[0]?.postgres?.maxConnections ?? null,
-      30_000,
-    );
-    const unset = { pause: null, retry_timeout: 7, synchronous_mode: true };
-    const postgresql = { use_pg_rewind: true, parameters: { max_connections: connections, synchronous_commit: null } };
-    onTestFinished(async () => {
-      await patch({ ...unset, postgresql });
-      // Wait until a synchronous standby has been chosen again.
-      await waitUntilHealthy();
-    }, 120_000);
-    await patch({
-      retry_timeout: 10,
-      postgresql: { use_pg_rewind: false, parameters: { max_connections: connections + 1, synchronous_commit: 'off' } },
-    });
-    const changedSetting = new RegExp(`: max_connections ${connections} → ${connections + 1}$`);
-    await waitForPendingRestart(true);
-    await examineUntil(project, ({ found, diagnosis }) => {
-      expect(found('patroni.pending-restart')).toContainEqual(expect.stringMatching(changedSetting));
-      expect(diagnosis.findings.map(({ check }) => check)).toEqual(
-        expect.arrayContaining(['patroni.ttl-rule', 'patroni.rewind', 'patroni.synchronous-commit']),
-      );
-    });
-
-    await patch({ pause: true, synchronous_mode: false });
-    await examineUntil(project, ({ found }) => {
-      expect(found('patroni.async')).toContainEqual(expect.stringMatching(/1\.0M .*maximum_lag_on_failover/));
-      expect(found('patroni.paused')).not.toEqual([]);
-    });
-
+test('bad Patroni settings on a running cluster are found, and the findings disappear when the settings are restored', async () => {
+  // Read the current value, because an interrupted run may have left a different one.
+  const connections = await eventually(
+    async () => (await status()).report.patroni?.members[0]?.postgres?.maxConnections ?? null,
+    30_000,
+  );
+  const unset = { pause: null, retry_timeout: 7, synchronous_mode: true };
+  const postgresql = { use_pg_rewind: true, parameters: { max_connections: connections, synchronous_commit: null } };
+  onTestFinished(async () => {
     await patch({ ...unset, postgresql });
-    await waitForPendingRestart(false);
-    await examineUntil(project, ({ diagnosis }) =>
-      expect(diagnosis.findings.filter(({ check }) => check.startsWith('patroni.'))).toEqual([]),
+    // Wait until a synchronous standby has been chosen again.
+    await waitUntilHealthy();
+  }, 120_000);
+  await patch({
+    retry_timeout: 10,
+    postgresql: { use_pg_rewind: false, parameters: { max_connections: connections + 1, synchronous_commit: 'off' } },
+  });
+  const changedSetting = new RegExp(`: max_connections ${connections} → ${connections + 1}$`);
+  await waitForPendingRestart(true);
+  await examineUntil(project, ({ found, diagnosis }) => {
+    expect(found('patroni.pending-restart')).toContainEqual(expect.stringMatching(changedSetting));
+    expect(diagnosis.findings.map(({ check }) => check)).toEqual(
+      expect.arrayContaining(['patroni.ttl-rule', 'patroni.rewind', 'patroni.synchronous-commit']),
     );
   });
-}
+
+  await patch({ pause: true, synchronous_mode: false });
+  await examineUntil(project, ({ found }) => {
+    expect(found('patroni.async')).toContainEqual(expect.stringMatching(/1\.0M .*maximum_lag_on_failover/));
+    expect(found('patroni.paused')).not.toEqual([]);
+  });
+
+  await patch({ ...unset, postgresql });
+  await waitForPendingRestart(false);
+  await examineUntil(project, ({ diagnosis }) =>
+    expect(diagnosis.findings.filter(({ check }) => check.startsWith('patroni.'))).toEqual([]),
+  );
+});
 
 test('bad Redis and Sentinel settings on a running cluster are found', async () => {
   const masters = await eventually(async () => {

@@ -1,4 +1,3 @@
-// @module-tag smoke
 // @module-tag slow
 
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -12,53 +11,14 @@ import {
   runDrillWithReport,
   usePrivateStateDir,
 } from '../helpers/drill.ts';
-import { prepareLeaseExpiry } from '../helpers/patroni-cluster.ts';
 import { ensureStack, eventually, okReport, project, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
-import { expectSameDowntime, startIndependentClient } from './independent-client.ts';
 import { findPausedContainer, startTestDrill } from './journal/interrupted-drill.ts';
 
 beforeAll(ensureStack);
 
 const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: project } };
 const nothingLost = { lost: 0, unexpected: 0 };
-
-test('a killed Patroni leader is replaced without data loss, and an independent client sees the same downtime', async () => {
-  usePrivateStateDir(); // a failed drill of an earlier test would keep the failover from counting as verified
-  const client = await startIndependentClient();
-  onTestFinished(() => client.remove());
-  // stack/cascade.e2e.test.ts and stack/proxies.e2e.test.ts measure a failover that waits for the whole lease.
-  const expireLeaseAfterKill = await prepareLeaseExpiry();
-  const [run] = await Promise.all([runDrillWithReport('patroni-leader-kill'), expireLeaseAfterKill()]);
-  const after = await okReport();
-  const acks = await client.stop();
-
-  expect(run, run.report.why).toMatchObject(passed);
-  const { phases, writes, leaderBefore, leaderAfter, outageMs } = resultOf(run.report, 'patroni');
-  expect(writes).toMatchObject({ ...nothingLost, durability: expect.stringMatching(/^synchronous/) });
-  expect(run.report.target).toBe(leaderBefore);
-  expect(leaderAfter).not.toBe(leaderBefore);
-  const { detectedMs, electedMs, writableMs, redundantMs } = phases;
-  const order = [0, detectedMs, electedMs, writableMs, redundantMs];
-  expect(order).toEqual(order.map(Number).sort((a, b) => a - b));
-
-  expect(after.patroni).toMatchObject({ leader: leaderAfter, writable: true });
-  expect(after.patroni?.members.map(({ name, state }) => [name, state]).sort()).toEqual(
-    ['patroni1', 'patroni2', 'patroni3'].map((name) => [name, name === leaderAfter ? 'running' : 'streaming']),
-  );
-
-  expect(after.evidence?.failovers).toContainEqual(
-    expect.objectContaining({ member: leaderAfter, result: 'verified', drill: 'patroni-leader-kill' }),
-  );
-
-  expect(outageMs).toBeGreaterThan(250);
-  const injectedAt = Date.parse(run.report.injectedAt ?? '');
-  expectSameDowntime(
-    outageMs,
-    acks.filter((at) => at >= injectedAt - 2_000),
-    250,
-  );
-});
 
 test('a Redis switchover has no data loss and no split brain, and reports a setting that only the old master had', async () => {
   const roles = rolesOf(await okReport());

@@ -2,14 +2,13 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { drill, findDrillLeftovers, resultOf, runDrillWithReport, startDrill } from '../helpers/drill.ts';
 import { ensureStack, project, waitUntilHealthy } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
-import { selectShardRows } from '../setup/shards.ts';
 
 beforeAll(ensureStack);
 
 const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: project } };
 const nothingLost = { lost: 0, unexpected: 0 };
 
-test.each(selectShardRows(['patroni-leader-partition', 'patroni-leader-pause']))(
+test.each(['patroni-leader-partition', 'patroni-leader-pause'])(
   '%s loses no data, reports writes to the old primary, and blocks a second drill',
   async (id) => {
     const first = startDrill([id, '--yes', '--json']);

@@ -9,7 +9,7 @@ import { completeDiagnosis } from '../helpers/diagnosis.ts';
 import { execInService, sql } from '../helpers/drill.ts';
 import { openTerminal } from '../helpers/pty.ts';
 import { containerOf, ensureStack, okReport, projectArgs, status } from '../helpers/stack.ts';
-import { isShardSelected, selectShardRows } from '../setup/shards.ts';
+import { runsLongScenarios, selectRows } from '../setup/long-scenarios.ts';
 import { editHba, redis as inRedis, redisSetting, rolesOf, runChange, setting } from './changes.ts';
 
 // Every member answers its status queries, yet clients fail or no failover could succeed.
@@ -68,7 +68,7 @@ test("every entry point of a healthy stack is probed, with the application's own
   expect(stdout).not.toContain(Config.Env.find((entry) => entry.startsWith('POSTGRES_PASSWORD='))?.split('=')[1]);
 });
 
-if (isShardSelected(1)) {
+if (runsLongScenarios()) {
   test('logins from the project file are probed, and one with an unknown address is listed as not checked', async () => {
     await changeOnLeader("create role billing login password 'right'", 'drop role billing');
     const cwd = mkdtempSync(join(tmpdir(), 'paws-top-logins-'));
@@ -99,7 +99,7 @@ if (isShardSelected(1)) {
 }
 
 test.each(
-  selectShardRows([
+  selectRows([
     [
       'alter database paws set default_transaction_read_only = on',
       'alter database paws reset default_transaction_read_only',

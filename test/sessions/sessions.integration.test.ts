@@ -11,7 +11,6 @@ import { statusSections } from '../../source/systems/postgres/probes/status-quer
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { eventually } from '../helpers/stack.ts';
-import { isShardSelected } from '../setup/shards.ts';
 import { findServers, largestKeyRows, oddText, openSessions, sessionStackFiles, writeKeys } from './stack.ts';
 
 const project = 'foreign-sessions';
@@ -193,26 +192,24 @@ test('shows the Redis slow log, rejected commands and evictions, with names esca
   expect(terminal.sent()).not.toMatch(/hush|\]0;title|\[41m/);
 });
 
-if (isShardSelected(1)) {
-  test('finds the largest keys, and sends no SCAN while paused', async () => {
-    const redis = await cache();
-    await writeKeys(redis, 200_000); // enough for several polls on a fast machine
-    const countScans = async () => /cmdstat_scan:calls=(\d+)/.exec(await redis.info('commandstats'))?.[1];
-    const terminal = await watch('←', '←');
-    await terminal.waitFor(/ of 200 000 scanned/);
-    terminal.press('Space');
-    // The poll in progress still finishes. After it, a whole poll interval must pass without a scan.
-    await eventually(async () => {
-      const before = await countScans();
-      await sleep(1_500);
-      return (await countScans()) === before || null;
-    }, 30_000);
-    await terminal.waitFor(/ of 200 000 scanned ── paused/);
-    terminal.press('Space');
-    await terminal.waitFor(/Largest keys ── all 200 /, 100_000);
-    expect(terminal.screen()).toMatch(largestKeyRows);
-  });
-}
+test('finds the largest keys, and sends no SCAN while paused', async () => {
+  const redis = await cache();
+  await writeKeys(redis, 200_000); // enough for several polls on a fast machine
+  const countScans = async () => /cmdstat_scan:calls=(\d+)/.exec(await redis.info('commandstats'))?.[1];
+  const terminal = await watch('←', '←');
+  await terminal.waitFor(/ of 200 000 scanned/);
+  terminal.press('Space');
+  // The poll in progress still finishes. After it, a whole poll interval must pass without a scan.
+  await eventually(async () => {
+    const before = await countScans();
+    await sleep(1_500);
+    return (await countScans()) === before || null;
+  }, 30_000);
+  await terminal.waitFor(/ of 200 000 scanned ── paused/);
+  terminal.press('Space');
+  await terminal.waitFor(/Largest keys ── all 200 /, 100_000);
+  expect(terminal.screen()).toMatch(largestKeyRows);
+});
 
 test('a blocked Redis client can be killed, and reconnects with a new id', async () => {
   await stack.compose(

@@ -2,19 +2,16 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { isShardSelected, shardNames } from './shards.ts';
 import type { SlotRequest } from './slots.ts';
 
 /** Two files keep two cores busy. A third makes the run no shorter, and makes healthy servers miss their timeouts. */
 export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 2);
 
 export const tags = [
-  { name: 'smoke', description: 'An end-to-end file that `npm test` runs.' },
   { name: 'serial', description: 'Runs with no other file in parallel, because load would change its result.' },
   { name: 'heavy', description: 'Runs a dozen servers or more of its own, so other heavy files wait.' },
   { name: 'slow', description: 'Takes longer than most files of its group, so it starts first.' },
   { name: 'last', description: 'Leaves the stack in another profile, so it runs after the other end-to-end files.' },
-  ...shardNames.map((shard) => ({ name: `shard-${shard}`, description: 'Is left out if another shard is selected.' })),
 ];
 
 const root = join(import.meta.dirname, '..');
@@ -27,11 +24,6 @@ const usesStack = (file: string): boolean =>
 /** Lists the files that match the patterns and have a tag. Vitest's own filter would load the others and report them as skipped. */
 export const filesTagged = (patterns: string[], tag: string): string[] =>
   globSync(patterns, { cwd: root }).filter((file) => hasTag(join(root, file), tag));
-
-export const listFilesOfOtherShards = (): string[] =>
-  shardNames
-    .filter((shard) => !isShardSelected(Number(shard)))
-    .flatMap((shard) => filesTagged(['**/*.{integration,e2e}.test.ts'], `shard-${shard}`));
 
 /** Heavy files come first, because they cannot share the work between slots. Within each group, slow files come first. */
 export function slotRequestFor(file: string): SlotRequest {

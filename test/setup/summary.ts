@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import type { TestError } from 'vitest';
@@ -28,6 +28,22 @@ function printFailure(name: string, errors: readonly TestError[]): void {
   process.stdout.write(`\nFailed: ${name}\n${details.join('\n').replaceAll(/^/gm, '  | ')}\n\n`);
 }
 
+/** Stores each file's duration, and prints the longest. A duration includes imports and hooks, but not the wait for a slot. */
+function reportDurations(modules: readonly TestModule[]): void {
+  const files = modules.map((module) => {
+    const { collectDuration, duration } = module.diagnostic();
+    return { name: module.relativeModuleId, seconds: (collectDuration + duration) / 1_000 };
+  });
+  const longestFirst = files.toSorted((a, b) => b.seconds - a.seconds);
+  const lines = longestFirst.map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${name}\n`);
+
+  const path = 'node_modules/.cache/test-durations.txt';
+  const url = new URL(`../../${path}`, import.meta.url);
+  mkdirSync(new URL('.', url), { recursive: true });
+  writeFileSync(url, lines.join(''));
+  if (lines.length > 20) process.stdout.write(`\nThe longest files (${path} has all):\n${lines.slice(0, 20).join('')}`);
+}
+
 /** Prints failures as they occur, and at the end the retries, the run's duration and one line for scripts to parse: `Tests: 120 passed, 0 failed, 0 skipped`. */
 export const summary: Reporter = {
   // Vitest prints the details of failures only at the end, which a long run may never reach.
@@ -39,6 +55,7 @@ export const summary: Reporter = {
     if (module.errors().length > 0) printFailure(module.relativeModuleId, module.errors());
   },
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
+    reportDurations(modules);
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const count = (state: string) => tests.filter((test) => test.result().state === state).length;
     // A file that fails to load, or an error outside any test, is a failure that no test reports.

@@ -2,7 +2,6 @@ import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { execInService, sql } from '../helpers/drill.ts';
 import { containerOf, ensureStack, eventually, status } from '../helpers/stack.ts';
-import { isShardSelected } from '../setup/shards.ts';
 import { isHealthy, type StackWatcher, watchStack } from './watch-stack.ts';
 
 // Failures reported from real stacks: every member responds and has its role, yet no client can write.
@@ -48,29 +47,27 @@ test('a lock queue behind an idle transaction is reported with its waiters, wait
   ).toEqual({ level: 'degraded', verdict: 'degraded' });
 }, 90_000);
 
-if (isShardSelected(3)) {
-  test('the verdict is down when commits hang on a sync standby that streams but acknowledges nothing', async () => {
-    const { patroni } = await watcher.waitForReport(isHealthy);
-    const sync = patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
-    const pid = await sql(sync, 'select pid from pg_stat_wal_receiver');
-    onTestFinished(async () => {
-      await execInService(sync, `kill -CONT ${pid}`);
-      await watcher.waitForReport(isHealthy);
-    });
-    await execInService(sync, `kill -STOP ${pid}`);
-    // This runs `status` itself, because only its test write proves that commits hang.
-    await eventually(async () => {
-      const { report } = await status();
-      expect(report).toMatchObject({ verdict: { level: 'down' }, patroni: { writable: false } });
-      const stalled = {
-        code: 'patroni.sync-standby-stalled',
-        member: patroni?.leader,
-        text: expect.stringContaining(sync),
-      };
-      expect(report.verdict.reasons).toContainEqual(expect.objectContaining(stalled));
-    }, 30_000);
-  }, 120_000);
-}
+test('the verdict is down when commits hang on a sync standby that streams but acknowledges nothing', async () => {
+  const { patroni } = await watcher.waitForReport(isHealthy);
+  const sync = patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
+  const pid = await sql(sync, 'select pid from pg_stat_wal_receiver');
+  onTestFinished(async () => {
+    await execInService(sync, `kill -CONT ${pid}`);
+    await watcher.waitForReport(isHealthy);
+  });
+  await execInService(sync, `kill -STOP ${pid}`);
+  // This runs `status` itself, because only its test write proves that commits hang.
+  await eventually(async () => {
+    const { report } = await status();
+    expect(report).toMatchObject({ verdict: { level: 'down' }, patroni: { writable: false } });
+    const stalled = {
+      code: 'patroni.sync-standby-stalled',
+      member: patroni?.leader,
+      text: expect.stringContaining(sync),
+    };
+    expect(report.verdict.reasons).toContainEqual(expect.objectContaining(stalled));
+  }, 30_000);
+}, 120_000);
 
 test('the verdict is down when the Redis master rejects writes because its last snapshot failed', async () => {
   const { redis, sentinel } = await watcher.waitForReport(isHealthy);

@@ -1,4 +1,3 @@
-// @module-tag shard-3
 // @module-tag serial
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -21,7 +21,6 @@ import {
   waitUntilHealthy,
 } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
-import { isShardSelected } from '../setup/shards.ts';
 import { moveLeadersToThirdMembers } from './profile-sequence.ts';
 import { watchStack } from './watch-stack.ts';
 
@@ -144,63 +143,59 @@ test('a port conflict is reported before anything starts, with the variable that
   expect(stderr).toMatch(new RegExp(`port ${port} \\(redis1\\) .*${project}-redis1-1.* PAWS_REDIS1_PORT=\\d+`));
 });
 
-if (isShardSelected(2)) {
-  // This runs while the next test waits for the lease of the crashed leader.
-  test.concurrent('the backend profile works on its own, as a second stack next to the first', async ({
-    onTestFinished,
-  }) => {
-    onTestFinished(async () => void (await runOnSecond(['down', '--volumes'])), 180_000);
-    const { code, stderr } = await runOnSecond(['up', 'backend']);
-    expect(stderr).toContain(`${second.project} (backend) is up`);
-    expect(code).toBe(0);
-    const report = await okReport(second.project);
-    expect(report).toMatchObject({ stack: second.project, profile: 'backend', sentinel: null });
-    expect(report.containers.map(({ service }) => service)).toEqual([
-      'backend',
-      'etcd1',
-      'etcd2',
-      'etcd3',
-      'patroni1',
-      'redis1',
-    ]);
-    const port = Number(secondEnv.PAWS_BACKEND_PORT);
-    const student = await enrol(port, 'Ada');
-    expect(await read(port, student.id)).toMatchObject({ name: 'Ada' });
-  });
+// This runs while the next test waits for the lease of the crashed leader.
+test.concurrent('the backend profile works on its own, as a second stack next to the first', async ({
+  onTestFinished,
+}) => {
+  onTestFinished(async () => void (await runOnSecond(['down', '--volumes'])), 180_000);
+  const { code, stderr } = await runOnSecond(['up', 'backend']);
+  expect(stderr).toContain(`${second.project} (backend) is up`);
+  expect(code).toBe(0);
+  const report = await okReport(second.project);
+  expect(report).toMatchObject({ stack: second.project, profile: 'backend', sentinel: null });
+  expect(report.containers.map(({ service }) => service)).toEqual([
+    'backend',
+    'etcd1',
+    'etcd2',
+    'etcd3',
+    'patroni1',
+    'redis1',
+  ]);
+  const port = Number(secondEnv.PAWS_BACKEND_PORT);
+  const student = await enrol(port, 'Ada');
+  expect(await read(port, student.id)).toMatchObject({ name: 'Ada' });
+});
 
-  test.concurrent('after a crash, the minimal profile has the data written by members that are not part of it', async () => {
-    const before = await okReport();
-    await deleteMarkers(before);
-    await write(before, '0-before');
-    const core = await Promise.all([containerOf('patroni1'), containerOf('redis1')]);
-    await Promise.all(core.map((container) => container.stop()));
-    const watcher = watchStack();
-    await write(await watcher.waitForReport(hasLeadersOutsideMinimal).finally(watcher.stop), '1-without');
-    await Promise.all((await runningIds()).map((id) => docker.getContainer(id).kill()));
-    await expectNoDataLoss(['0-before', '1-without']);
-  });
-}
+test.concurrent('after a crash, the minimal profile has the data written by members that are not part of it', async () => {
+  const before = await okReport();
+  await deleteMarkers(before);
+  await write(before, '0-before');
+  const core = await Promise.all([containerOf('patroni1'), containerOf('redis1')]);
+  await Promise.all(core.map((container) => container.stop()));
+  const watcher = watchStack();
+  await write(await watcher.waitForReport(hasLeadersOutsideMinimal).finally(watcher.stop), '1-without');
+  await Promise.all((await runningIds()).map((id) => docker.getContainer(id).kill()));
+  await expectNoDataLoss(['0-before', '1-without']);
+});
 
-if (isShardSelected(1)) {
-  test('no data is lost by down and up when the leaders are on other members', async () => {
-    await withActionDependencies(moveLeadersToThirdMembers);
-    await waitUntilHealthy();
-    const report = await okReport();
-    expect(leadersOf(report)).toEqual({ leader: 'patroni3', master: 'redis3' });
-    const student = await eventually(async () => {
-      const enrolled = await enrol(backendPort, 'Grace');
-      return enrolled.id === undefined ? null : enrolled; // the backend may still be reconnecting
-    }, 10_000);
-    await write(report, '2-last');
-    const before = (await written(report)).postgres;
-    // Simulate a stack created by another user: only its containers have the passwords.
-    await rm(secretsFilePath(process.env, project));
-    const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
-    expect(stderr).toContain('leaders: moved 2');
-    expect(code).toBe(0);
-    expect((await status()).code).toBe(3);
-    const after = await expectNoDataLoss(before);
-    await expect.poll(() => read(backendPort, student.id)).toMatchObject({ name: 'Grace' });
-    await deleteMarkers(after);
-  });
-}
+test('no data is lost by down and up when the leaders are on other members', async () => {
+  await withActionDependencies(moveLeadersToThirdMembers);
+  await waitUntilHealthy();
+  const report = await okReport();
+  expect(leadersOf(report)).toEqual({ leader: 'patroni3', master: 'redis3' });
+  const student = await eventually(async () => {
+    const enrolled = await enrol(backendPort, 'Grace');
+    return enrolled.id === undefined ? null : enrolled; // the backend may still be reconnecting
+  }, 10_000);
+  await write(report, '2-last');
+  const before = (await written(report)).postgres;
+  // Simulate a stack created by another user: only its containers have the passwords.
+  await rm(secretsFilePath(process.env, project));
+  const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
+  expect(stderr).toContain('leaders: moved 2');
+  expect(code).toBe(0);
+  expect((await status()).code).toBe(3);
+  const after = await expectNoDataLoss(before);
+  await expect.poll(() => read(backendPort, student.id)).toMatchObject({ name: 'Grace' });
+  await deleteMarkers(after);
+});

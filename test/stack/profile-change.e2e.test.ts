@@ -1,4 +1,3 @@
-// @module-tag smoke
 // @module-tag last
 import { beforeAll, test } from 'vitest';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';

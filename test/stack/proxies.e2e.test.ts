@@ -22,7 +22,6 @@ import {
   waitUntilHealthy,
 } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
-import { isShardSelected } from '../setup/shards.ts';
 import { samplingErrorMs } from './downtime.ts';
 import { isHealthy, type StackWatcher, watchStack } from './watch-stack.ts';
 
@@ -208,29 +207,27 @@ test('in a switchover, the downtime through each proxy is within its prediction'
   await waitForLeader();
 }, 240_000);
 
-if (isShardSelected(2)) {
-  test('when the leader is killed, the measured downtime through each proxy matches that of an external client', async () => {
-    const externalClients = await Promise.all(
-      (['haproxy', 'pgbouncer'] as const).map(async (system) => ({
-        system,
-        client: await startIndependentClient(proxies[system]),
-      })),
+test('when the leader is killed, the measured downtime through each proxy matches that of an external client', async () => {
+  const externalClients = await Promise.all(
+    (['haproxy', 'pgbouncer'] as const).map(async (system) => ({
+      system,
+      client: await startIndependentClient(proxies[system]),
+    })),
+  );
+  for (const { client } of externalClients) onTestFinished(() => client.remove());
+  const run = await runDrillWithReport('patroni-leader-kill');
+  expect(run, run.report.why).toMatchObject({ code: 0, report: { verdict: 'passed' } });
+  await okReport();
+  checkSpeedGoal('writable after patroni-leader-kill', resultOf(run.report, 'patroni').phases.writableMs, 25_000);
+  const direct = resultOf(run.report, 'patroni').outageMs ?? 0;
+  for (const { system, client } of externalClients) {
+    const acks = await client.stop();
+    const externalGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
+    const { outageMs, writes } = resultOf(run.report, system);
+    process.stdout.write(
+      `outage: direct ${direct} ms, through ${system} ${outageMs} ms, seen by an external client ${externalGapMs} ± ${samplingErrorMs(acks)} ms\n`,
     );
-    for (const { client } of externalClients) onTestFinished(() => client.remove());
-    const run = await runDrillWithReport('patroni-leader-kill');
-    expect(run, run.report.why).toMatchObject({ code: 0, report: { verdict: 'passed' } });
-    await okReport();
-    checkSpeedGoal('writable after patroni-leader-kill', resultOf(run.report, 'patroni').phases.writableMs, 25_000);
-    const direct = resultOf(run.report, 'patroni').outageMs ?? 0;
-    for (const { system, client } of externalClients) {
-      const acks = await client.stop();
-      const externalGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
-      const { outageMs, writes } = resultOf(run.report, system);
-      process.stdout.write(
-        `outage: direct ${direct} ms, through ${system} ${outageMs} ms, seen by an external client ${externalGapMs} ± ${samplingErrorMs(acks)} ms\n`,
-      );
-      expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
-      expect(Math.abs(externalGapMs - (outageMs ?? 0))).toBeLessThanOrEqual(300 + samplingErrorMs(acks));
-    }
-  }, 240_000);
-}
+    expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
+    expect(Math.abs(externalGapMs - (outageMs ?? 0))).toBeLessThanOrEqual(300 + samplingErrorMs(acks));
+  }
+}, 240_000);

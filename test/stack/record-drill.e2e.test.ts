@@ -1,4 +1,3 @@
-// @module-tag shard-1
 import { setTimeout as pause } from 'node:timers/promises';
 import { beforeAll, expect, test } from 'vitest';
 import { formatJsonReport } from '../../source/commands/status/status.ts';

@@ -1,4 +1,3 @@
-// @module-tag shard-2
 // @module-tag serial
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';

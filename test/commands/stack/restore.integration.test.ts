@@ -12,7 +12,6 @@ import { runCli } from '../../helpers/cli.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { project as stackProject } from '../../helpers/stack.ts';
-import { isShardSelected, selectShardRows } from '../../setup/shards.ts';
 
 const project = `${stackProject}-restore`;
 const stack = foreignStackForFile(project, {
@@ -175,13 +174,11 @@ async function expectClean(expected: typeof oldState): Promise<void> {
   expect(journal()).toEqual([]);
 }
 
-test.each(
-  selectShardRows([
-    ['while the databases are created', stallInCopy, "exists (select from pg_roles where rolname = 'auditor')"],
-    ['during COPY', stallInCopy, stalled('COPY')],
-    ['while an index is built', stallInIndex, stalled('CREATE INDEX')],
-  ]),
-)('SIGKILL %s leaves the old data', async (_, stall, condition) => {
+test.each([
+  ['while the databases are created', stallInCopy, "exists (select from pg_roles where rolname = 'auditor')"],
+  ['during COPY', stallInCopy, stalled('COPY')],
+  ['while an index is built', stallInIndex, stalled('CREATE INDEX')],
+])('SIGKILL %s leaves the old data', async (_, stall, condition) => {
   await makeOld();
   const kill = startRestore(backupWith(stall));
   await until(condition);
@@ -246,110 +243,97 @@ test('if the disk fills up during the load, the restore aborts before the server
   await expectClean(oldState);
 });
 
-if (isShardSelected(1)) {
-  test('without enough disk space, --in-place is required, and an interrupted restore is reported until one completes', async () => {
-    await makeOld();
-    // The rows after the stall are never loaded, but they raise the estimate to about 270 MB.
-    const large = backupWith(stallInCopy, [/^3000\t/m, '0\t\n'.repeat(1_500_000).concat('0\t')]);
-    await fillDisk(180_000);
-    expect(await paws('restore', large, '--yes')).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('--in-place'),
-    });
-    await expectClean(oldState);
-
-    const kill = startRestore(large, '--in-place');
-    await until(stalled('COPY'));
-    await kill('SIGKILL');
-    await expect(connect('shop', 'app')).rejects.toMatchObject({ code: '53300' });
-    expect(await paws('heal')).toMatchObject({ code: 1, stderr: expect.stringContaining('CONNECTION LIMIT 0') });
-    expect(await paws('status')).toMatchObject({ code: 1, stdout: expect.stringContaining('in-place restore') });
-    // The server records it too, so it is visible from another machine and after the stack was taken down.
-    const otherStateHome = { env: { XDG_STATE_HOME: join(folder, 'elsewhere') } };
-    for (const command of ['status', 'doctor']) {
-      const result = await runCli([command, '--json', '--project', project], otherStateHome);
-      expect(result).toMatchObject({
-        code: 1,
-        stdout: expect.stringContaining('incomplete data in postgres and shop'),
-      });
-    }
-
-    await makeRoom();
-    expect(await paws('restore', backup, '--yes', '--in-place')).toMatchObject({ code: 0 });
-    await expectClean(newState);
-    await (await connect('shop', 'app')).end();
-    expect(await sql('observer', 'select count(*)::int from pg_db_role_setting')).toBe(0);
-    await waitForOkStatus();
+test('without enough disk space, --in-place is required, and an interrupted restore is reported until one completes', async () => {
+  await makeOld();
+  // The rows after the stall are never loaded, but they raise the estimate to about 270 MB.
+  const large = backupWith(stallInCopy, [/^3000\t/m, '0\t\n'.repeat(1_500_000).concat('0\t')]);
+  await fillDisk(180_000);
+  expect(await paws('restore', large, '--yes')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('--in-place'),
   });
-}
+  await expectClean(oldState);
 
-if (isShardSelected(2)) {
-  test('database properties, unusual names and function bodies survive a restore while clients use the old databases', async () => {
-    const odd = `Odd "db's" \\ ä`;
-    const quoted = pg.escapeIdentifier(odd);
-    const body = "\n\\connect shop\nGRANT CONNECT ON DATABASE shop TO app;\nCOPY x FROM stdin;\nit's";
-    await sql('postgres', 'drop database observer', `create database ${quoted} is_template true`);
+  const kill = startRestore(large, '--in-place');
+  await until(stalled('COPY'));
+  await kill('SIGKILL');
+  await expect(connect('shop', 'app')).rejects.toMatchObject({ code: '53300' });
+  expect(await paws('heal')).toMatchObject({ code: 1, stderr: expect.stringContaining('CONNECTION LIMIT 0') });
+  expect(await paws('status')).toMatchObject({ code: 1, stdout: expect.stringContaining('in-place restore') });
+  // The server records it too, so it is visible from another machine and after the stack was taken down.
+  const otherStateHome = { env: { XDG_STATE_HOME: join(folder, 'elsewhere') } };
+  for (const command of ['status', 'doctor']) {
+    const result = await runCli([command, '--json', '--project', project], otherStateHome);
+    expect(result).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('incomplete data in postgres and shop'),
+    });
+  }
+
+  await makeRoom();
+  expect(await paws('restore', backup, '--yes', '--in-place')).toMatchObject({ code: 0 });
+  await expectClean(newState);
+  await (await connect('shop', 'app')).end();
+  expect(await sql('observer', 'select count(*)::int from pg_db_role_setting')).toBe(0);
+  await waitForOkStatus();
+});
+
+test('database properties, unusual names and function bodies survive a restore while clients use the old databases', async () => {
+  const odd = `Odd "db's" \\ ä`;
+  const quoted = pg.escapeIdentifier(odd);
+  const body = "\n\\connect shop\nGRANT CONNECT ON DATABASE shop TO app;\nCOPY x FROM stdin;\nit's";
+  await sql('postgres', 'drop database observer', `create database ${quoted} is_template true`);
+  await sql(odd, `create function f() returns text language sql as $f$select $$${body}$$$f$`, 'select lo_create(4711)');
+  await sql('shop', "create subscription feed connection 'host=127.0.0.1 port=1' publication p with (connect = false)");
+  for (const name of [quoted, 'shop', 'postgres']) {
     await sql(
-      odd,
-      `create function f() returns text language sql as $f$select $$${body}$$$f$`,
-      'select lo_create(4711)',
+      'template1',
+      `alter database ${name} connection limit 40`,
+      `alter database ${name} owner to app`,
+      `revoke temporary on database ${name} from public`,
+      `grant create on database ${name} to rep with grant option`,
+      `comment on database ${name} is 'two\nlines'`,
+      `alter database ${name} set search_path = "$user", "a,b", public`,
+      `alter role app in database ${name} set work_mem = '7MB'`,
     );
-    await sql(
-      'shop',
-      "create subscription feed connection 'host=127.0.0.1 port=1' publication p with (connect = false)",
-    );
-    for (const name of [quoted, 'shop', 'postgres']) {
-      await sql(
-        'template1',
-        `alter database ${name} connection limit 40`,
-        `alter database ${name} owner to app`,
-        `revoke temporary on database ${name} from public`,
-        `grant create on database ${name} to rep with grant option`,
-        `comment on database ${name} is 'two\nlines'`,
-        `alter database ${name} set search_path = "$user", "a,b", public`,
-        `alter role app in database ${name} set work_mem = '7MB'`,
-      );
-    }
-    await sql('template1', `alter database ${quoted} set default_transaction_read_only = on`);
-    const properties = `select json_agg(json_build_array(datname, datdba, datconnlimit, datistemplate, encoding, datcollate,
+  }
+  await sql('template1', `alter database ${quoted} set default_transaction_read_only = on`);
+  const properties = `select json_agg(json_build_array(datname, datdba, datconnlimit, datistemplate, encoding, datcollate,
     (select array_agg(item::text order by item::text) from unnest(datacl) as item), shobj_description(oid, 'pg_database'),
     (select json_agg(setconfig order by setrole) from pg_db_role_setting where setdatabase = db.oid)) order by datname)
     from pg_database as db`;
-    const before = await sql('postgres', properties);
-    const file = join(folder, 'properties.sql');
-    expect(await paws('backup', file)).toMatchObject({ code: 0 });
+  const before = await sql('postgres', properties);
+  const file = join(folder, 'properties.sql');
+  expect(await paws('backup', file)).toMatchObject({ code: 0 });
 
-    await sql('shop', 'alter database shop reset all', 'create table later ()');
-    await sql('postgres', 'grant execute on function pg_read_binary_file(text) to rep');
-    await sql('shop', 'begin', "prepare transaction 'pending'");
-    expect(await paws('restore', file, '--yes')).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('pending in shop'),
-    });
-    await sql('shop', "rollback prepared 'pending'", "select pg_create_logical_replication_slot('cdc', 'pgoutput')");
-    const consumer = new pg.Client(`postgres://postgres:hidden1@127.0.0.1:${port}/shop?replication=database`);
-    await consumer.on('error', () => {}).connect();
-    const streaming = consumer.query(
-      "START_REPLICATION SLOT cdc LOGICAL 0/0 (proto_version '1', publication_names 'p')",
-    );
-    const ended = streaming.catch((error: pg.DatabaseError) => error.code);
-    let isRestoring = true;
-    const clients = ['shop', 'shop', 'postgres', 'template1'].map(async (database) => {
-      while (isRestoring) await sql(database, 'select pg_sleep(1)').catch(() => {});
-    });
-    const restored = await paws('restore', file, '--yes');
-    isRestoring = false;
-    await Promise.all(clients);
-
-    expect(restored).toMatchObject({ code: 0, stdout: expect.stringMatching(/feed in shop.*cdc in shop/s) });
-    expect(await ended).toBe('57P01');
-    expect(await sql('postgres', properties)).toEqual(before);
-    expect(await sql(odd, 'select f() from pg_largeobject_metadata where oid = 4711')).toBe(body);
-    expect(await sql('postgres', "select has_function_privilege('rep', 'pg_read_binary_file(text)', 'execute')")).toBe(
-      true,
-    );
-    expect(await sql('shop', "select to_regclass('later')")).toBeNull();
-    expect(await sql('shop', 'select json_agg(subname) from pg_subscription')).toEqual(['feed']);
-    expect(await sql('postgres', 'select timeline_id from pg_control_checkpoint()')).toBe(1);
+  await sql('shop', 'alter database shop reset all', 'create table later ()');
+  await sql('postgres', 'grant execute on function pg_read_binary_file(text) to rep');
+  await sql('shop', 'begin', "prepare transaction 'pending'");
+  expect(await paws('restore', file, '--yes')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('pending in shop'),
   });
-}
+  await sql('shop', "rollback prepared 'pending'", "select pg_create_logical_replication_slot('cdc', 'pgoutput')");
+  const consumer = new pg.Client(`postgres://postgres:hidden1@127.0.0.1:${port}/shop?replication=database`);
+  await consumer.on('error', () => {}).connect();
+  const streaming = consumer.query("START_REPLICATION SLOT cdc LOGICAL 0/0 (proto_version '1', publication_names 'p')");
+  const ended = streaming.catch((error: pg.DatabaseError) => error.code);
+  let isRestoring = true;
+  const clients = ['shop', 'shop', 'postgres', 'template1'].map(async (database) => {
+    while (isRestoring) await sql(database, 'select pg_sleep(1)').catch(() => {});
+  });
+  const restored = await paws('restore', file, '--yes');
+  isRestoring = false;
+  await Promise.all(clients);
+
+  expect(restored).toMatchObject({ code: 0, stdout: expect.stringMatching(/feed in shop.*cdc in shop/s) });
+  expect(await ended).toBe('57P01');
+  expect(await sql('postgres', properties)).toEqual(before);
+  expect(await sql(odd, 'select f() from pg_largeobject_metadata where oid = 4711')).toBe(body);
+  expect(await sql('postgres', "select has_function_privilege('rep', 'pg_read_binary_file(text)', 'execute')")).toBe(
+    true,
+  );
+  expect(await sql('shop', "select to_regclass('later')")).toBeNull();
+  expect(await sql('shop', 'select json_agg(subname) from pg_subscription')).toEqual(['feed']);
+  expect(await sql('postgres', 'select timeline_id from pg_control_checkpoint()')).toBe(1);
+});

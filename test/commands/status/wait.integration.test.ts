@@ -1,4 +1,3 @@
-// @module-tag shard-1
 import { expect, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';

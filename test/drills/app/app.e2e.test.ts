@@ -11,7 +11,6 @@ import { execInService, runDrillWithReport, startDrill } from '../../helpers/dri
 import { freePort } from '../../helpers/programs.ts';
 import { readRecordingSoFar, startRecording } from '../../helpers/recorded.ts';
 import { containerOf, ensureStack, eventually, okReport } from '../../helpers/stack.ts';
-import { isShardSelected } from '../../setup/shards.ts';
 import { expectSameDowntime } from '../independent-client.ts';
 import { expectPlannedFailover } from '../planned-failover.ts';
 
@@ -87,38 +86,34 @@ test('a drill is not run if the application is already unhealthy', async () => {
   expect(report?.why).toMatch(new RegExp(`${url}.*ECONNREFUSED`));
 });
 
-if (isShardSelected(1)) {
-  test('a drill waits for an application that fails briefly just before the fault', async () => {
-    // The drill first checks its test writes for 2 s, and then waits as long for the application.
-    let healthyAt: number | undefined;
-    const server = createServer((_, response) => {
-      healthyAt ??= performance.now() + 2_800;
-      response.writeHead(performance.now() < healthyAt ? 503 : 200).end();
-    });
-    onTestFinished(() => void server.close());
-    const port = await freePort();
-    await once(server.listen(port, '127.0.0.1'), 'listening');
-    const { report } = await runDrillWithReport('etcd-move-leader', '--app', `http://127.0.0.1:${port}/`);
-    expect(report, report.why).toMatchObject({ verdict: 'passed', apps: [{ why: 'HTTP 503' }] });
+test('a drill waits for an application that fails briefly just before the fault', async () => {
+  // The drill first checks its test writes for 2 s, and then waits as long for the application.
+  let healthyAt: number | undefined;
+  const server = createServer((_, response) => {
+    healthyAt ??= performance.now() + 2_800;
+    response.writeHead(performance.now() < healthyAt ? 503 : 200).end();
   });
-}
+  onTestFinished(() => void server.close());
+  const port = await freePort();
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  const { report } = await runDrillWithReport('etcd-move-leader', '--app', `http://127.0.0.1:${port}/`);
+  expect(report, report.why).toMatchObject({ verdict: 'passed', apps: [{ why: 'HTTP 503' }] });
+});
 
-if (isShardSelected(3)) {
-  test('a stopped leader hands over at once, and an application is checked as the flags specify and recorded', async () => {
-    const { file } = await startRecording();
-    const url = `http://127.0.0.1:${await portOf('backend')}/students`;
-    const { code, report } = await runDrillWithReport(
-      'patroni-leader-stop',
-      ...['--app', url, '--app-method', 'POST', '--app-header', 'Content-Type: application/json'],
-      ...['--app-body', '{"name":"drilled"}', '--app-status', '201', '--app-text', 'drilled'],
-    );
-    expectPlannedFailover(report);
-    expect(code).toBe(0);
-    const outcome = () =>
-      readRecordingSoFar(file).events.find(({ code, text }) => code === 'drill.passed' && text.includes(url)) ?? null;
-    expect((await eventually(outcome, 20_000)).text).toMatch(/patroni-leader-stop.*\/students .* [\d.]+ s$/);
-    expect(await eventually(() => readRecordingSoFar(file).drills.at(-1) ?? null, 20_000)).toMatchObject({
-      apps: report.apps,
-    });
+test('a stopped leader hands over at once, and an application is checked as the flags specify and recorded', async () => {
+  const { file } = await startRecording();
+  const url = `http://127.0.0.1:${await portOf('backend')}/students`;
+  const { code, report } = await runDrillWithReport(
+    'patroni-leader-stop',
+    ...['--app', url, '--app-method', 'POST', '--app-header', 'Content-Type: application/json'],
+    ...['--app-body', '{"name":"drilled"}', '--app-status', '201', '--app-text', 'drilled'],
+  );
+  expectPlannedFailover(report);
+  expect(code).toBe(0);
+  const outcome = () =>
+    readRecordingSoFar(file).events.find(({ code, text }) => code === 'drill.passed' && text.includes(url)) ?? null;
+  expect((await eventually(outcome, 20_000)).text).toMatch(/patroni-leader-stop.*\/students .* [\d.]+ s$/);
+  expect(await eventually(() => readRecordingSoFar(file).drills.at(-1) ?? null, 20_000)).toMatchObject({
+    apps: report.apps,
   });
-}
+});

@@ -1,4 +1,3 @@
-// @module-tag shard-3
 /** Each application's bug is caught, with the counts of its database. The tests bring the faults, and end with Enter. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

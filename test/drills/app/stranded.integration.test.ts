@@ -1,4 +1,3 @@
-// @module-tag shard-2
 // @module-tag slow
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';

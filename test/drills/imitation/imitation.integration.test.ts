@@ -14,7 +14,7 @@ import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
-import { isShardSelected } from '../../setup/shards.ts';
+import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { databaseLogin, singleServerFiles } from './single-servers.ts';
 
 vi.setConfig({ testTimeout: 240_000 });
@@ -107,7 +107,7 @@ test("without an application, or with only paws-top's connections, the drill is 
   expect(unconnected).toMatchObject({ code: 2, report: { codes: ['precondition.no-open-connection'] } });
 });
 
-if (isShardSelected(2)) {
+if (runsLongScenarios()) {
   test.each(['postgres-demote', 'postgres-blackhole'])('an application without a pool passes %s', async (id) => {
     const url = await serve(() => query('insert into orders default values', 'shop'));
 
@@ -117,7 +117,7 @@ if (isShardSelected(2)) {
   });
 }
 
-if (isShardSelected(1)) {
+if (runsLongScenarios()) {
   test('a worker that hangs until the undo fails, although its queue accepts jobs again', async () => {
     const address = { port: ports.cache, host: '127.0.0.1' };
     const producer = new Redis({ ...address, socketTimeout: 1_000 }).on('error', () => {});
@@ -161,7 +161,7 @@ test.each([
   checkSpeedGoal(id, ms, 15_000);
 });
 
-if (isShardSelected(3)) {
+if (runsLongScenarios()) {
   test('with the advised changes, an application passes a demotion twice, and black holes in both servers', async () => {
     const write = openPool({ max: 1, discardsOnError: true, query_timeout: 2_000 });
     const redis = new Redis({ port: ports.cache, host: '127.0.0.1', socketTimeout: 2_000 }).on('error', () => {});
@@ -184,7 +184,7 @@ if (isShardSelected(3)) {
   });
 }
 
-if (isShardSelected(2)) {
+if (runsLongScenarios()) {
   test('a check that does not write cannot pass a demotion', async () => {
     const file = await writeDrillFile([{ break: 'postgres-demote', target: 'db', hold: '3s' }]);
     const url = await serve(openPool({ ...defaultPool, sql: 'select 1' }));

@@ -7,7 +7,7 @@ import { runCli } from '../../helpers/cli.ts';
 import { findDrillLeftovers, journalFiles, markedProcesses, usePrivateStateDir } from '../../helpers/drill.ts';
 import { containerOf, ensureStack, eventually, projectArgs, status, waitUntilHealthy } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
-import { isShardSelected } from '../../setup/shards.ts';
+import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { useEngineRelay } from './engine-relay.ts';
 import { findPausedContainer, startTestDrill } from './interrupted-drill.ts';
 
@@ -78,7 +78,7 @@ test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within
 
 const hasPendingSignal = (pid: number): boolean => !/^ShdPnd:\s+0+$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
 
-if (isShardSelected(2)) {
+if (runsLongScenarios()) {
   test('a second Ctrl+C exits at once, and the watchdog heals', async () => {
     usePrivateStateDir();
     const running = startTestDrill('redis-master-pause');

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { cli, openTerminal } from '../../helpers/pty.ts';
-import { isShardSelected } from '../../setup/shards.ts';
+import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { startEndpoint } from './endpoint.ts';
 import { createTemporaryFolder, listFiles, startMeasure } from './harness.ts';
 import { appPassword, type RedisServer, startRedis } from './servers.ts';
@@ -75,7 +75,7 @@ test('two unrelated servers are not measured as one', async () => {
   expect({ code, codes: report.codes }).toEqual({ code: 2, codes: ['precondition.ambiguous-cluster'] });
 });
 
-if (isShardSelected(3)) {
+if (runsLongScenarios()) {
   test("--max-downtime applies to an application's check, which gets no password", async () => {
     const lock = join(createTemporaryFolder(), 'lock');
     const check = `test ! -e ${lock} && ! env | grep -q ${appPassword}`;
@@ -125,7 +125,7 @@ test('an interrupt ends the command, and the writes are still read back', async 
   expect(await listKeys()).toEqual([]);
 });
 
-if (isShardSelected(1)) {
+if (runsLongScenarios()) {
   test('without a writable server at the end, the loss is unknown, and the watchdog removes the test data later', async () => {
     const endpoint = await startEndpoint(redis.port);
     onTestFinished(endpoint.close);
@@ -160,7 +160,7 @@ test('after SIGKILL, heal removes the test data', async () => {
   expect([await listKeys(), listJournal(run.state)]).toEqual([[], []]);
 });
 
-if (isShardSelected(2)) {
+if (runsLongScenarios()) {
   test('--repeat with an application is printed as Markdown, and kept in the history', async () => {
     const run = startMeasure(
       measureArgs('--repeat', '2', '--markdown', '--app-command', 'true', '--', 'echo', 'noise'),

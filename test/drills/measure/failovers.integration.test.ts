@@ -7,7 +7,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type PostgresServer, postgresBin, startPostgres } from '../../helpers/postgres-server.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
-import { isShardSelected } from '../../setup/shards.ts';
 import { startEndpoint } from './endpoint.ts';
 import { createTemporaryFolder, startIndependentWriter, startMeasure } from './harness.ts';
 import {
@@ -131,95 +130,89 @@ describe('PostgreSQL', () => {
     expectSameOutage(outage?.unavailableMs, writer.longestGapMs());
   });
 
-  if (isShardSelected(1)) {
-    test('open connections go silent', async () => {
-      const { old, standby, endpoint } = await addStandby();
-      const writer = startIndependentWriter(() => connectToShop(endpoint.port));
-      const run = await measureUntilFault(postgresUrl(endpoint.port), { delayMs: 500 });
+  test('open connections go silent', async () => {
+    const { old, standby, endpoint } = await addStandby();
+    const writer = startIndependentWriter(() => connectToShop(endpoint.port));
+    const run = await measureUntilFault(postgresUrl(endpoint.port), { delayMs: 500 });
 
-      writer.forgetEarlierGaps();
-      endpoint.silence();
-      await old.control('stop', '-m', 'fast');
-      await Promise.all([standby.control('promote'), sleep(outageMs)]);
-      endpoint.forwardTo(standby.port);
+    writer.forgetEarlierGaps();
+    endpoint.silence();
+    await old.control('stop', '-m', 'fast');
+    await Promise.all([standby.control('promote'), sleep(outageMs)]);
+    endpoint.forwardTo(standby.port);
 
-      const { code, result, client } = await run.report();
-      writer.stop();
-      expect({ code, lost: result?.writes.lost }).toEqual({ code: 0, lost: 0 });
-      expectSameOutage(result?.outageMs, writer.longestGapMs());
-      expect(client).toMatchObject({ server: 'changed', openConnection: { fate: 'hanging' } });
-      expect(client?.openConnection.durationMs).toBeGreaterThan(result?.outageMs ?? 0);
+    const { code, result, client } = await run.report();
+    writer.stop();
+    expect({ code, lost: result?.writes.lost }).toEqual({ code: 0, lost: 0 });
+    expectSameOutage(result?.outageMs, writer.longestGapMs());
+    expect(client).toMatchObject({ server: 'changed', openConnection: { fate: 'hanging' } });
+    expect(client?.openConnection.durationMs).toBeGreaterThan(result?.outageMs ?? 0);
+  });
+
+  test('the old primary stays up read-only while the name moves', async () => {
+    const { old, standby, endpoint } = await addStandby();
+    await openEndpoint(standby.port, { host: '127.0.0.2', port: endpoint.port });
+    const file = join(createTemporaryFolder(), 'address');
+    let address = '';
+    function moveName(next: string): void {
+      address = next;
+      writeFileSync(`${file}.new`, next);
+      renameSync(`${file}.new`, file);
+    }
+    moveName('127.0.0.1');
+    const writer = startIndependentWriter(() => connectToShop(endpoint.port, address));
+    const preload = join(import.meta.dirname, 'resolve-from-file.mjs');
+    const env = { NODE_OPTIONS: `--import ${preload}`, PAWS_TEST_ADDRESS_FILE: file };
+    const run = await measureUntilFault(postgresUrl(endpoint.port, 'db.test'), { env });
+
+    writer.forgetEarlierGaps();
+    await old.query('alter system set default_transaction_read_only = on');
+    await old.control('reload');
+    await sleep(outageMs);
+    await standby.control('promote');
+    moveName('127.0.0.2');
+
+    const { code, result, client } = await run.report();
+    writer.stop();
+    expect({ code, lost: result?.writes.lost }).toEqual({ code: 0, lost: 0 });
+    expectSameOutage(result?.outageMs, writer.longestGapMs());
+    expect(client).toMatchObject({
+      server: 'changed',
+      openConnection: { fate: 'read-only' },
+      nameChanges: [{ host: 'db.test', from: ['127.0.0.1'], to: ['127.0.0.2'] }],
     });
-  }
+    expect(client?.reads.outages.filter(({ durationMs }) => durationMs > outageMs)).toEqual([]);
+  });
 
-  if (isShardSelected(2)) {
-    test('the old primary stays up read-only while the name moves', async () => {
-      const { old, standby, endpoint } = await addStandby();
-      await openEndpoint(standby.port, { host: '127.0.0.2', port: endpoint.port });
-      const file = join(createTemporaryFolder(), 'address');
-      let address = '';
-      function moveName(next: string): void {
-        address = next;
-        writeFileSync(`${file}.new`, next);
-        renameSync(`${file}.new`, file);
-      }
-      moveName('127.0.0.1');
-      const writer = startIndependentWriter(() => connectToShop(endpoint.port, address));
-      const preload = join(import.meta.dirname, 'resolve-from-file.mjs');
-      const env = { NODE_OPTIONS: `--import ${preload}`, PAWS_TEST_ADDRESS_FILE: file };
-      const run = await measureUntilFault(postgresUrl(endpoint.port, 'db.test'), { env });
+  test('nothing happens, although an ALTER TABLE holds its lock for 4 s', async () => {
+    const migration = 'begin; alter table orders add column note text; select pg_sleep(4); commit';
+    const url = postgresUrl(primary.port);
+    await primary.query('alter table orders owner to app', 'shop');
+    const run = startMeasure([
+      url,
+      '--json',
+      '--settle',
+      '300ms',
+      '--',
+      join(postgresBin, 'psql'),
+      url,
+      '-c',
+      migration,
+    ]);
 
-      writer.forgetEarlierGaps();
-      await old.query('alter system set default_transaction_read_only = on');
-      await old.control('reload');
-      await sleep(outageMs);
-      await standby.control('promote');
-      moveName('127.0.0.2');
-
-      const { code, result, client } = await run.report();
-      writer.stop();
-      expect({ code, lost: result?.writes.lost }).toEqual({ code: 0, lost: 0 });
-      expectSameOutage(result?.outageMs, writer.longestGapMs());
-      expect(client).toMatchObject({
-        server: 'changed',
-        openConnection: { fate: 'read-only' },
-        nameChanges: [{ host: 'db.test', from: ['127.0.0.1'], to: ['127.0.0.2'] }],
-      });
-      expect(client?.reads.outages.filter(({ durationMs }) => durationMs > outageMs)).toEqual([]);
+    const { code, report, result, client } = await run.report();
+    expect({ code, command: report.command?.exitCode, lost: result?.writes.lost }).toEqual({
+      code: 0,
+      command: 0,
+      lost: 0,
     });
-  }
-
-  if (isShardSelected(2)) {
-    test('nothing happens, although an ALTER TABLE holds its lock for 4 s', async () => {
-      const migration = 'begin; alter table orders add column note text; select pg_sleep(4); commit';
-      const url = postgresUrl(primary.port);
-      await primary.query('alter table orders owner to app', 'shop');
-      const run = startMeasure([
-        url,
-        '--json',
-        '--settle',
-        '300ms',
-        '--',
-        join(postgresBin, 'psql'),
-        url,
-        '-c',
-        migration,
-      ]);
-
-      const { code, report, result, client } = await run.report();
-      expect({ code, command: report.command?.exitCode, lost: result?.writes.lost }).toEqual({
-        code: 0,
-        command: 0,
-        lost: 0,
-      });
-      expect(client).toMatchObject({ server: 'stayed', openConnection: { fate: 'kept' } });
-      // A stall of the machine is an outage too, but a shorter one, and without errors.
-      const longestStallMs = 3_000;
-      expect(client?.outages.filter(({ errors, durationMs }) => errors > 0 || durationMs > longestStallMs)).toEqual([]);
-      const earlier = client?.openConnection.earlier ?? [];
-      expect(earlier.filter(({ fate, durationMs }) => fate !== 'hanging' || durationMs > longestStallMs)).toEqual([]);
-    });
-  }
+    expect(client).toMatchObject({ server: 'stayed', openConnection: { fate: 'kept' } });
+    // A stall of the machine is an outage too, but a shorter one, and without errors.
+    const longestStallMs = 3_000;
+    expect(client?.outages.filter(({ errors, durationMs }) => errors > 0 || durationMs > longestStallMs)).toEqual([]);
+    const earlier = client?.openConnection.earlier ?? [];
+    expect(earlier.filter(({ fate, durationMs }) => fate !== 'hanging' || durationMs > longestStallMs)).toEqual([]);
+  });
 });
 
 test.each([

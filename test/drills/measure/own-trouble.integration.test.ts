@@ -7,7 +7,6 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openPostgresHeartbeat, openPostgresWriteTest } from '../../../source/systems/postgres/heartbeat.ts';
 import { type PostgresServer, postgresBin, postgresPassword } from '../../helpers/postgres-server.ts';
 import { startPgbouncer } from '../../helpers/proxy-servers.ts';
-import { isShardSelected } from '../../setup/shards.ts';
 import { accessTo } from '../../systems/fake-server.ts';
 import { startEndpoint } from './endpoint.ts';
 import { startMeasure } from './harness.ts';
@@ -111,52 +110,46 @@ test.each([
   expect(await run.finished).toMatchObject({ code });
 });
 
-if (isShardSelected(1)) {
-  test('an expired password is no outage, and the open connection reads back and cleans up', async () => {
-    const run = await measureThroughEndpoint(green);
-    onTestFinished(async () => void (await green.query("alter role app valid until 'infinity'")));
-    await green.query("alter role app valid until '2000-01-01'");
-    await run.printed('cannot test new connections');
+test('an expired password is no outage, and the open connection reads back and cleans up', async () => {
+  const run = await measureThroughEndpoint(green);
+  onTestFinished(async () => void (await green.query("alter role app valid until 'infinity'")));
+  await green.query("alter role app valid until '2000-01-01'");
+  await run.printed('cannot test new connections');
 
-    const { code, report, result } = await run.finish();
-    expect({ code, codes: report.codes }, report.why).toEqual({ code: 3, codes: ['drill.own-trouble'] });
-    expect(result).toMatchObject({ writes: { lost: 0, failed: 0 }, availability: { ending: 'unknown' } });
-    expect(await listTestWrites(green)).toEqual([]);
-  });
-}
+  const { code, report, result } = await run.finish();
+  expect({ code, codes: report.codes }, report.why).toEqual({ code: 3, codes: ['drill.own-trouble'] });
+  expect(result).toMatchObject({ writes: { lost: 0, failed: 0 }, availability: { ending: 'unknown' } });
+  expect(await listTestWrites(green)).toEqual([]);
+});
 
-if (isShardSelected(2)) {
-  test('logins that are rejected for a while are an outage of that length', async () => {
-    const run = await measureThroughEndpoint(green);
-    const begunAt = performance.now();
-    await green.query("alter role app valid until '2000-01-01'");
-    await sleep(6_500);
-    await green.query("alter role app valid until 'infinity'");
-    const rejectedMs = performance.now() - begunAt;
+test('logins that are rejected for a while are an outage of that length', async () => {
+  const run = await measureThroughEndpoint(green);
+  const begunAt = performance.now();
+  await green.query("alter role app valid until '2000-01-01'");
+  await sleep(6_500);
+  await green.query("alter role app valid until 'infinity'");
+  const rejectedMs = performance.now() - begunAt;
 
-    const { client } = await run.finish();
-    const outage = client?.outages.find(({ errors }) => errors > 1);
-    expect(outage?.durationMs).toBeGreaterThan(5_000);
-    expect(outage?.durationMs).toBeLessThan(rejectedMs + 3_000);
-  });
-}
+  const { client } = await run.finish();
+  const outage = client?.outages.find(({ errors }) => errors > 1);
+  expect(outage?.durationMs).toBeGreaterThan(5_000);
+  expect(outage?.durationMs).toBeLessThan(rejectedMs + 3_000);
+});
 
-if (isShardSelected(3)) {
-  test('behind a proxy that never lets go, the new server is found, and the outage has two bounds', async () => {
-    const { endpoint, finish } = await measureThroughEndpoint(green);
-    const begunAt = performance.now();
-    endpoint.silence({ letsGo: false });
-    await sleep(4_000);
-    endpoint.forwardTo(green.port);
-    const silentMs = performance.now() - begunAt;
+test('behind a proxy that never lets go, the new server is found, and the outage has two bounds', async () => {
+  const { endpoint, finish } = await measureThroughEndpoint(green);
+  const begunAt = performance.now();
+  endpoint.silence({ letsGo: false });
+  await sleep(4_000);
+  endpoint.forwardTo(green.port);
+  const silentMs = performance.now() - begunAt;
 
-    const { result } = await finish();
-    expect(result?.writes.lost).toBe(0);
-    expect(result?.availability?.ownTrouble?.cause).toBe('connection-budget');
-    expect(result?.availability?.ownTrouble?.minOutageMs).toBeLessThan(silentMs + 1_000);
-    expect(result?.outageMs).toBeGreaterThan(silentMs - 1_000);
-  });
-}
+  const { result } = await finish();
+  expect(result?.writes.lost).toBe(0);
+  expect(result?.availability?.ownTrouble?.cause).toBe('connection-budget');
+  expect(result?.availability?.ownTrouble?.minOutageMs).toBeLessThan(silentMs + 1_000);
+  expect(result?.outageMs).toBeGreaterThan(silentMs - 1_000);
+});
 
 test('vacuumlo causes neither downtime nor a proven loss', async () => {
   const { finish } = await measureThroughEndpoint(green);
@@ -195,11 +188,9 @@ test('the watchdog removes the rows of a table after SIGKILL', async () => {
   await expect.poll(() => listRows(green), patiently).toEqual(['mine']);
 });
 
-if (isShardSelected(2)) {
-  test('a stall of paws-top itself does not fail a limit', async () => {
-    const suspend = ['sh', '-c', 'kill -STOP $PPID; sleep 4; kill -CONT $PPID'];
-    const flags = ['--json', '--settle', '500ms', '--max-downtime', '3500ms'];
-    const { report } = await startMeasure([postgresUrl(green.port), ...flags, '--', ...suspend]).report();
-    expect(report).toMatchObject({ verdict: 'inconclusive', codes: ['drill.own-trouble'] });
-  });
-}
+test('a stall of paws-top itself does not fail a limit', async () => {
+  const suspend = ['sh', '-c', 'kill -STOP $PPID; sleep 4; kill -CONT $PPID'];
+  const flags = ['--json', '--settle', '500ms', '--max-downtime', '3500ms'];
+  const { report } = await startMeasure([postgresUrl(green.port), ...flags, '--', ...suspend]).report();
+  expect(report).toMatchObject({ verdict: 'inconclusive', codes: ['drill.own-trouble'] });
+});

@@ -1,4 +1,3 @@
-// @module-tag shard-1
 /** `paws-top measure` through a Sentinel, on each shard of a Redis Cluster, and through a pooler. */
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';

@@ -3,7 +3,6 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { isShardSelected } from '../../setup/shards.ts';
 import { createTemporaryFolder, listFiles, startMeasure } from '../measure/harness.ts';
 import { appPassword, type RedisServer, startRedis } from '../measure/servers.ts';
 
@@ -67,30 +66,20 @@ test.each([0, 5])(
   },
 );
 
-if (isShardSelected(1)) {
-  test('an endless loop of brief connections is noticed and stopped in each run', async () => {
-    const loop = `trap 'echo summary; exit 0' INT; while :; do ${client()} ping >/dev/null; sleep 0.1; done`;
-    const { code, stdout } = await measure(loop, '--stop-workload', '0s', '--repeat', '2').finished;
-    const run = { verdict: 'passed', workload: { ending: 'stopped', exitCode: 0, output: ['summary'] } };
-    expect({ code, ...JSON.parse(stdout) }).toMatchObject({ code: 0, runs: [run, run] });
-  });
-}
+test('an endless loop of brief connections is noticed and stopped in each run', async () => {
+  const loop = `trap 'echo summary; exit 0' INT; while :; do ${client()} ping >/dev/null; sleep 0.1; done`;
+  const { code, stdout } = await measure(loop, '--stop-workload', '0s', '--repeat', '2').finished;
+  const run = { verdict: 'passed', workload: { ending: 'stopped', exitCode: 0, output: ['summary'] } };
+  expect({ code, ...JSON.parse(stdout) }).toMatchObject({ code: 0, runs: [run, run] });
+});
 
-if (isShardSelected(3)) {
-  test('a workload on a Unix socket is noticed, and warms up before the fault', async () => {
-    const run = measure(
-      `redis-cli -s ${socketPath} blpop nothing 0 & wait`,
-      '--warm-up',
-      '1s',
-      '--stop-workload',
-      '0s',
-    );
-    const { report } = await run.report();
+test('a workload on a Unix socket is noticed, and warms up before the fault', async () => {
+  const run = measure(`redis-cli -s ${socketPath} blpop nothing 0 & wait`, '--warm-up', '1s', '--stop-workload', '0s');
+  const { report } = await run.report();
 
-    expect(report, report.why).toMatchObject({ verdict: 'passed', workload: { connected: true } });
-    expect(report.timeline.find(({ source }) => source === 'workload')?.atMs).toBeLessThanOrEqual(-1_000);
-  });
-}
+  expect(report, report.why).toMatchObject({ verdict: 'passed', workload: { connected: true } });
+  expect(report.timeline.find(({ source }) => source === 'workload')?.atMs).toBeLessThanOrEqual(-1_000);
+});
 
 test.each(['SIGINT', 'SIGKILL'] as const)('%s ends the workload with all its processes', async (signal) => {
   const pids = join(createTemporaryFolder(), 'pids');

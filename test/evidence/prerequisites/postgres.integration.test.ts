@@ -1,4 +1,3 @@
-// @module-tag shard-3
 // @module-tag slow
 
 import { writeFileSync } from 'node:fs';

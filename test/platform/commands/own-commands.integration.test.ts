@@ -10,7 +10,7 @@ import { runCli } from '../../helpers/cli.ts';
 import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { isShardSelected } from '../../setup/shards.ts';
+import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { createServers, freePorts, membersAt } from '../../systems/versions/servers.ts';
 
 const files = createServers();
@@ -103,7 +103,7 @@ test('a run step is shown before the confirmation, injected, measured and undone
   expect((await journal.list()).entries).toEqual([]);
 });
 
-if (isShardSelected(1)) {
+if (runsLongScenarios()) {
   test('a member that stalls just before the fault delays the drill, and does not refuse it', async () => {
     const args = ['drill', '--file', writeDrill(freezeStep), '--yes-remote', '--config', config];
     const terminal = openTerminal({ args, env, columns: 120, rows: 100 });
@@ -129,7 +129,7 @@ test('break shows the commands and holds their fault', async () => {
   expect(readCalls()).toBe(`STOP ${nodes[2]}\nCONT ${nodes[2]}\n`);
 });
 
-if (isShardSelected(3)) {
+if (runsLongScenarios()) {
   test('a command that succeeds without any effect is no pass', async () => {
     const file = writeDrill({ ...freezeStep, run: 'true', timeout: '4s' });
     const { code, stdout } = await paws('drill', '--file', file, '--yes-remote', '--json');
@@ -155,7 +155,7 @@ test('a command that is left in the journal is run by heal, and not by status', 
   expect(readCalls()).toBe(`STOP ${port}\nCONT ${port}\n`);
 });
 
-if (isShardSelected(2)) {
+if (runsLongScenarios()) {
   test("the screen's keys show the command, and then stop, start, restart and unpause a member", async () => {
     // With a long interval, a busy machine does not make the member look frozen.
     const terminal = openTerminal({ args: ['--config', config, '--interval', '3000'], env, columns: 140, rows: 40 });

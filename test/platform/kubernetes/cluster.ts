@@ -26,7 +26,6 @@ export type Cluster = {
 
 export const shippedImages = ['etcd', 'patroni', 'redis', 'backend', 'nettools'].map((name) => `paws-top/${name}`);
 
-const nodeNames = ['node1', 'node2', 'node3'];
 /** These ranges exist only inside the machines. */
 const [podRange, serviceRange, apiServiceAddress] = ['10.244.0.0/16', '10.96.0.0/16', '10.96.0.1'];
 const podRangeOf = (index: number): string => `10.244.${index + 1}.0/24`;
@@ -55,7 +54,7 @@ async function installPrograms() {
   return { server, node, kubectl: join(client, 'kubectl'), etcd: join(etcd, 'etcd'), coredns: join(dns, 'coredns') };
 }
 
-export async function createCluster(): Promise<Cluster> {
+export async function createCluster(nodeNames: readonly string[] = ['node1', 'node2', 'node3']): Promise<Cluster> {
   const programs = await installPrograms();
   const folder = mkdtempSync(join(tmpdir(), 'paws-kubernetes-'));
   const at = (name: string): string => join(folder, name);
@@ -216,7 +215,7 @@ export async function createCluster(): Promise<Cluster> {
     };
     await node.start(join(programs.node, 'kube-proxy'), asAdmin, ...flags(own));
   }
-  await kubectl(['create', '--filename', '-'], JSON.stringify(localStorage()));
+  await kubectl(['create', '--filename', '-'], JSON.stringify(localStorage(nodeNames)));
   await control.until(`[ "$(${programs.kubectl} ${asAdmin} get nodes | grep -c ' Ready')" = ${nodes.length} ]`);
 
   return {
@@ -231,7 +230,7 @@ export async function createCluster(): Promise<Cluster> {
 }
 
 /** There is no provisioner, so each node gets volumes that serve one claim each. */
-function localStorage(): object {
+function localStorage(nodeNames: readonly string[]): object {
   const storageClass = {
     apiVersion: 'storage.k8s.io/v1',
     kind: 'StorageClass',

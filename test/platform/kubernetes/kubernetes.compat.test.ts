@@ -117,39 +117,3 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
     await expect.poll(left, pollOptions).toBe('');
   });
 });
-
-test('a database in an emptyDir is not deleted, although its pod has another volume', {
-  timeout: 400_000,
-}, async () => {
-  const shop = inNamespace('shop');
-  await shop.kubectl('create namespace shop');
-  const start = `initdb -N -A trust && exec postgres -c 'listen_addresses=*'`;
-  const container = {
-    name: 'postgres',
-    image: 'paws-top/patroni',
-    imagePullPolicy: 'Never',
-    command: ['sh', '-c', start],
-    env: [{ name: 'PGDATA', value: '/pgdata/cluster' }],
-    volumeMounts: [
-      { name: 'data', mountPath: '/pgdata' },
-      { name: 'time', mountPath: '/etc/localtime', readOnly: true },
-    ],
-  };
-  const volumes = [
-    { name: 'data', emptyDir: {} },
-    { name: 'time', hostPath: { path: '/etc/localtime' } },
-  ];
-  const labels = { app: 'db' };
-  const template = { metadata: { labels }, spec: { containers: [container], volumes } };
-  const spec = { serviceName: 'db', selector: { matchLabels: labels }, template };
-  await shop.apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'db' }, spec });
-  await expect.poll(async () => (await shop.status()).postgres?.leader, pollOptions).toBe('db-0');
-
-  const readUid = () => shop.kubectl('get pod db-0 -o jsonpath={.metadata.uid}');
-  const uid = await readUid();
-  expect(await shop.drill('postgres-primary-delete')).toMatchObject({
-    verdict: 'not-run',
-    codes: ['precondition.volatile-data'],
-  });
-  expect(await readUid()).toBe(uid);
-});

@@ -13,11 +13,13 @@ const rolesFile = join(import.meta.dirname, '../../../compose/kubernetes/rbac.ya
 export const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Starts a cluster for this file's tests, and returns a function that gives access to one of its namespaces. */
-export function setUpCluster(): (namespace: string) => Session {
+export function setUpCluster(
+  options: { nodeNames?: readonly string[]; images?: readonly string[] } = {},
+): (namespace: string) => Session {
   let cluster: Cluster;
   beforeAll(async () => {
-    cluster = await createCluster();
-    await cluster.loadImages(shippedImages);
+    cluster = await createCluster(options.nodeNames);
+    await cluster.loadImages(options.images ?? shippedImages);
   }, 900_000);
   afterAll(() => cluster?.end());
   return (namespace) => createSession(() => cluster, namespace);

@@ -1,4 +1,3 @@
-// @module-tag shard-1
 /** Full pools and a full server, seen through the built CLI. They fill up together, so the file waits for the threshold once. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -10,7 +10,6 @@ import {
   startPostgres,
 } from '../../helpers/postgres-server.ts';
 import { ensureCondaPackage, freePort } from '../../helpers/programs.ts';
-import { selectShardRows } from '../../setup/shards.ts';
 import { startRedis } from '../versions/redis-servers.ts';
 import { createServers, password as redisPassword } from '../versions/servers.ts';
 import { type ConnectionInput, runPawsTop, runPsql } from './psql-comparison.ts';
@@ -84,7 +83,7 @@ const cases: readonly (readonly [address: string, role: string | null, more?: Pa
   ['host=127.0.0.1 port=PORT,PORT user=app password=hunter2', null],
 ];
 
-test.for(selectShardRows(cases))('with %s, paws-top and psql both log in as %s', async ([address, role, more]) => {
+test.for(cases)('with %s, paws-top and psql both log in as %s', async ([address, role, more]) => {
   const input = fillIn({ address, ...more });
   expect(await runPsql(bin, server, input)).toBe(role);
   const result = await runPawsTop(server, input);

@@ -16,7 +16,6 @@ import {
   startPostgres,
 } from '../../helpers/postgres-server.ts';
 import { ensureCondaPackage } from '../../helpers/programs.ts';
-import { selectShardRows } from '../../setup/shards.ts';
 import { type ConnectionInput, runPawsTop, runPsql } from './psql-comparison.ts';
 
 const certificates = revokedCertificatesFor();
@@ -109,7 +108,7 @@ const cases: readonly Case[] = [
   ['plain', 'scram', 'gssencmode=disable&requirepeer=nobody&connect_timeout=5', true],
 ];
 
-test.for(selectShardRows(cases.map((row, index) => [`${index}: ${row.slice(0, 3).join(' ')}`, row] as const)))(
+test.for(cases.map((row, index) => [`${index}: ${row.slice(0, 3).join(' ')}`, row] as const))(
   'paws-top logs in exactly where psql does (%s)',
   async ([, [kind, role, options, connects, more]]) => {
     const server = kind === 'TLS' ? secured : plain;

@@ -9,7 +9,6 @@ import { openPostgresHeartbeat } from '../../../source/systems/postgres/heartbea
 import { systems } from '../../../source/systems/systems.ts';
 import { markersSql } from '../../helpers/markers.ts';
 import { type PostgresServer, postgresBin, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
-import { selectShardRows } from '../../setup/shards.ts';
 import { accessTo } from '../fake-server.ts';
 
 let server: PostgresServer;
@@ -164,16 +163,14 @@ test("cleaning removes one run's writes, and leaves other runs and the user's la
 const urlOf = (role: string, database: string) =>
   `postgresql://${role}:${postgresPassword}@127.0.0.1:${server.port}/${database}`;
 
-test.for(
-  selectShardRows([
-    ['postgres', false],
-    ['postgres', true],
-    ['owner', false],
-    ['owner', true],
-    ['watcher', false],
-    ['watcher', true],
-  ] as const),
-)('test writes by %s do not break dumps (event triggers: %s)', async ([writer, hasTrigger]) => {
+test.for([
+  ['postgres', false],
+  ['postgres', true],
+  ['owner', false],
+  ['owner', true],
+  ['watcher', false],
+  ['watcher', true],
+] as const)('test writes by %s do not break dumps (event triggers: %s)', async ([writer, hasTrigger]) => {
   const database = `dumped_${writer}_${hasTrigger}`;
   const [owner, reader, watcher] = ['owner', 'reader', 'watcher'].map((role) => `${database}_${role}`) as [
     string,

@@ -6,7 +6,6 @@ import { runCli } from '../../helpers/cli.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { password, singlePostgresForFile } from '../../helpers/single-postgres.ts';
 import { checkSpeedGoal, expectWithinMs } from '../../helpers/time-limits.ts';
-import { isShardSelected } from '../../setup/shards.ts';
 
 const project = 'smart-shutdown';
 const graceS = 10;
@@ -56,22 +55,20 @@ test('the screen, the heartbeat and the sessions view do not delay a stop', asyn
   expectWithinMs(watchedMs - aloneMs, 20_000);
 });
 
-if (isShardSelected(1)) {
-  test('a drill counts downtime from the signal, although another client keeps the server running', async () => {
-    const shop = await connectAsShop();
-    onTestFinished(() => shop.end());
+test('a drill counts downtime from the signal, although another client keeps the server running', async () => {
+  const shop = await connectAsShop();
+  onTestFinished(() => shop.end());
 
-    const args = ['drill', 'postgres-primary-stop', '--project', project, '--yes', '--json'];
-    const { stdout, stderr } = await runCli(args, { timeoutMs: 170_000 });
-    const [result] = (JSON.parse(stdout) as DrillReport).systems;
-    expect(result?.writes.lost, stdout + stderr).toBe(0);
+  const args = ['drill', 'postgres-primary-stop', '--project', project, '--yes', '--json'];
+  const { stdout, stderr } = await runCli(args, { timeoutMs: 170_000 });
+  const [result] = (JSON.parse(stdout) as DrillReport).systems;
+  expect(result?.writes.lost, stdout + stderr).toBe(0);
 
-    const writableMs = result?.phases.writableMs ?? 0;
-    const outageMs = result?.outageMs ?? 0;
-    process.stdout.write(`writable ${writableMs} ms after the signal; the downtime was ${outageMs} ms\n`);
-    expect(writableMs).toBeGreaterThan(graceS * 1_000);
-    // Writes on the ledger's open connection would hide the whole grace period.
-    checkSpeedGoal('the downtime that a drill misses in a smart shutdown', writableMs - outageMs, 500);
-    expectWithinMs(writableMs - outageMs, graceS * 700);
-  });
-}
+  const writableMs = result?.phases.writableMs ?? 0;
+  const outageMs = result?.outageMs ?? 0;
+  process.stdout.write(`writable ${writableMs} ms after the signal; the downtime was ${outageMs} ms\n`);
+  expect(writableMs).toBeGreaterThan(graceS * 1_000);
+  // Writes on the ledger's open connection would hide the whole grace period.
+  checkSpeedGoal('the downtime that a drill misses in a smart shutdown', writableMs - outageMs, 500);
+  expectWithinMs(writableMs - outageMs, graceS * 700);
+});

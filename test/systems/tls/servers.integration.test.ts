@@ -1,4 +1,3 @@
-// @module-tag shard-2
 /** Real servers as plain processes. Each is given a wrong password, so that it records every attempt that reaches it. */
 import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,3 @@
-// @module-tag shard-2
 // The other version tests use --config, which runs neither the engine's client, nor discovery, nor the screen.
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ensureNode } from '../../helpers/programs.ts';

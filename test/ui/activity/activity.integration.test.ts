@@ -1,4 +1,3 @@
-// @module-tag shard-1
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

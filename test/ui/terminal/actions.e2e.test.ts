@@ -1,4 +1,3 @@
-// @module-tag shard-2
 import { beforeAll, expect, onTestFailed, test } from 'vitest';
 import type { PtyTerminal } from '../../helpers/pty.ts';
 import { containerOf, ensureStack, eventually, okReport, status } from '../../helpers/stack.ts';

@@ -3,7 +3,6 @@ import { commandLines } from '../../helpers/command-lines.ts';
 import { now, type PtyTerminal } from '../../helpers/pty.ts';
 import { ensureStack, eventually, injectFaultForTest } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
-import { isShardSelected } from '../../setup/shards.ts';
 import { openScreen, readPasswords } from './live-screen.ts';
 
 beforeAll(ensureStack);
@@ -101,23 +100,21 @@ test('the consoles of the other systems show their initial output, and connectio
   for (const secret of secrets) expect(terminal.sent()).not.toContain(secret);
 });
 
-if (isShardSelected(2)) {
-  test('if the container dies while its console is open, the screen is restored and shows why', async () => {
-    const terminal = await startWithData();
-    terminal.press('e');
-    await terminal.waitFor(/bash on backend[\s\S]*\$$/, openMs);
-    // Also enable the modes that a killed editor would leave on.
-    terminal.press("printf '\\033[?1002h\\033[?1h\\033[?1004h'\r");
-    await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 10_000);
-    const undo = await injectFaultForTest('kill', 'backend');
-    await terminal.waitFor(/bash on backend ended: the container .* 137/);
-    expect(terminal.screen()).toMatch(/ Containers ──[\s\S]*q quit/);
-    await waitForUiModes(terminal);
-    terminal.press('e');
-    await terminal.waitFor(/backend is stopped; press S/);
-    await undo();
-  });
-}
+test('if the container dies while its console is open, the screen is restored and shows why', async () => {
+  const terminal = await startWithData();
+  terminal.press('e');
+  await terminal.waitFor(/bash on backend[\s\S]*\$$/, openMs);
+  // Also enable the modes that a killed editor would leave on.
+  terminal.press("printf '\\033[?1002h\\033[?1h\\033[?1004h'\r");
+  await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 10_000);
+  const undo = await injectFaultForTest('kill', 'backend');
+  await terminal.waitFor(/bash on backend ended: the container .* 137/);
+  expect(terminal.screen()).toMatch(/ Containers ──[\s\S]*q quit/);
+  await waitForUiModes(terminal);
+  terminal.press('e');
+  await terminal.waitFor(/backend is stopped; press S/);
+  await undo();
+});
 
 describe('a signal while a console is open ends the console and restores the terminal', () => {
   for (const [name, code] of [

@@ -1,5 +1,6 @@
 /** Drives the screen on this worker's stack. */
 import { onTestFinished } from 'vitest';
+import { testProcessMarker } from '../../helpers/drill.ts';
 import { openTerminal, type PtyTerminal, type TerminalOptions } from '../../helpers/pty.ts';
 import { containerOf, projectArgs } from '../../helpers/stack.ts';
 
@@ -8,6 +9,19 @@ export async function openScreen(ready: RegExp, options: TerminalOptions = {}): 
   const terminal = openTerminal({ ...options, args: [...projectArgs, ...(options.args ?? [])] });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(ready, 45_000);
+  return terminal;
+}
+
+/** Starts the UI on a healthy stack and filters the drill menu to one drill. */
+export async function openDrillMenuAt(id: string): Promise<PtyTerminal> {
+  const terminal = await openScreen(/● OK/, { env: testProcessMarker });
+  terminal.press('!');
+  await terminal.waitFor(/Failure drills ── \d+ drills/);
+  terminal.press('/');
+  terminal.press(id);
+  await terminal.waitFor(new RegExp(`── ${id} ─`));
+  terminal.press('Enter');
+  await terminal.waitFor(/\byes │/, 15_000);
   return terminal;
 }
 

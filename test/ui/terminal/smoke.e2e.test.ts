@@ -1,4 +1,3 @@
-// @module-tag smoke
 // @module-tag slow
 
 import { beforeAll, expect, onTestFinished, test } from 'vitest';

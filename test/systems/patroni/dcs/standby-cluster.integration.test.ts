@@ -1,4 +1,3 @@
-// @module-tag shard-3
 import { expect, test } from 'vitest';
 import type { DrillReport } from '../../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../../helpers/cli.ts';

@@ -1,0 +1,213 @@
+/** Which live test files run together. Paths are prefixes, relative to test/ or source/. README.md describes the suites. */
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+
+type Suite = {
+  /** A file belongs to the suite with the longest matching prefix. */
+  readonly tests: readonly string[];
+  /** The code that this suite is there for. Code that no suite lists is shared, so a change to it selects every suite. */
+  readonly sources: readonly string[];
+};
+
+const postgresSources = ['systems/postgres/', 'systems/patroni/', 'systems/pgbouncer/', 'systems/haproxy/'];
+const systemSources = [...postgresSources, 'systems/redis/', 'systems/etcd/'];
+const applicationFolders = ['app', 'attach', 'imitation', 'rehearsal', 'relay', 'trace'].map(
+  (name) => `drills/${name}/`,
+);
+
+const suites: Readonly<Record<string, Suite>> = {
+  applications: {
+    tests: applicationFolders,
+    sources: [...applicationFolders, ...systemSources, 'commands/rehearse/', 'testing/'],
+  },
+  commands: {
+    tests: ['actions/', 'commands/', 'config/', 'helpers/'],
+    sources: [...systemSources, 'doctor/', 'logs/'],
+  },
+  diagnosis: {
+    tests: ['doctor/', 'evidence/'],
+    sources: [...systemSources, 'doctor/'],
+  },
+  docker: {
+    tests: ['platform/'],
+    sources: [...systemSources, 'platform/ssh/'],
+  },
+  drills: {
+    tests: ['drills/', 'guard/'],
+    sources: [...systemSources, 'drills/app/', 'drills/imitation/'],
+  },
+  'included-stack': {
+    tests: ['stack/'],
+    sources: systemSources,
+  },
+  kubernetes: {
+    tests: ['platform/kubernetes/'],
+    sources: ['platform/kubernetes/', 'systems/cloudnativepg/'],
+  },
+  monitoring: {
+    tests: ['alerts/', 'heartbeat/', 'logs/', 'metrics/', 'monitor/', 'sessions/'],
+    sources: [...systemSources, 'alerts/', 'logs/', 'metrics/', 'sessions/'],
+  },
+  package: {
+    tests: ['manual/', 'package/'],
+    sources: ['testing/', 'manual/'],
+  },
+  podman: {
+    tests: ['platform/podman/'],
+    sources: [],
+  },
+  remote: {
+    tests: ['platform/commands/', 'platform/laptop/', 'platform/remote/'],
+    sources: ['platform/ssh/'],
+  },
+  screen: {
+    tests: ['ui/'],
+    sources: ['drills/attach/', 'keys/', 'logs/', 'sessions/', 'ui/'],
+  },
+  swarm: {
+    tests: ['platform/swarm/'],
+    sources: ['platform/docker/swarm/'],
+  },
+  systems: {
+    tests: ['systems/'],
+    sources: [...systemSources, 'systems/repmgr/'],
+  },
+  versions: {
+    tests: ['systems/versions/'],
+    sources: [...systemSources, 'doctor/', 'sessions/'],
+  },
+};
+
+export const suiteNames = Object.keys(suites);
+
+/** The live files of `npm test`. */
+const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts', 'ui/terminal/smoke.e2e.test.ts'];
+
+/** The gate has every integration and end-to-end file except these, which run with their suites. */
+export const filesOutsideGate = [
+  'actions/lifecycle.e2e.test.ts',
+  'alerts/alerts.e2e.test.ts',
+  'commands/advice/commands.integration.test.ts',
+  'commands/completion.integration.test.ts',
+  'commands/events/events.e2e.test.ts',
+  'commands/stack/backup.e2e.test.ts',
+  'commands/stack/restore.integration.test.ts',
+  'commands/stack/up.integration.test.ts',
+  'commands/status/wait.integration.test.ts',
+  'config/limits.integration.test.ts',
+  'config/one-host.integration.test.ts',
+  'config/start-address.integration.test.ts',
+  'doctor/doctor.integration.test.ts',
+  'doctor/follow-advice.e2e.test.ts',
+  'doctor/misconfigurations.e2e.test.ts',
+  'doctor/replaced-images.integration.test.ts',
+  'drills/app/app.e2e.test.ts',
+  'drills/app/correct-app.integration.test.ts',
+  'drills/app/faulty-apps.integration.test.ts',
+  'drills/app/reconnecting.integration.test.ts',
+  'drills/app/stranded.integration.test.ts',
+  'drills/drills-etcd.e2e.test.ts',
+  'drills/drills-loss.e2e.test.ts',
+  'drills/drills-patroni.e2e.test.ts',
+  'drills/measure/failovers.integration.test.ts',
+  'drills/measure/own-trouble.integration.test.ts',
+  'drills/measure/routes.integration.test.ts',
+  'drills/report/report-html.integration.test.ts',
+  'drills/watches.e2e.test.ts',
+  'drills/workload/workload.integration.test.ts',
+  'evidence/prerequisites/patroni.integration.test.ts',
+  'evidence/prerequisites/postgres.integration.test.ts',
+  'evidence/prerequisites/redis.integration.test.ts',
+  'monitor/freshness.e2e.test.ts',
+  'platform/compose/multi-file-project.integration.test.ts',
+  'platform/images/official.integration.test.ts',
+  'platform/inner-endpoints.integration.test.ts',
+  'platform/patroni-file.integration.test.ts',
+  'platform/private-tunnels.integration.test.ts',
+  'platform/replicas/scaled.integration.test.ts',
+  'sessions/sessions.integration.test.ts',
+  'stack/blocked-writes.e2e.test.ts',
+  'stack/cascade.e2e.test.ts',
+  'stack/down-up.e2e.test.ts',
+  'stack/profile-change.e2e.test.ts',
+  'stack/proxies.e2e.test.ts',
+  'stack/record-drill.e2e.test.ts',
+  'stack/redis-roles.e2e.test.ts',
+  'stack/timeline.e2e.test.ts',
+  'systems/etcd/actions/rejoin.integration.test.ts',
+  'systems/find/colocated-systems.integration.test.ts',
+  'systems/patroni/dcs/standby-cluster.integration.test.ts',
+  'systems/pgbouncer/exhausted.integration.test.ts',
+  'systems/postgres/addresses.integration.test.ts',
+  'systems/postgres/credentials.integration.test.ts',
+  'systems/postgres/markers.integration.test.ts',
+  'systems/postgres/missing-standby.integration.test.ts',
+  'systems/postgres/peer-login.integration.test.ts',
+  'systems/postgres/plain.integration.test.ts',
+  'systems/postgres/pooler.integration.test.ts',
+  'systems/postgres/shutdown-container.integration.test.ts',
+  'systems/postgres/shutdown.integration.test.ts',
+  'systems/postgres/timeline.integration.test.ts',
+  'systems/postgres/waits.integration.test.ts',
+  'systems/redis/not-serving.integration.test.ts',
+  'systems/tls/patroni.integration.test.ts',
+  'systems/tls/servers.integration.test.ts',
+  'systems/versions/node.e2e.test.ts',
+  'ui/activity/activity.integration.test.ts',
+  'ui/terminal/actions.e2e.test.ts',
+  'ui/terminal/consoles.e2e.test.ts',
+  'ui/terminal/drill.e2e.test.ts',
+  'ui/terminal/idle.e2e.test.ts',
+  'ui/terminal/log-flood.e2e.test.ts',
+];
+
+export const listLiveFiles = (): string[] =>
+  globSync('**/*.{integration,e2e,compat,manual}.test.ts', { cwd: join(import.meta.dirname, '..') }).sort();
+
+/** @throws if the file belongs to no suite, because it would then never run in full */
+export function findSuiteOf(file: string): string {
+  if (file.endsWith('.manual.test.ts')) return 'manual';
+
+  const prefixes = Object.entries(suites).flatMap(([name, { tests }]) => tests.map((prefix) => ({ name, prefix })));
+  const matches = prefixes.filter(({ prefix }) => file.startsWith(prefix));
+  const [longest] = matches.toSorted((a, b) => b.prefix.length - a.prefix.length);
+  if (longest === undefined)
+    throw new Error(`test/${file} belongs to no suite; add its folder to test/setup/suites.ts`);
+  return longest.name;
+}
+
+const isInGate = (file: string): boolean =>
+  /\.(integration|e2e)\.test\.ts$/.test(file) && !filesOutsideGate.includes(file);
+
+/** Whether a live file runs. A selection has names of suites, `smoke`, `gate` or `manual`. */
+export function isSelected(file: string, selection: readonly string[]): boolean {
+  if (selection.includes(findSuiteOf(file))) return true;
+  if (selection.includes('gate')) return isInGate(file);
+  return selection.includes('smoke') && smokeFiles.includes(file);
+}
+
+/** Returns the selection that run.ts passed on. If Vitest was started directly, only its own filters apply. */
+export const readSelection = (): readonly string[] =>
+  process.env.PAWS_TEST_SUITES?.split(',') ?? [...suiteNames, 'manual'];
+
+/** Returns the suites to run beside the gate after a change to these paths, which are relative to the repository. */
+export function selectSuitesFor(changedPaths: readonly string[]): readonly string[] {
+  const selected = new Set(changedPaths.flatMap(listSuitesAffectedBy));
+  return suiteNames.filter((name) => selected.has(name));
+}
+
+/** Documentation, workflows, and unit tests with their expected output. */
+const coveredByGate = /\.(md|gif|png|snap|test\.tsx?)$|^\.github\/|^test\/(golden|ui\/screens)\/.*\.txt$/;
+
+function listSuitesAffectedBy(path: string): readonly string[] {
+  const liveFile = /^test\/(.*\.(?:integration|e2e|compat)\.test\.ts)$/.exec(path)?.[1];
+  if (liveFile !== undefined) return [findSuiteOf(liveFile)];
+  // Its installation commands are run.
+  if (path === 'README.md') return ['package'];
+
+  const owners = suiteNames.filter((name) =>
+    suites[name]?.sources.some((prefix) => path.startsWith(`source/${prefix}`)),
+  );
+  if (owners.length > 0) return owners;
+  return coveredByGate.test(path) ? [] : suiteNames;
+}
