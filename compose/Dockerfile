@@ -101,6 +101,11 @@ RUN unpack iptables iproute2
 FROM runtime AS nettools
 COPY --from=nettools-files /out /
 
+# The relay that paws-top attaches to a client, in that client's network namespace -------------------------------------
+FROM runtime AS relay
+COPY --from=node-files /out /
+COPY --from=nettools-files /out /
+
 # Prometheus and its exporters (observe.yaml). Keep last: the classic builder builds every stage before its target -----
 FROM debian AS observe-files
 RUN unpack prometheus prometheus-postgres-exporter prometheus-redis-exporter prometheus-pgbouncer-exporter

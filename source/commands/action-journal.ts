@@ -6,7 +6,7 @@ import { currentProcessIdentity } from '../base/process/identity.ts';
 import { type FileLock, findLockHolder, tryLock } from '../base/process/lock.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from '../drills/journal/heal.ts';
 import { isEntryOnEngine, openJournal } from '../drills/journal/journal.ts';
-import { listUndoCommands } from '../drills/journal/journal-entry.ts';
+import { isAttachmentEntry, listUndoCommands } from '../drills/journal/journal-entry.ts';
 import { startWatchdog } from '../drills/journal/watchdog.ts';
 import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';
@@ -54,7 +54,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
       // Entries left by a finished action do not count as pending, because the next action undoes them first.
       const isInProgress = (entry: JournalEntry): boolean =>
         entry.owner.pid === holder?.pid && entry.failure === undefined;
-      const pending = entries.filter(
+      const pending = entries.filter((entry) => !isAttachmentEntry(entry)).filter(
         (entry) => isEntryOnEngine(env, entry, engine) && (entry.drill !== actionMarker || isInProgress(entry)),
       );
       const messages = pending.map(async (entry) =>

@@ -4,6 +4,7 @@ import type { LibpqRestrictions, SslMode } from '../base/ssl-modes.ts';
 import type { ConnectionRoute } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ProjectFile } from '../config/project-file.ts';
+import type { ClientAttacher } from './attach/attacher.ts';
 import type { ContainerDetails, ContainerEvent, ContainerProcess } from './container.ts';
 import type { Deployer } from './deployment.ts';
 import type { PlatformFaults } from './faults/injector.ts';
@@ -147,6 +148,8 @@ export type Platform = Partial<Capabilities> & {
   readonly hosts?: PlatformHosts;
   /** Absent if the platform cannot inject faults. */
   readonly faults?: PlatformFaults;
+  /** Absent if the platform cannot put a relay between a running client and its servers. */
+  openAttacher?(): Promise<ClientAttacher>;
   /** What the platform cannot do, although it has the capability that would contain it. */
   readonly lacks?: readonly UserCapability[];
   /** Present if the members are declared by address instead of discovered. */

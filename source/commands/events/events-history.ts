@@ -2,7 +2,7 @@ import type { EventInput } from '../../base/events.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { describeInitiator } from '../../drills/journal/fault-log.ts';
 import { drillOutcomeEvent, engineReportedFaults } from '../../drills/journal/follow-drills.ts';
-import { isLedgerCleanupEntry } from '../../drills/journal/journal-entry.ts';
+import { isAttachmentEntry, isLedgerCleanupEntry } from '../../drills/journal/journal-entry.ts';
 import type { DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
@@ -80,8 +80,8 @@ function pastDrillEvents(report: DrillReport, containerEvents: readonly EventInp
   return [{ ...origin, at: faultAt, level: 'warning', code: 'drill.fault-injected', text }, outcome];
 }
 
-/** An entry that only cleans up a ledger is not a fault. */
-const isFault = (entry: JournalEntry): boolean => !isLedgerCleanupEntry(entry);
+/** An entry that only cleans up a ledger, or detaches a relay, is not a fault of the stack. */
+const isFault = (entry: JournalEntry): boolean => !isLedgerCleanupEntry(entry) && !isAttachmentEntry(entry);
 
 const unhealedFaultEvent = (entry: JournalEntry): EventInput => ({
   at: entry.createdAt,

@@ -4,7 +4,7 @@ import { readTextOrNull } from '../../platform/address.ts';
 import { projectStateDir } from '../../platform/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { isEntryOnEngine } from './journal.ts';
-import { parseJournalEntry } from './journal-entry.ts';
+import { isAttachmentEntry, parseJournalEntry } from './journal-entry.ts';
 import { readDirOrEmpty } from './leftovers.ts';
 
 /**
@@ -60,7 +60,7 @@ export function createFaultTracker(env: NodeJS.ProcessEnv, project: () => string
       previousPollAt = now();
 
       return [...tracked.values()]
-        .filter(({ entry }) => isEntryOnEngine(env, entry))
+        .filter(({ entry }) => isEntryOnEngine(env, entry) && !isAttachmentEntry(entry))
         .sort((a, b) => a.entry.createdAt - b.entry.createdAt);
     },
   };

@@ -68,6 +68,9 @@ function parseJsonOrNull(source: string): unknown {
 export const listUndoCommands = ({ undo }: Pick<JournalEntry, 'undo'>): readonly string[] =>
   undo.filter((step) => step.op === 'command').map(({ argv }) => formatCommand(argv));
 
+/** An attached relay changes no member, so drills and actions may run beside it. */
+export const isAttachmentEntry = ({ undo }: JournalEntry): boolean => undo.some(({ op }) => op === 'detach');
+
 /** True if the entry only cleans up a drill's own ledger writes, and the helper that sent them. */
 export const isLedgerCleanupEntry = ({ undo }: JournalEntry): boolean =>
   undo.length === 0 || undo.some(({ op }) => op === 'clean-ledger');

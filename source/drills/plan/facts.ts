@@ -10,7 +10,7 @@ import { drillSupportBySystem } from '../drill-support.ts';
 import { findRequestFault, requestFaultNames } from '../inject/request-faults.ts';
 import { isAbandonedEntry } from '../journal/heal.ts';
 import { isEntryOnEngine, type Journal } from '../journal/journal.ts';
-import { isLedgerCleanupEntry } from '../journal/journal-entry.ts';
+import { isAttachmentEntry, isLedgerCleanupEntry } from '../journal/journal-entry.ts';
 import { checkServersAreLocal } from './local-servers.ts';
 
 /** `activeEntries` are the journal entries of the drills and actions that are running. */
@@ -33,7 +33,7 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   // If an earlier drill in this process could not delete its test writes, that must not block a new drill.
   const isOwnLedgerLeftover = (entry: JournalEntry) =>
     entry.undo.length > 0 && isLedgerCleanupEntry(entry) && entry.owner.pid === process.pid;
-  const activeEntries = entries.filter((entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry));
+  const activeEntries = entries.filter((entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry) && !isAttachmentEntry(entry));
   const systemFacts = [...drillSupportBySystem].map(([system, { facts }]) => {
     const names = new Set(
       access.filter(({ member }) => member.system === system).map(({ member }) => member.container),

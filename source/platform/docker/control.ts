@@ -5,7 +5,7 @@ import { readFramedOutput } from '../demux.ts';
 import type { NetworkAttachment } from '../faults/undo-steps.ts';
 import type { ContainerControl } from '../platform.ts';
 import { isNotFoundError } from '../platform.ts';
-import { type ContainerInspectResponse, isPodmanResponse } from './details.ts';
+import { type ContainerInspectResponse, helperContainerLabel, isPodmanResponse } from './details.ts';
 import { getJson, postForStream, sendMutatingRequest, withEngineTimeout } from './request.ts';
 
 const timeoutMs = 10_000;
@@ -133,8 +133,6 @@ export function createContainerControl(docker: Docker): ContainerControl {
 
 type Query = Readonly<Record<string, string | number | boolean>>;
 
-/** Label on every helper container; its value is the project name. */
-export const helperContainerLabel = 'paws-top.helper';
 /** Label with the helper's creation time, in epoch ms on this machine's clock. */
 const createdAtLabel = 'paws-top.made';
 /** A helper that has not started after this long was left by a process that died. */
@@ -192,7 +190,7 @@ function readOutput(what: string, stream: Readable, timeoutMs: number): Promise<
 }
 
 /** Removes a container. It is not an error if the container is already removed or being removed. */
-async function removeHelper(docker: Docker, path: string): Promise<void> {
+export async function removeHelper(docker: Docker, path: string): Promise<void> {
   const query = { force: true, v: true };
   const call = { method: 'DELETE', operation: 'remove helper', path, query, timeoutMs } as const;
   await sendMutatingRequest(docker, call).catch((error: unknown) => {

@@ -127,11 +127,14 @@ export function projectFromLabels(labels: Labels): string | null {
   return compose || labels['io.podman.compose.project'] || labels['com.docker.stack.namespace'] || null;
 }
 
+/** Label on every helper container; its value is the project name. */
+export const helperContainerLabel = 'paws-top.helper';
+
 export const originFromLabels = (labels: Labels): ContainerOrigin => ({
   system: labels[systemLabel],
   // Both labels are checked, since other stacks may use either one.
   isShipped: labels[systemLabel] !== undefined && labels[buildContextHashLabel] !== undefined,
-  isOneOff: labels['com.docker.compose.oneoff']?.toLowerCase() === 'true',
+  isOneOff: labels['com.docker.compose.oneoff']?.toLowerCase() === 'true' || labels[helperContainerLabel] !== undefined,
   isReplaceable: labels['com.docker.swarm.task.name'] !== undefined,
   replicaNumber: labels['com.docker.compose.container-number'],
   folder: labels['com.docker.compose.project.working_dir'],

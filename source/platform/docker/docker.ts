@@ -296,6 +296,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       return sampler;
     },
     control,
+    openAttacher: async () => (await import('./attach/attacher.ts')).createEngineAttacher(docker, engine),
     close: () => {
       for (const sampler of samplers) sampler.close();
       closeTunnels(engine);

@@ -1,4 +1,4 @@
-import type { Readable } from 'node:stream';
+import type { Duplex, Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
@@ -78,6 +78,13 @@ export async function sendMutatingRequest(docker: Docker, command: MutatingCall)
 export function postForStream(docker: Docker, command: MutatingCall): Promise<Readable> {
   return withEngineTimeout(command.operation, command.timeoutMs, async (signal) => {
     return (await dial(docker, { ...toModemOptions(command), isStream: true, abortSignal: signal })) as Readable;
+  });
+}
+
+/** Sends a POST after which the connection carries a process's input and output. The caller closes it. */
+export function postForConnection(docker: Docker, command: MutatingCall): Promise<Duplex> {
+  return withEngineTimeout(command.operation, command.timeoutMs, async (signal) => {
+    return (await dial(docker, { ...toModemOptions(command), isStream: true, hijack: true, abortSignal: signal })) as Duplex;
   });
 }
 

@@ -28,6 +28,9 @@ export type EngineUndo =
   /** Removes our firewall chain from the host of the engine with this address. */
   | { readonly op: 'clear-host'; readonly engine: string; readonly name: string };
 
+/** Removes a relay from a client. `attachment` identifies its helper, and `startedAt` is the client's, in epoch ms. */
+export type DetachUndo = OnContainer & { readonly op: 'detach'; readonly attachment: string; readonly startedAt: number };
+
 /** Resumes or kills stopped processes. `helper` is the pod that reaches them, or '' if their own container does. */
 export type SignalUndo = Readonly<
   Record<'pod' | 'container' | 'name' | 'runtimeId' | 'signal' | 'helper' | 'image' | 'imagePullPolicy', string>
@@ -59,6 +62,7 @@ export type CommandUndo = {
 
 export type PlatformUndo =
   | EngineUndo
+  | DetachUndo
   | CommandUndo
   | { readonly op: 'orchestrator'; readonly name: string; readonly data: PodUndo };
 
@@ -103,6 +107,7 @@ export const platformUndoValidators: Readonly<Record<PlatformUndo['op'], Validat
   end: objectWith(onContainer),
   unpause: objectWith(onContainer),
   'clear-network': objectWith(onContainer),
+  detach: objectWith({ ...onContainer, attachment: text, startedAt: number }),
   'clear-host': objectWith({ engine: text, name: text }),
   connect: objectWith({ ...onContainer, networks: listOf(network) }),
   command: objectWith({ name: text, argv: isArgv, folder: text, timeoutMs: number, sign: isFaultSign }),

@@ -11,7 +11,7 @@ import { takeUndoRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
 import { connectEngines } from '../../../source/platform/docker/connect.ts';
-import { helperContainerLabel } from '../../../source/platform/docker/control.ts';
+import { helperContainerLabel } from '../../../source/platform/docker/details.ts';
 import { clearNetworkFaults } from '../../../source/platform/docker/faults/network.ts';
 import type { ContainerPlatform } from '../../../source/platform/platform.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';

@@ -14,8 +14,9 @@ export function createEngineFaultInjector(engine: Platform, env: NodeJS.ProcessE
   return {
     prepare: (request) => prepareFault(engine, request),
     async undo(step, project) {
-      // These two kinds of steps undo Kubernetes faults and user-defined commands, which no engine injects.
-      if (step.op !== 'orchestrator' && step.op !== 'command')
+      if (step.op === 'detach' && engine.openAttacher) return (await engine.openAttacher()).detach(step, project);
+      // No engine injects Kubernetes faults or user-defined commands.
+      if (step.op !== 'orchestrator' && step.op !== 'command' && step.op !== 'detach')
         return undoEngineFault(step, { platform: engine, project });
       throw new StackError('precondition.unknown-undo', `${step.name} is not on ${engine.address}`);
     },

@@ -1,4 +1,4 @@
-/** Builds the image of the helper containers that inject network faults. */
+/** Builds the images of the helper containers that work in another container's network namespace. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
@@ -20,8 +20,8 @@ import { hashBuildContext, stripUnusedStages } from '../deploy/images-context.ts
 import { readMachineInfo } from '../setup/setup-machine.ts';
 import { nettoolsImage } from './network.ts';
 
-const target = 'nettools';
-const download = "downloads iptables and iproute2 from Debian's mirror";
+/** `target` is its stage in the included Dockerfile. */
+type HelperImage = Readonly<Record<'name' | 'target' | 'packages', string>>;
 
 export type NettoolsImageOptions = {
   readonly platform: Pick<Platform, 'clientEnvironment' | 'hosts'>;
@@ -34,14 +34,19 @@ export type NettoolsImageOptions = {
   readonly tools?: Pick<EngineWithTools, 'cli' | 'run'>;
 };
 
+export const ensureNettoolsImage = (options: NettoolsImageOptions): Promise<void> =>
+  ensureHelperImage({ name: nettoolsImage, target: 'nettools', packages: 'iptables and iproute2' }, options);
+
 /**
  * Builds the image unless it is up to date. Takes a few seconds if the stack's images are built, else about 30 s.
  * @throws StackError `rejected` with the builder's last lines, or `precondition` if there is no base image
  */
-export async function ensureNettoolsImage(options: NettoolsImageOptions): Promise<void> {
+export async function ensureHelperImage(image: HelperImage, options: NettoolsImageOptions): Promise<void> {
+  const { name, target } = image;
+  const download = `downloads ${image.packages} from Debian's mirror`;
   const { platform: engine, env, project, onStep, signal } = options;
   if (engine.hosts !== undefined) {
-    for (const host of await engine.hosts.all()) await ensureNettoolsImage({ ...options, platform: host });
+    for (const host of await engine.hosts.all()) await ensureHelperImage(image, { ...options, platform: host });
     return;
   }
 
@@ -50,11 +55,11 @@ export async function ensureNettoolsImage(options: NettoolsImageOptions): Promis
   const { folder, variables } = await loadComposeProject({ project, composeFile: null, env });
   const configuredImage = variables.PAWS_BASE_IMAGE;
   const hash = await hashBuildContext(folder, target, baseImageCacheKey(configuredImage));
-  const labelsByImage = await inspectImageLabels(cli, [nettoolsImage]);
-  const builtHash = labelsByImage.get(nettoolsImage)?.[buildContextHashLabel];
+  const labelsByImage = await inspectImageLabels(cli, [name]);
+  const builtHash = labelsByImage.get(name)?.[buildContextHashLabel];
   if (builtHash === hash) return;
 
-  onStep(`building ${nettoolsImage} once, which ${download}`);
+  onStep(`building ${name} once, which ${download}`);
   const workFolder = projectStateDir(env, project);
   const machine = readMachineInfo(env);
   const base = await ensureBaseImage({ configuredImage, cli, run, machine, workFolder, log: onStep, signal });
@@ -70,38 +75,38 @@ export async function ensureNettoolsImage(options: NettoolsImageOptions): Promis
     if (step !== null) onStep(step);
   };
 
-  const buildInput = { folder, base, hash, options: { signal, env: builderEnv, onLine } };
+  const buildInput = { ...image, folder, base, hash, options: { signal, env: builderEnv, onLine } };
   const built =
     compose === null ? await buildWithCli(cli, buildInput) : await buildWithCompose(run, compose.command, buildInput);
   if (built.exitCode === 0) return;
 
   const lines = [
-    `building ${nettoolsImage} failed. Network faults need this image, and its build ${download}.`,
+    `building ${name} failed. Network faults need this image, and its build ${download}.`,
     'If the engine has no network, run this fault once on a machine that has, with the same version of paws-top.',
-    `Then copy the image: "docker save -o nettools.tar ${nettoolsImage}" there, and "docker load -i nettools.tar" here.`,
+    `Then copy the image: "docker save -o ${target}.tar ${name}" there, and "docker load -i ${target}.tar" here.`,
     lastOutputLines(built, 20),
   ];
   throw new StackError('rejected.build-failed', lines.join('\n'));
 }
 
-type BuildInput = Readonly<{ folder: string; base: string; hash: string; options: SubprocessOptions }>;
+type BuildInput = HelperImage & Readonly<{ folder: string; base: string; hash: string; options: SubprocessOptions }>;
 
 /** Builds through Compose, so that the image shares the builder and layers of the stack's images. */
 function buildWithCompose(
   run: RunSubprocess,
   command: readonly string[],
-  { folder, base, hash, options }: BuildInput,
+  { name, target, folder, base, hash, options }: BuildInput,
 ): Promise<SubprocessResult> {
   const build = { context: folder, target, args: { BASE_IMAGE: base }, labels: { [buildContextHashLabel]: hash } };
-  const input = JSON.stringify({ services: { [target]: { image: nettoolsImage, build } } });
+  const input = JSON.stringify({ services: { [target]: { image: name, build } } });
   return run([...command, '--project-name', 'paws-top-nettools', '--file', '-', 'build'], { ...options, input });
 }
 
 async function buildWithCli(
   cli: RunSubprocess,
-  { folder, base, hash, options }: BuildInput,
+  { name, target, folder, base, hash, options }: BuildInput,
 ): Promise<SubprocessResult> {
-  const imageArgs = ['--target', target, '--tag', nettoolsImage, '--label', `${buildContextHashLabel}=${hash}`];
+  const imageArgs = ['--target', target, '--tag', name, '--label', `${buildContextHashLabel}=${hash}`];
   // Docker's classic builder would also build every stage that precedes the target.
   const input = stripUnusedStages(await readFile(join(folder, 'Dockerfile'), 'utf8'), target);
   return cli(['build', '--file', '-', ...imageArgs, '--build-arg', `BASE_IMAGE=${base}`, folder], {

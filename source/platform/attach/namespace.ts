@@ -1,0 +1,111 @@
+/** Changes the network namespace of this process. It runs only in the helper container. */
+import { execFile } from 'node:child_process';
+import { isIPv6 } from 'node:net';
+import { StackError } from '../../base/errors.ts';
+import { exceptRelay, formatRedirection, type Redirection, relayChain } from './rules.ts';
+
+const timeoutMs = 20_000;
+
+/** `quietMs` is the time since it last sent or received data. */
+export type OpenSocket = Readonly<{ localPort: number; address: string; port: number; quietMs: number }>;
+
+export const socketKeyOf = ({ localPort, address, port }: Omit<OpenSocket, 'quietMs'>): string =>
+  `${localPort} ${address} ${port}`;
+
+function run(program: string, args: readonly string[], input = ''): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const options = { timeout: timeoutMs, maxBuffer: 64 * 1024 * 1024 };
+    const child = execFile(program, args, options, (error, stdout, stderr) => {
+      if (error === null) return resolve(stdout);
+      const why = (stderr.trim() || error.message).replaceAll('\n', '; ');
+      reject(new StackError('rejected.network-fault', `cannot change the client's network: ${why}`));
+    });
+    // The callback reports a program that has ended without reading its input.
+    child.stdin?.on('error', () => {}).end(input);
+  });
+}
+
+/** Our chain in one table, for one version of IP. It is created with its first rule. */
+class Chain {
+  readonly #program: string;
+  readonly #table: string;
+  #variant: string | null = null;
+
+  constructor(program: 'iptables' | 'ip6tables', table: 'nat' | 'filter') {
+    this.#program = program;
+    this.#table = table;
+  }
+
+  /** Atomically puts rules ahead of the earlier ones. */
+  async insert(rules: readonly string[]): Promise<void> {
+    if (rules.length === 0) return;
+    const lines = rules.map((rule) => `-I ${relayChain} 1 ${rule}`);
+    if (this.#variant !== null) return this.#restore(this.#variant, lines);
+
+    const withChain = [`:${relayChain} - [0:0]`, ...lines, `-I OUTPUT 1 -j ${relayChain}`];
+    await this.#restore('nft', withChain).catch(() => this.#restore('legacy', withChain));
+  }
+
+  async bypass(): Promise<void> {
+    if (this.#variant !== null) await this.insert(['-j RETURN']);
+  }
+
+  async #restore(variant: string, lines: readonly string[]): Promise<void> {
+    const input = `*${this.#table}\n${lines.join('\n')}\nCOMMIT\n`;
+    await run(`${this.#program}-${variant}-restore`, ['-w', '5', '--noflush'], input);
+    this.#variant = variant;
+  }
+}
+
+const createChains = (table: 'nat' | 'filter') => ({
+  ipv4: new Chain('iptables', table),
+  ipv6: new Chain('ip6tables', table),
+});
+const natChains = createChains('nat');
+const filterChains = createChains('filter');
+
+async function insertRules<Subject extends { readonly address: string }>(
+  chains: typeof natChains,
+  subjects: readonly Subject[],
+  formatRule: (subject: Subject) => string,
+): Promise<void> {
+  await chains.ipv4.insert(subjects.filter(({ address }) => !isIPv6(address)).map(formatRule));
+  await chains.ipv6.insert(subjects.filter(({ address }) => isIPv6(address)).map(formatRule));
+}
+
+export const addRedirections = (redirections: readonly Redirection[]): Promise<void> =>
+  insertRules(natChains, redirections, formatRedirection);
+
+/** New connections go to the server again. The rules stay, because without any the kernel stops translating open ones. */
+export async function stopRedirecting(): Promise<void> {
+  await natChains.ipv4.bypass();
+  await natChains.ipv6.bypass();
+}
+
+export const listOpenSockets = async (): Promise<readonly OpenSocket[]> =>
+  parseOpenSockets(await run('ss', ['-HOtni', 'state', 'established']));
+
+/** A line has two queue sizes, both addresses, and details. `ss` omits a time that is 0 (iproute2, misc/ss.c). */
+export function parseOpenSockets(output: string): readonly OpenSocket[] {
+  const lines = output.matchAll(/^\d+ +\d+ +\S+:(\d+) +\[?(?:::ffff:)?([^\s\]]+)\]?:(\d+)(.*)$/gm);
+  return [...lines].map(([, localPort, address = '', port, details = '']) => {
+    const sentMs = Number(/lastsnd:(\d+)/.exec(details)?.[1] ?? 0);
+    const receivedMs = Number(/lastrcv:(\d+)/.exec(details)?.[1] ?? 0);
+    return { localPort: Number(localPort), address, port: Number(port), quietMs: Math.min(sentMs, receivedMs) };
+  });
+}
+
+/** `ss -K` needs CONFIG_INET_DIAG_DESTROY (ss(8)). Without it, a rule resets each connection when it is next used. */
+export async function resetSockets(sockets: readonly OpenSocket[]): Promise<void> {
+  if (sockets.length === 0) return;
+  const filters = sockets.map(({ localPort, address, port }) => `( sport = :${localPort} and dst [${address}]:${port} )`);
+  await run('ss', ['-HKtn', 'state', 'established', filters.join(' or ')]);
+
+  const keys = new Set(sockets.map(socketKeyOf));
+  const remaining = (await listOpenSockets()).filter((socket) => keys.has(socketKeyOf(socket)));
+  await insertRules(filterChains, remaining, formatRejection);
+}
+
+/** The relay may later get the same local port. */
+const formatRejection = ({ localPort, address, port }: OpenSocket): string =>
+  `-d ${address} -p tcp --sport ${localPort} --dport ${port} ${exceptRelay} -j REJECT --reject-with tcp-reset`;

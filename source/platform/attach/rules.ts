@@ -1,0 +1,34 @@
+/** The firewall rules that lead a client's new connections to a relay on the loopback of its own network namespace. */
+
+/** The name of our chain in the nat table, and of that in the filter table. */
+export const relayChain = 'PAWS-TOP-RELAY';
+/** The relay's own connections are known by its group. Debian reserves this range, and a rootless engine maps it. */
+export const relayGroupId = 64_917;
+export const exceptRelay = `-m owner ! --gid-owner ${relayGroupId}`;
+
+export type Redirection = { readonly address: string; readonly port: number; readonly relayPort: number };
+
+/** `--syn` spares open connections, which the kernel takes for new ones if it begins to track them only now. */
+export const formatRedirection = ({ address, port, relayPort }: Redirection): string =>
+  `-d ${address} -p tcp --dport ${port} --syn ${exceptRelay} -j REDIRECT --to-ports ${relayPort}`;
+
+/** Exits with 0 only if a listing proves that our chains are gone, or the kernel lacks their table. */
+export const clearRelayRulesScript = `
+failed=
+for variant in iptables-nft iptables-legacy ip6tables-nft ip6tables-legacy; do
+  for table in nat filter; do
+    # Listing a legacy table would create it.
+    case $variant in *-legacy) grep -qs $table /proc/net/\${variant%tables-legacy}_tables_names || continue ;; esac
+    iptables="$variant -w 5 -t $table"
+    if rules=$($iptables -S 2>&1); then
+      case $rules in *${relayChain}*) ;; *) continue ;; esac
+    else
+      case $rules in *'not supported'* | *'Table does not exist'* | *'generation id: Invalid argument'*) continue ;; esac
+    fi
+    while $iptables -D OUTPUT -j ${relayChain} 2>/dev/null; do :; done
+    $iptables -F ${relayChain} && $iptables -X ${relayChain}
+    rules=$($iptables -S) || failed=1
+    case $rules in *${relayChain}*) echo "$variant still lists our rules"; failed=1 ;; esac
+  done
+done
+[ -z "$failed" ]`;

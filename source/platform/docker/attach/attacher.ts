@@ -1,0 +1,77 @@
+/** Attaches relays to the containers of one Docker or Podman engine. */
+import { randomUUID } from 'node:crypto';
+import type Docker from 'dockerode';
+import { StackError } from '../../../base/errors.ts';
+import { displayName } from '../../../base/replicas.ts';
+import { type ClientAttacher, withoutAttachingHint } from '../../attach/attacher.ts';
+import type { ContainerDetails } from '../../container.ts';
+import { hasNameOrId } from '../../container-reference.ts';
+import type { DetachUndo } from '../../faults/undo-steps.ts';
+import type { ContainerPlatform } from '../../platform.ts';
+import { helperContainerLabel } from '../details.ts';
+import { detach, endHelper } from './detach.ts';
+import { alreadyAttachedError, helperNameOf, relayImage, startHelper } from './helper.ts';
+
+export function createEngineAttacher(docker: Docker, engine: ContainerPlatform): ClientAttacher {
+  const { control } = engine;
+  return {
+    prepare(client, all, project) {
+      const { id, startedAt } = client.container;
+      const name = displayName(client.container);
+      requireLocalContainer(engine, client, name);
+      requireOwnNetwork(client, all, name);
+      const undo: DetachUndo = { op: 'detach', container: id, name, attachment: randomUUID(), startedAt: startedAt ?? 0 };
+
+      return {
+        undo,
+        async startHelper(program) {
+          if ((await engine.inspect(helperNameOf(id))) !== null) throw alreadyAttachedError(name);
+          return startHelper(docker, undo, project, program);
+        },
+        async stopClient() {
+          await control.stop(id);
+          await endHelper(docker, engine, undo);
+        },
+        async startClient(work) {
+          await control.start(id);
+          await control.pause(id);
+          await work().finally(() => control.unpause(id));
+        },
+      };
+    },
+    async setUp(options) {
+      const { ensureHelperImage } = await import('../faults/nettools.ts');
+      const image = { name: relayImage, target: 'relay', packages: 'Node.js, iptables and iproute2' };
+      await ensureHelperImage(image, { ...options, platform: engine });
+    },
+    detach: (undo, project) => detach(docker, engine, undo, project),
+  };
+}
+
+function requireLocalContainer({ local, machine }: ContainerPlatform, { origin }: ContainerDetails, name: string): void {
+  if (!local && !machine.isOwnVirtualMachine) {
+    const message = `cannot attach to ${name}: its engine is on another machine; run paws-top on ${machine.name}`;
+    throw new StackError('precondition.attach-remote', message);
+  }
+  if (origin.isReplaceable) {
+    const message = `cannot attach to ${name}: Swarm replaces a task that exits; ${withoutAttachingHint}`;
+    throw new StackError('precondition.attach-unsupported', message);
+  }
+}
+
+const readNetworkOwner = ({ container }: ContainerDetails): string | undefined =>
+  /^container:(.+)/.exec(container.network ?? '')?.[1];
+
+function requireOwnNetwork(client: ContainerDetails, all: readonly ContainerDetails[], name: string): void {
+  function refuse(other: string): never {
+    const why = `it shares its network with ${other}, whose connections would be redirected too`;
+    throw new StackError('precondition.no-own-network', `cannot attach to ${name}: ${why}; ${withoutAttachingHint}`);
+  }
+
+  if (client.container.network === 'host' || client.networks.some((network) => network.name === 'host')) refuse('the host');
+  if (readNetworkOwner(client) !== undefined) refuse('another container');
+  const guest = all
+    .filter(({ container, labels }) => container.startedAt !== null && labels[helperContainerLabel] === undefined)
+    .find((other) => hasNameOrId(client.container, readNetworkOwner(other) ?? ''));
+  if (guest !== undefined) refuse(displayName(guest.container));
+}

@@ -1,0 +1,76 @@
+/** Undoes an attachment. The helper has usually done most of it already. */
+import type Docker from 'dockerode';
+import { StackError } from '../../../base/errors.ts';
+import { pause, pollUntilTrue } from '../../../base/wait.ts';
+import { clearRelayRulesScript } from '../../attach/rules.ts';
+import type { ContainerDetails } from '../../container.ts';
+import type { DetachUndo } from '../../faults/undo-steps.ts';
+import { type ContainerPlatform, isNotFoundError } from '../../platform.ts';
+import { removeHelper } from '../control.ts';
+import { undoEngineFault } from '../faults/undo.ts';
+import { attachmentLabel, helperNameOf, relayImage } from './helper.ts';
+
+/** Enough for the relay to let open transactions end. */
+const helperGraceS = 4;
+/** A client that does not survive the end of its connections has exited by then. */
+const crashWaitMs = 700;
+/** 128 plus SIGKILL or SIGTERM. */
+const signalExitCodes = [137, 143];
+
+/** Returns false if the helper belongs to another attachment, and so do the rules. */
+export async function endHelper(docker: Docker, engine: ContainerPlatform, undo: DetachUndo): Promise<boolean> {
+  const helper = await engine.inspect(helperNameOf(undo.container));
+  if (helper === null) return true;
+  if (helper.labels[attachmentLabel] !== undo.attachment) return false;
+
+  const { id } = helper.container;
+  await engine.control.stop(id, helperGraceS).catch((error: unknown) => {
+    const hasEnded = isNotFoundError(error) || (error instanceof StackError && error.kind === 'not-running');
+    if (!hasEnded) throw error;
+  });
+  await removeHelper(docker, `/containers/${id}`);
+  const options = { intervalMs: 50, timeoutMs: 10_000, what: "the relay's container is removed" };
+  await pollUntilTrue(async () => (await engine.inspect(id)) === null, options);
+  return true;
+}
+
+/** Returns what was done. Safe to repeat. @throws StackError unless the rules are verified to be gone */
+export async function detach(docker: Docker, engine: ContainerPlatform, undo: DetachUndo, project: string): Promise<string> {
+  const { container, name } = undo;
+  if (!(await endHelper(docker, engine, undo))) return `${name} is attached to another relay by now`;
+  await Promise.all([clearRules(engine, undo, project), pause(crashWaitMs)]);
+
+  const client = await engine.inspect(container);
+  if (client === null || !(await hasCrashed(engine, client, undo))) return `detached from ${name}`;
+  await undoEngineFault({ op: 'start', container, name }, { platform: engine, project });
+  return `detached from ${name}, and started it again, because it had exited with code ${client.container.exitCode}`;
+}
+
+async function clearRules(engine: ContainerPlatform, { container, name }: DetachUndo, project: string): Promise<void> {
+  const readStart = async () => (await engine.inspect(container))?.container.startedAt ?? null;
+  // The rules end with the network namespace, when the container stops.
+  const startedAt = await readStart();
+  if (startedAt === null) return;
+
+  try {
+    const helper = { image: relayImage, argv: ['sh', '-c', clearRelayRulesScript], project };
+    const { exitCode, output } = await engine.control.runSidecar(container, helper);
+    const why = output.trim().replaceAll('\n', '; ') || `exit code ${exitCode}`;
+    if (exitCode !== 0) throw new StackError('rejected.network-undo', `cannot remove the relay's rules from ${name}: ${why}`);
+  } catch (error) {
+    // The engine reports an exit a moment after the namespace has gone.
+    await pause(crashWaitMs);
+    if ((await readStart()) === startedAt) throw error;
+  }
+}
+
+/** A job that has finished, and a container that was told to stop, stay as they are. */
+async function hasCrashed(engine: ContainerPlatform, { container }: ContainerDetails, { startedAt }: DetachUndo) {
+  const { id, state, exitCode } = container;
+  if (state !== 'exited' || !exitCode || signalExitCodes.includes(exitCode)) return false;
+
+  const skew = await engine.skew();
+  const events = await engine.pastEvents(startedAt, Date.now() + skew.ms);
+  const types = events.filter(({ containerId }) => containerId === id).map(({ type }) => type);
+  return types.includes('exited') && !types.includes('signalled') && !types.includes('stopped');
+}

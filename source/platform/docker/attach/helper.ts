@@ -1,0 +1,75 @@
+/** The container in which a relay runs, inside the network namespace of a client. */
+import type Docker from 'dockerode';
+import { StackError } from '../../../base/errors.ts';
+import type { HelperProcess } from '../../attach/attacher.ts';
+import { clearRelayRulesScript, relayGroupId } from '../../attach/rules.ts';
+import { demuxExecStream } from '../../demux.ts';
+import type { DetachUndo } from '../../faults/undo-steps.ts';
+import { helperContainerLabel } from '../details.ts';
+import { postForConnection, sendMutatingRequest } from '../request.ts';
+
+/** The network tools, and Debian's Node.js. The program comes through the standard input, so an update needs no new image. */
+export const relayImage = 'paws-top/relay:latest';
+export const attachmentLabel = 'paws-top.attachment';
+const timeoutMs = 15_000;
+const maxErrorLength = 2_000;
+
+/** The engine allows each name once, so a container never gets two relays. */
+export const helperNameOf = (containerId: string): string => `paws-top-relay-${containerId.slice(0, 12)}`;
+
+export const alreadyAttachedError = (name: string): StackError =>
+  new StackError('precondition.already-attached', `paws-top is already attached to ${name}; end that, or run paws-top heal`);
+
+/** However the program ends, its rules are removed at once. A trapped signal ends the first `wait` early. */
+const formatScript = (programBytes: number): string => `
+head -c ${programBytes} > /tmp/relay.cjs
+exec 3<&0
+node --max-semi-space-size=4 /tmp/relay.cjs <&3 &
+trap 'kill $!' TERM
+wait; wait
+exec >&2
+${clearRelayRulesScript}`;
+
+export async function startHelper(docker: Docker, undo: DetachUndo, project: string, program: Buffer): Promise<HelperProcess> {
+  const body = {
+    Image: relayImage,
+    Entrypoint: ['sh'],
+    Cmd: ['-c', formatScript(program.length)],
+    User: `0:${relayGroupId}`,
+    Labels: { [helperContainerLabel]: project, [attachmentLabel]: undo.attachment },
+    // The engine closes the input when this process goes away, even by SIGKILL.
+    OpenStdin: true,
+    StdinOnce: true,
+    HostConfig: {
+      NetworkMode: `container:${undo.container}`,
+      CapDrop: ['ALL'],
+      CapAdd: ['NET_ADMIN', 'NET_RAW'],
+      AutoRemove: true,
+      // The output holds the client's statements.
+      LogConfig: { Type: 'none' },
+    },
+  };
+  const name = helperNameOf(undo.container);
+  const call = { method: 'POST', operation: 'start the relay', timeoutMs } as const;
+  await sendMutatingRequest(docker, { ...call, path: '/containers/create', query: { name }, body });
+
+  const query = { stream: true, stdin: true, stdout: true, stderr: true };
+  const connection = await postForConnection(docker, { ...call, path: `/containers/${name}/attach`, query });
+  let errors = '';
+  const stream = demuxExecStream(connection, {
+    onStderr(text) {
+      errors = `${errors}${text}`.slice(-maxErrorLength);
+    },
+  });
+  stream.on('error', ({ message }) => {
+    errors += message;
+  });
+  try {
+    await sendMutatingRequest(docker, { ...call, path: `/containers/${name}/start` });
+  } catch (error) {
+    stream.destroy();
+    throw error;
+  }
+  stream.write(program);
+  return { stream, readErrors: () => errors };
+}
