@@ -70,7 +70,8 @@ class TunnelSocket extends Duplex {
 
 export type Tunnel = ReturnType<typeof createTunnel>;
 
-export function createTunnel(call: Call<TunnelFunctions>) {
+/** `getCall` is not used before `open`, because a channel needs the functions first. */
+export function createTunnel(getCall: () => Call<TunnelFunctions>) {
   const sockets = new Map<number, TunnelSocket>();
   const functions: TunnelFunctions = {
     writeSocket: ({ id, data }) => sockets.get(id)?.receive(data),
@@ -79,7 +80,7 @@ export function createTunnel(call: Call<TunnelFunctions>) {
   return {
     functions,
     open(id: number): TunnelSocket {
-      const socket = new TunnelSocket(id, call);
+      const socket = new TunnelSocket(id, getCall());
       sockets.set(id, socket);
       return socket.on('error', ignoreError('use a tunnelled socket')).on('close', () => sockets.delete(id));
     },

@@ -9,8 +9,11 @@ import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { type HealOptions, healJournals } from './heal.ts';
 import { appendUndoRecord } from './healed-log.ts';
 import { openJournal } from './journal.ts';
+import { isAttachmentEntry } from './journal-entry.ts';
 
-export type WatchdogArguments = { readonly project: string; readonly owner: ProcessIdentity };
+export type WatchdogArguments = { readonly project: string; readonly owner: ProcessIdentity;
+  /** Attachments have their own watchdog, so that a drill's does not stay for as long as they do. */
+  readonly isForAttachments?: boolean };
 
 const readyLine = 'ready\n';
 const startTimeoutMs = 10_000;
@@ -125,7 +128,7 @@ const retryDelayMs = (failures: number): number => (failures * retryMs < 60_000 
 
 /** The watchdog's main loop: polls the journal, undoes entries when due, and resolves when none is left to wait for. */
 export async function runWatchdog(options: WatchdogOptions): Promise<void> {
-  const { env, project, owner, loadDependencies } = options;
+  const { env, project, owner, isForAttachments = false, loadDependencies } = options;
   const schedule = new UndoSchedule(options);
   const journal = openJournal({ env, project });
   process.stdout.on('error', () => {}); // EPIPE if the owner died immediately
@@ -144,7 +147,7 @@ export async function runWatchdog(options: WatchdogOptions): Promise<void> {
       continue;
     }
 
-    const ownerEntries = listed.entries.filter((entry) => isSameProcess(entry.owner, owner));
+    const ownerEntries = listed.entries.filter((entry) => isSameProcess(entry.owner, owner) && isAttachmentEntry(entry) === isForAttachments);
     const due = schedule.selectDue(ownerEntries, polls);
     if (due === null) return;
     if (due.size === 0) {

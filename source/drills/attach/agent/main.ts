@@ -1,0 +1,106 @@
+/** The agent's entry point (see agent-types.ts). It ends when its input closes, and its container then removes the rules. */
+import { createWriteStream } from 'node:fs';
+import type { Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import process from 'node:process';
+import { ignoreError } from '../../../base/debug.ts';
+import { StackError, toProblem } from '../../../base/errors.ts';
+import { pause, waitUntil } from '../../../base/wait.ts';
+import { stopRedirecting } from '../../../platform/attach/namespace.ts';
+import type { AgentFunctions, OwnerFunctions } from '../agent-types.ts';
+import { type Channel, openChannel } from '../channel.ts';
+import { createTunnel, type Tunnel } from '../tunnel.ts';
+import type { SocketPair } from './entrance.ts';
+import { createRedirector } from './redirector.ts';
+import { Tracer } from './tracer.ts';
+
+const tickMs = 250;
+/** Counting ticks, and not the time, allows for a machine that has slept or is overloaded. */
+const maxSilentTicks = 12;
+const drainMs = 2_000;
+
+const pairs = new Set<SocketPair>();
+let tracer: Tracer | null = null;
+let nextSocketId = 0;
+let silentTicks = 0;
+let draining: Promise<void> | null = null;
+let isEnding = false;
+
+const tunnel: Tunnel = createTunnel(() => owner.call);
+const functions: AgentFunctions = {
+  ...tunnel.functions,
+  ...createRedirector({ onPair, onFailure: (error) => void end(error) }),
+  startTrace(facts) {
+    tracer = new Tracer(facts);
+  },
+  keepAlive() {
+    silentTicks = 0;
+  },
+  takeBatch: () => tracer?.takeBatch(),
+  armCut: (cut) => tracer?.armCut(cut),
+  setFault: (fault) => tracer?.setFault(fault),
+  drain() {
+    draining ??= drain();
+    return draining;
+  },
+};
+// process.stdout would block while paws-top does not read.
+const owner: Channel<OwnerFunctions> = openChannel(process.stdin, createWriteStream('', { fd: 1 }), functions);
+
+function onPair(pair: SocketPair): void {
+  pairs.add(pair);
+  pair.client.once('close', () => pairs.delete(pair));
+  if (tracer !== null) {
+    tracer.accept(pair);
+    return;
+  }
+  // Data begins to flow in the next tick, so it follows this call.
+  const connection = { system: pair.route.system, clientId: sendThroughTunnel(pair.client), serverId: sendThroughTunnel(pair.server) };
+  owner.call('acceptTunnelled', connection).catch(() => pair.client.destroy());
+}
+
+function sendThroughTunnel(socket: Socket): number {
+  const id = nextSocketId++;
+  const tunnelled = tunnel.open(id);
+  socket.pipe(tunnelled).pipe(socket);
+  socket.once('close', () => tunnelled.destroySoon());
+  tunnelled.once('close', () => socket.destroySoon());
+  return id;
+}
+
+async function drain(): Promise<void> {
+  tracer?.armCut(null);
+  await stopRedirecting();
+  tracer?.setFault(null);
+
+  function closeIdleConnections(): boolean {
+    for (const pair of pairs) if (!tracer?.isInTransaction(pair)) pair.client.destroySoon();
+    return pairs.size === 0;
+  }
+  await waitUntil(closeIdleConnections, { intervalMs: 2, timeoutMs: drainMs });
+}
+
+async function end(reason: StackError | null): Promise<void> {
+  if (isEnding) return;
+  isEnding = true;
+  const reported = reason && owner.call('reportEnd', toProblem(reason)).catch(ignoreError('report the end'));
+  await functions.drain();
+  await Promise.race([reported, pause(tickMs)]);
+  // process.exit would wait for a write that paws-top does not read.
+  process.kill(process.pid, 'SIGKILL');
+}
+
+function tick(): void {
+  // The engine takes the interfaces away when the client stops.
+  const hasNetwork = Object.keys(networkInterfaces()).some((name) => name !== 'lo');
+  if (!hasNetwork) void end(null);
+
+  silentTicks++;
+  if (silentTicks < maxSilentTicks) return;
+  if (tracer !== null) tracer.setFault(null);
+  else void end(new StackError('closed.relay-ended', 'the relay has ended, because paws-top was suspended'));
+}
+
+setInterval(tick, tickMs);
+process.on('SIGTERM', () => void end(null));
+void owner.closed.then(() => end(null));

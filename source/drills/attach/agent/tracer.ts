@@ -1,0 +1,112 @@
+/** Relays a client's connections, and keeps their statements until paws-top fetches them. */
+import type { CutKind, RelayFault } from '../../../systems/kit/drills/rehearsal-types.ts';
+import type { HeldRelayFault } from '../../relay/relay.ts';
+import { recordStatements } from '../../trace/record.ts';
+import type { TracedStatement } from '../../trace/types.ts';
+import { maxBatchStatements, type ProtocolFacts } from '../agent-types.ts';
+import { createAttachedRelays } from '../relays.ts';
+import type { ArmedCut, LiveStatement, TraceBatch } from '../types.ts';
+import type { SocketPair } from './entrance.ts';
+
+/** Beyond these, new statements are relayed and counted, but not kept. */
+export const maxWaitingStatements = 20_000;
+const maxWaitingCharacters = 8_000_000;
+
+type Details = { readonly pair: SocketPair; readonly sql: string | null; readonly characters: number };
+
+function countCharacters({ text, changes }: TracedStatement, source: string): number {
+  const values = changes.flatMap((change) => [...change.selector, ...change.values]);
+  return values.reduce((sum, value) => sum + value.length, text.length + source.length);
+}
+
+export class Tracer {
+  readonly #relays: ReturnType<typeof createAttachedRelays>;
+  readonly #pairsBySession = new WeakMap<object, SocketPair>();
+  readonly #lastStatements = new WeakMap<SocketPair, TracedStatement>();
+  readonly #details = new WeakMap<TracedStatement, Details>();
+  readonly #waiting = new Map<TracedStatement, Details>();
+  #waitingCharacters = 0;
+  #skipped = 0;
+  #armed: ArmedCut | null = null;
+  /** The statement whose answer is to be lost. For a queued command, that is the answer to EXEC. */
+  #doomed: { readonly statement: TracedStatement; readonly isQueued: boolean } | null = null;
+  #held: { readonly fault: RelayFault; readonly onRelays: readonly HeldRelayFault[] } | null = null;
+
+  constructor(facts: ProtocolFacts) {
+    this.#relays = createAttachedRelays(facts, []);
+    recordStatements(this.#relays.all, {
+      onRequest: (statement, { connection, text, isQueued }) => {
+        this.#remember(statement, connection, text);
+        if (this.#isArmedFor('answer-lost', statement) && this.#doomed?.statement.fate !== 'open') this.#doomed = { statement, isQueued };
+        return this.#strikeIf(this.#isArmedFor('cut-before', statement));
+      },
+      onAnswer: (statement) => {
+        const doomed = this.#doomed;
+        const endsQueue = doomed?.isQueued === true && doomed.statement.transaction === statement.transaction;
+        return this.#strikeIf(doomed?.statement === statement || endsQueue);
+      },
+      onUpdate: (statement) => this.#enqueue(statement),
+    });
+  }
+
+  accept(pair: SocketPair): void {
+    this.#relays.accept(pair.route.system, pair, (session) => this.#pairsBySession.set(session, pair));
+  }
+
+  isInTransaction(pair: SocketPair): boolean {
+    return this.#lastStatements.get(pair)?.fate === 'open';
+  }
+
+  armCut(cut: ArmedCut | null): void {
+    this.#armed = cut;
+    this.#doomed = null;
+  }
+
+  setFault(fault: RelayFault | null): void {
+    for (const held of this.#held?.onRelays ?? []) held.release();
+    this.#held = fault && { fault, onRelays: this.#relays.all.map((relay) => relay.hold(fault)) };
+  }
+
+  takeBatch(): TraceBatch {
+    const statements: LiveStatement[] = [];
+    for (const [statement, { pair, sql, characters }] of this.#waiting) {
+      const at = performance.timeOrigin + statement.sentAt;
+      statements.push({ ...statement, ...pair.login, member: pair.route.member, at, sql });
+      this.#waiting.delete(statement);
+      this.#waitingCharacters -= characters;
+      if (statements.length === maxBatchStatements) break;
+    }
+    const skipped = this.#skipped;
+    this.#skipped = 0;
+    return { statements, skipped, armed: this.#armed, fault: this.#held?.fault ?? null };
+  }
+
+  #isArmedFor(kind: CutKind, { system, text }: TracedStatement): boolean {
+    return this.#armed?.kind === kind && this.#armed.system === system && this.#armed.shape === text;
+  }
+
+  #strikeIf(isHit: boolean): boolean {
+    if (isHit) this.armCut(null);
+    return isHit;
+  }
+
+  #remember(statement: TracedStatement, session: object, text: string): void {
+    const pair = this.#pairsBySession.get(session);
+    if (pair === undefined) return;
+    this.#lastStatements.set(pair, statement);
+    if (this.#waiting.size >= maxWaitingStatements || this.#waitingCharacters >= maxWaitingCharacters) {
+      this.#skipped++;
+      return;
+    }
+    // Only a statement on a database has a plan.
+    const sql = pair.login.database === null ? null : text;
+    this.#details.set(statement, { pair, sql, characters: countCharacters(statement, text) });
+  }
+
+  #enqueue(statement: TracedStatement): void {
+    const details = this.#details.get(statement);
+    if (details === undefined || this.#waiting.has(statement)) return;
+    this.#waiting.set(statement, details);
+    this.#waitingCharacters += details.characters;
+  }
+}

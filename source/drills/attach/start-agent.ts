@@ -1,0 +1,66 @@
+/** paws-top's side of the agent. */
+import { readFile } from 'node:fs/promises';
+import { fallbackOnStackError, type Problem, StackError, toProblem } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { withTimeout } from '../../base/wait.ts';
+import { findLastError } from '../../logs/last-error.ts';
+import type { PreparedAttachment } from '../../platform/attach/attacher.ts';
+import type { RelaySocket } from '../relay/connection.ts';
+import type { AgentFunctions, OwnerFunctions } from './agent-types.ts';
+import { type Call, type Channel, openChannel } from './channel.ts';
+import { createTunnel, type Tunnel } from './tunnel.ts';
+
+const keepAliveIntervalMs = 500;
+const callTimeoutMs = 30_000;
+
+export type Agent = {
+  readonly call: Call<AgentFunctions>;
+  /** Resolves with the reason once it has ended. */
+  readonly ended: Promise<Problem>;
+  /** The agent then drains and ends by itself. */
+  close(): void;
+};
+
+type AcceptTunnelled = (system: string, sockets: { client: RelaySocket; server: RelaySocket }) => void;
+
+/** @throws StackError */
+export async function startAgent(prepared: PreparedAttachment, accept?: AcceptTunnelled): Promise<Agent> {
+  // The build puts it beside this module.
+  const program = await readFile(new URL('./relay-agent.cjs', import.meta.url));
+  const { stream, readErrors } = await prepared.startHelper(program);
+  let reason: Problem | null = null;
+
+  const tunnel: Tunnel = createTunnel(() => channel.call);
+  const functions: OwnerFunctions = {
+    ...tunnel.functions,
+    acceptTunnelled: ({ system, clientId, serverId }) => accept?.(system, { client: tunnel.open(clientId), server: tunnel.open(serverId) }),
+    reportEnd(problem) {
+      reason = problem;
+    },
+  };
+  const channel: Channel<AgentFunctions> = openChannel(stream, stream, functions);
+  const timer = setInterval(() => channel.call('keepAlive').catch(fallbackOnStackError(null)), keepAliveIntervalMs);
+
+  const ended = channel.closed.then(() => {
+    clearInterval(timer);
+    tunnel.close();
+    stream.destroy();
+    const why = findLastError(readErrors().split('\n')) ?? 'its container was stopped';
+    return reason ?? toProblem(new StackError('closed.relay-ended', sanitizeLine(`the relay has ended: ${why}`)));
+  });
+
+  function throwTimeout(): never {
+    throw new StackError('timeout', `the relay did not answer within ${callTimeoutMs / 1_000} s`);
+  }
+  async function explainEnd(error: unknown): Promise<never> {
+    if (!(error instanceof StackError) || error.kind !== 'closed') throw error;
+    const { code = error.code, message } = await ended;
+    throw new StackError(code, message);
+  }
+
+  return {
+    call: (name, ...argument) => withTimeout(channel.call(name, ...argument), callTimeoutMs, throwTimeout).catch(explainEnd),
+    ended,
+    close: () => stream.destroy(),
+  };
+}

@@ -1,0 +1,61 @@
+/** What a system provides so that a relay can take over the connections of a running client. */
+import type { Socket } from 'node:net';
+import type { ErrorCode } from '../../../base/errors.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { HostAndPort, RelayTarget } from './types.ts';
+
+export type ClientLogin = { readonly user: string | null; readonly database: string | null };
+
+/** How a connection began. `asksForTls`: the client asked, and the relay declined. `tls`: it began a handshake unasked. */
+export type Greeting =
+  | { readonly kind: 'plain'; readonly asksForTls: boolean; readonly login: ClientLogin }
+  | { readonly kind: 'left'; readonly asksForTls: boolean }
+  | { readonly kind: 'tls' };
+
+export type ProtocolReader = Pick<RelayTarget, 'startSession' | 'describe'>;
+
+/** It also runs in the helper container, on Node.js 20 and without any client library. */
+export type AttachedProtocol = {
+  /** Leaves the socket paused, and its first request unread. */
+  greet(client: Socket): Promise<Greeting>;
+  /** Connects without logging in. `onSocket` receives each new socket at once. */
+  connect(server: HostAndPort, asksForTls: boolean, onSocket: (socket: Socket) => void): Promise<Socket>;
+  /** Returns the server's words if its first answer rejects the kind of connection, as opposed to a password. */
+  readRejection?(answer: Buffer): string | null;
+  /** `facts` is the result of `readFacts`, or null if no member has answered. */
+  createReader(facts: unknown): ProtocolReader;
+};
+
+/** What is known of a client, from its variables and from a member's sessions. */
+export type KnownClient = {
+  readonly addresses: readonly string[];
+  readonly logins: readonly ClientLogin[];
+};
+
+/** Each function throws StackError. */
+export type AttachSupport = {
+  /** Returns why the member would not serve this client through a relay, as a clause. */
+  findObstacle(access: MemberAccess, client: KnownClient): Promise<{ code: ErrorCode; why: string } | null>;
+  /** Returns what the reader must know of the server, as data for JSON. */
+  readFacts(access: MemberAccess, client: KnownClient): Promise<unknown>;
+};
+
+/** The first byte of a TLS connection (RFC 8446, section 5.1). */
+export const tlsHandshakeByte = 22;
+
+/** Returns what has arrived, once that is at least `minBytes`, and leaves it unread. Null if the socket ends first. */
+export function peek(socket: Socket, minBytes: number): Promise<Buffer | null> {
+  if (!socket.readable) return Promise.resolve(null);
+  return new Promise((resolve) => {
+    let received = Buffer.alloc(0);
+    const onEnd = (): void => resolve(null);
+    function onData(chunk: Buffer): void {
+      received = Buffer.concat([received, chunk]);
+      if (received.length < minBytes) return;
+      socket.pause().off('data', onData).off('end', onEnd).off('close', onEnd);
+      socket.unshift(received);
+      resolve(received);
+    }
+    socket.on('data', onData).on('end', onEnd).on('close', onEnd).resume();
+  });
+}

@@ -1,0 +1,47 @@
+/** What PostgreSQL is asked before a relay is attached to one of its clients. */
+import type { AttachSupport, KnownClient } from '../../kit/relay/attached.ts';
+import { findHbaRejection, type HbaRule, mayReadHbaRulesSql, readHbaRules } from '../inspection/hba.ts';
+import { withMonitoringClient } from '../query-once.ts';
+import { harmlessNamesSql } from './effect.ts';
+
+const timeoutMs = 5_000;
+/** These identify the process that connects, which would be the relay. */
+const unrelayableMethods = ['cert', 'ident'];
+
+const clientSql = `select ${mayReadHbaRulesSql} as may_read_hba, exists (
+  select from pg_stat_activity join pg_stat_ssl using (pid)
+  where host(client_addr) = any (string_to_array($1, ' ')) and client_dn is not null) as has_certificate`;
+
+/** Whether pg_hba.conf admits one of the client's logins, but not from a relay at the same address. */
+export function rejectsOnlyRelay(rules: readonly HbaRule[], { addresses, logins }: KnownClient): boolean {
+  const forRelay = rules.map((rule) =>
+    unrelayableMethods.includes(rule.auth_method) ? { ...rule, auth_method: 'reject' } : rule,
+  );
+  return logins
+    .flatMap(({ user, database }) => addresses.map((address) => ({ role: user ?? '', database: database ?? user ?? '', address })))
+    .some((client) => findHbaRejection(rules, client) === null && findHbaRejection(forRelay, client) !== null);
+}
+
+export const postgresAttachSupport: AttachSupport = {
+  findObstacle: (access, client) =>
+    withMonitoringClient(access, timeoutMs, async (server) => {
+      const { name } = access.member;
+      const [row] = await server.query<Record<string, boolean>>(clientSql, [client.addresses.join(' ')]);
+      if (row?.has_certificate)
+        return { code: 'precondition.attach-tls', why: `it shows ${name} a client certificate, which the relay does not have` };
+
+      const rules = row?.may_read_hba ? await readHbaRules(server) : null;
+      if (rules === null || !rejectsOnlyRelay(rules, client)) return null;
+      return { code: 'precondition.attach-hba', why: `pg_hba.conf of ${name} admits it only by cert or ident, which would reject the relay` };
+    }),
+
+  async readFacts(access, { logins }) {
+    // Each database has its own functions.
+    const database = logins.find((login) => login.database)?.database;
+    const postgres = access.postgres && { ...access.postgres, database: database ?? access.postgres.database };
+    const rows = await withMonitoringClient({ ...access, postgres }, timeoutMs, (server) =>
+      server.query<{ name: string }>(harmlessNamesSql),
+    );
+    return rows.map(({ name }) => name);
+  },
+};

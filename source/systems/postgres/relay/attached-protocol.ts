@@ -1,0 +1,48 @@
+/** PostgreSQL through an attached relay. Only the way to the server is encrypted; the other stays in the client's loopback. */
+import type { Socket } from 'node:net';
+import { authMethods } from '../../../base/ssl-modes.ts';
+import { arrayOrEmpty } from '../../kit/fields.ts';
+import { type AttachedProtocol, type ClientLogin, type Greeting, peek, tlsHandshakeByte } from '../../kit/relay/attached.ts';
+import { openPostgresSocket } from '../login/socket.ts';
+import type { PreparedTransactions } from './commits.ts';
+import { createSqlDescriber } from './effect.ts';
+import { encryptionRequests } from './login.ts';
+import { PostgresRelaySession } from './session.ts';
+
+/** The length and the code with which each first message begins. A request for encryption has nothing else. */
+const startBytes = 8;
+
+async function greet(client: Socket): Promise<Greeting> {
+  for (let declined = 0; declined <= encryptionRequests.length; declined++) {
+    const asksForTls = declined > 0;
+    const start = await peek(client, startBytes);
+    if (start === null) return { kind: 'left', asksForTls };
+    if (start[0] === tlsHandshakeByte) return { kind: 'tls' };
+    // Terminate, which node-postgres sends before it gives up, is shorter.
+    if (!encryptionRequests.includes(start.readUInt32BE(4))) return { kind: 'plain', asksForTls, login: readLogin(start) };
+    client.read(startBytes);
+    client.write('N');
+  }
+  return { kind: 'left', asksForTls: false };
+}
+
+function readLogin(startup: Buffer): ClientLogin {
+  const pairs = startup.toString('utf8', startBytes).split('\0');
+  const read = (name: string) => pairs.find((_, index) => index % 2 === 1 && pairs[index - 1] === name) ?? null;
+  return { user: read('user'), database: read('database') || read('user') };
+}
+
+export const attachedPostgres: AttachedProtocol = {
+  greet,
+  connect: (server, asksForTls, onSocket) => openPostgresSocket({ ...server, via: 'address' }, asksForTls, onSocket),
+  // Before any request for a password, SQLSTATE 28000 comes from pg_hba.conf (src/backend/libpq/auth.c).
+  readRejection: (answer) => /^E.*\0C28000\0M([^\0]*)/s.exec(answer.toString())?.[1] ?? null,
+  createReader(harmlessNames) {
+    const prepared: PreparedTransactions = new Map();
+    return {
+      // The server sees the client's own address, so even `trust` gives it no login that it did not have.
+      startSession: (link) => new PostgresRelaySession(link, authMethods, prepared),
+      describe: createSqlDescriber(new Set(arrayOrEmpty(harmlessNames).map(String))),
+    };
+  },
+};

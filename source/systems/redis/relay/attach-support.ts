@@ -1,0 +1,17 @@
+/** What Redis is asked before a relay is attached to one of its clients. */
+import type { AttachSupport } from '../../kit/relay/attached.ts';
+import { openRedisSession } from '../probes/session.ts';
+
+const timeoutMs = 5_000;
+
+export const redisAttachSupport: AttachSupport = {
+  async findObstacle({ tls, member }, { logins }) {
+    if (!tls || logins.length === 0) return null;
+    return { code: 'precondition.attach-tls', why: `${member.name} requires TLS, which the relay cannot read` };
+  },
+  async readFacts(access) {
+    const redis = openRedisSession(access, timeoutMs);
+    const [commands] = await redis.send(['command']).finally(redis.close);
+    return commands;
+  },
+};
