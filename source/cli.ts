@@ -220,6 +220,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
   rehearse: withCommandDependencies(
     async () => (await import('./commands/rehearse/rehearse-command.ts')).rehearseCommand,
   ),
+  trace: withCommandDependencies(async () => (await import('./commands/trace/trace-command.ts')).traceCommand),
   relay: withCommandDependencies(async () => (await import('./commands/rehearse/relay-command.ts')).relayCommand),
   env: withCommandDependencies(async () => (await import('./commands/env/env-command.ts')).envCommand),
   profile: withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profileCommand),

@@ -144,6 +144,15 @@ const bundles = [
     splitting: true,
     target: 'node22',
   }),
+  // An attached relay runs this one file in its helper container, which has Debian's Node.js 20.
+  build({
+    ...common,
+    entryPoints: ['source/drills/attach/agent/main.ts'],
+    outfile: 'dist/bundle/relay-agent.cjs',
+    format: 'cjs',
+    banner: {},
+    target: 'node20',
+  }),
 ];
 if (existsSync('compose/backend/server.ts')) {
   // The image has Debian's Node.js 20.

@@ -54,9 +54,11 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
       // Entries left by a finished action do not count as pending, because the next action undoes them first.
       const isInProgress = (entry: JournalEntry): boolean =>
         entry.owner.pid === holder?.pid && entry.failure === undefined;
-      const pending = entries.filter((entry) => !isAttachmentEntry(entry)).filter(
-        (entry) => isEntryOnEngine(env, entry, engine) && (entry.drill !== actionMarker || isInProgress(entry)),
-      );
+      const pending = entries
+        .filter((entry) => !isAttachmentEntry(entry))
+        .filter(
+          (entry) => isEntryOnEngine(env, entry, engine) && (entry.drill !== actionMarker || isInProgress(entry)),
+        );
       const messages = pending.map(async (entry) =>
         (await isAbandonedEntry(entry, Date.now()))
           ? `a fault has not been undone yet (${entry.what}): run paws-top heal`

@@ -230,6 +230,22 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     exitCodes: { 0: 'passed', 1: 'failed', 2: 'not run', 3: 'inconclusive', 69: 'no engine', 130: 'interrupted' },
     examples: ['paws-top rehearse --app http://localhost:3000/health -- npm start'],
   },
+  trace: {
+    argsUsage: 'SERVICE',
+    maxArgs: 1,
+    completion: 'service',
+    flags: ['yes', 'allowDataLoss', 'json'],
+    flagOverrides: {
+      allowDataLoss: { description: 'attach to a container that is removed when it exits' },
+      json: { description: 'print one line of JSON for each statement' },
+    },
+    description: "print a running container's statements as they run",
+    details: [
+      'Leads the connections of SERVICE to PostgreSQL and Redis through a relay, until you press Ctrl+C. It needs no restart and no new settings, but its open connections are closed. Statements are printed without their values. See "paws-top help attaching".',
+    ],
+    exitCodes: { 0: 'the output was closed', 1: 'refused, or the client failed', 69: 'no engine', 130: 'interrupted' },
+    examples: ['paws-top trace backend', 'paws-top trace web --yes --json'],
+  },
   relay: {
     argsUsage: '',
     maxArgs: 0,
@@ -434,7 +450,10 @@ type CommandGroup = { readonly title: string; readonly names: readonly string[] 
 
 /** The order of `--help`. Each command is in exactly one group. */
 export const commandGroups: readonly CommandGroup[] = [
-  { title: 'Watch and diagnose', names: ['status', 'doctor', 'logs', 'events', 'record', 'replay', 'metrics'] },
+  {
+    title: 'Watch and diagnose',
+    names: ['status', 'doctor', 'logs', 'trace', 'events', 'record', 'replay', 'metrics'],
+  },
   { title: 'Test a failover', names: ['drill', 'measure', 'break', 'rehearse', 'relay', 'heal'] },
   { title: 'Run a stack', names: ['up', 'down', 'profile', 'env', 'backup', 'restore'] },
   { title: 'Set up and learn', names: ['init', 'completion', 'keys', 'help'] },

@@ -16,7 +16,11 @@ export type Channel<Remote extends Functions> = { readonly call: Call<Remote>; r
 
 const closedProblem = toProblem(new StackError('closed.relay-ended', 'the relay has ended'));
 
-export function openChannel<Remote extends Functions>(input: Readable, output: Writable, local: Functions): Channel<Remote> {
+export function openChannel<Remote extends Functions>(
+  input: Readable,
+  output: Writable,
+  local: Functions,
+): Channel<Remote> {
   const waiting = new Map<number, (answer: Answer) => void>();
   let nextId = 0;
   let isClosed = false;

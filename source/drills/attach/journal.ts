@@ -27,7 +27,11 @@ export async function journalAttachments(
 ): Promise<() => Promise<void>> {
   const journal = openJournal({ env, project });
   const owner = await currentProcessIdentity();
-  await startWatchdog({ args: { project, owner, isForAttachments: true }, argv: [...program, 'heal', '--dead-man'], env });
+  await startWatchdog({
+    args: { project, owner, isForAttachments: true },
+    argv: [...program, 'heal', '--dead-man'],
+    env,
+  });
 
   const createdAt = Date.now();
   const id = `attach-${createdAt}-${randomBytes(3).toString('hex')}`;

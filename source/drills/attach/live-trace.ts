@@ -15,7 +15,12 @@ const batchIntervalMs = 100;
 const lastBatchesTimeoutMs = 3_000;
 
 /** Leaves nothing behind if it fails. @throws StackError */
-export async function startLiveTrace(context: AttachContext, target: AttachTarget, listener: TraceListener, signal: AbortSignal): Promise<LiveTrace> {
+export async function startLiveTrace(
+  context: AttachContext,
+  target: AttachTarget,
+  listener: TraceListener,
+  signal: AbortSignal,
+): Promise<LiveTrace> {
   const { project, plan, servers } = target;
   const { onStep } = listener;
   await target.attacher.setUp({ project, env: context.env, onStep, signal });
@@ -26,7 +31,7 @@ export async function startLiveTrace(context: AttachContext, target: AttachTarge
   const undo = await journalAttachments(context, project, [target], onStep);
   let agent: Agent | undefined;
   try {
-    agent = await startAgent(target.prepared);
+    agent = await startAgent(context.agentFile, target.prepared);
     await agent.call('startTrace', facts);
     await agent.call('redirect', listRoutes(servers));
     onStep('renewing its open connections');
@@ -40,12 +45,18 @@ export async function startLiveTrace(context: AttachContext, target: AttachTarge
   }
 }
 
-async function findClientExit({ platform }: AttachContext, { plan, details }: AttachTarget): Promise<StackError | null> {
+async function findClientExit(
+  { platform }: AttachContext,
+  { plan, details }: AttachTarget,
+): Promise<StackError | null> {
   const current = await platform.inspect(plan.containerId);
   if (current?.container.startedAt === details.container.startedAt) return null;
   const exitCode = current?.container.exitCode ?? null;
   const what = exitCode === null ? 'was restarted or removed' : `has exited with code ${exitCode}`;
-  return new StackError('not-running.client-exited', `${plan.client} ${what}; if a lost connection made it exit, its log says why`);
+  return new StackError(
+    'not-running.client-exited',
+    `${plan.client} ${what}; if a lost connection made it exit, its log says why`,
+  );
 }
 
 /** The agent ends with its client, and cannot tell why. */
@@ -54,7 +65,13 @@ async function preferClientExit(context: AttachContext, target: AttachTarget, er
   return (await findClientExit(context, target).catch(fallbackOnStackError(null))) ?? error;
 }
 
-type Parts = Readonly<{ context: AttachContext; target: AttachTarget; listener: TraceListener; agent: Agent; undo: () => Promise<void> }>;
+type Parts = Readonly<{
+  context: AttachContext;
+  target: AttachTarget;
+  listener: TraceListener;
+  agent: Agent;
+  undo: () => Promise<void>;
+}>;
 
 class AttachedTrace implements LiveTrace {
   readonly #parts: Parts;
@@ -128,8 +145,11 @@ class AttachedTrace implements LiveTrace {
     const { client, containerId } = target.plan;
     for await (const event of context.platform.events(this.#ending.signal, () => {})) {
       if (event.containerId !== containerId) {
-        const mayBeMember = event.project === target.project || target.servers.some(({ access }) => access.member.container === event.name);
-        if (event.type === 'started' && mayBeMember && !event.isOneOff) await this.#updateRoutes().catch(fallbackOnStackError(null));
+        const mayBeMember =
+          event.project === target.project ||
+          target.servers.some(({ access }) => access.member.container === event.name);
+        if (event.type === 'started' && mayBeMember && !event.isOneOff)
+          await this.#updateRoutes().catch(fallbackOnStackError(null));
         continue;
       }
 

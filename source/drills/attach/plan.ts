@@ -15,7 +15,7 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import { hasNameOrId } from '../../platform/container-reference.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
-import type { KnownClient } from '../../systems/kit/relay/attached.ts';
+import type { KnownClient } from '../../systems/kit/relay/attach-support.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { type ProtocolFacts, plainConnectionHint } from './agent-types.ts';
 import { renewalMs } from './renew.ts';
@@ -29,6 +29,8 @@ export type AttachContext = {
   readonly env: NodeJS.ProcessEnv;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
+  /** The bundle of agent/main.ts. */
+  readonly agentFile: URL;
   readonly allowed: readonly Harm[];
   discover(all: readonly ContainerDetails[]): Promise<DiscoveredStack>;
 };
@@ -44,11 +46,17 @@ export type AttachTarget = {
   readFacts(): Promise<ProtocolFacts>;
 };
 
+export type AttachTargets = readonly [AttachTarget, ...AttachTarget[]];
+
 const refusal = (code: ErrorCode, client: string, why: string): StackError =>
   new StackError(code, sanitizeLine(`cannot attach to ${client}: ${why}`));
 
 /** Returns a target for each container of the named services. @throws StackError `precondition`, `usage` */
-export async function planAttachments(context: AttachContext, names: readonly string[], purpose: AttachPurpose): Promise<readonly AttachTarget[]> {
+export async function planAttachments(
+  context: AttachContext,
+  names: readonly string[],
+  purpose: AttachPurpose,
+): Promise<AttachTargets> {
   const { platform } = context;
   const attacher = await platform.openAttacher?.();
   if (attacher === undefined) {
@@ -72,41 +80,60 @@ export async function planAttachments(context: AttachContext, names: readonly st
       throw refusal('precondition.attach-no-server', client, why);
     }
     const uses = await Promise.all(servers.map((server) => examineUse(details, server)));
-    const plan = { purpose, client, containerId: details.container.id, members, effects: listEffects(purpose, client, members) };
+    const plan = {
+      purpose,
+      client,
+      containerId: details.container.id,
+      members,
+      effects: listEffects(purpose, client, members),
+    };
     targets.push({ plan, project, details, servers, attacher, prepared, readFacts: () => readFacts(uses) });
   }
-  return targets;
+  const [first, ...others] = targets;
+  if (first === undefined) throw new StackError('internal', 'no client was named');
+  return [first, ...others];
 }
 
 /** @throws StackError also if the name is that of a service with several containers */
-export async function planAttachment(context: AttachContext, name: string, purpose: AttachPurpose): Promise<AttachTarget> {
+export async function planAttachment(
+  context: AttachContext,
+  name: string,
+  purpose: AttachPurpose,
+): Promise<AttachTarget> {
   const targets = await planAttachments(context, [name], purpose);
-  if (targets[0] !== undefined && targets.length === 1) return targets[0];
+  if (targets.length === 1) return targets[0];
   const names = formatList(targets.map(({ plan }) => plan.client));
   throw refusal('usage.unknown-client', name, `it has several containers; name one of ${names}`);
 }
 
 function findClients(name: string, { topology, access }: DiscoveredStack, all: readonly ContainerDetails[]) {
   const inStack = all.filter(({ container }) => topology.containers.some(({ id }) => id === container.id));
-  const isMember = ({ container }: ContainerDetails): boolean => access.some(({ member }) => member.container === container.name);
+  const isMember = ({ container }: ContainerDetails): boolean =>
+    access.some(({ member }) => member.container === container.name);
   const byService = inStack.filter(({ container }) => container.service === name || displayName(container) === name);
   const found = byService.length > 0 ? byService : all.filter(({ container }) => hasNameOrId(container, name));
 
   if (found.length === 0 || found.some(isMember)) {
     const clients = inStack.filter((details) => !isMember(details)).map(({ container }) => displayName(container));
-    const why = found.length === 0 ? 'the stack has no such container' : 'it is a member of the stack, and not a client';
+    const why =
+      found.length === 0 ? 'the stack has no such container' : 'it is a member of the stack, and not a client';
     const hint = clients.length === 0 ? withoutAttachingHint : `name one of these: ${clients.sort().join(', ')}`;
     throw refusal('usage.unknown-client', name, `${why}; ${hint}`);
   }
   const running = found.filter(({ container }) => container.state === 'running');
-  if (running.length === 0) throw refusal('precondition.container-not-running', name, 'it is not running; start it first');
+  if (running.length === 0)
+    throw refusal('precondition.container-not-running', name, 'it is not running; start it first');
   return running;
 }
 
 /** A client may exit when it loses a connection. */
 async function askGuard({ platform, allowed }: AttachContext, details: ContainerDetails): Promise<void> {
   const storage = await readStackStorage(platform, [details], []);
-  const { dangers } = guardChanges([{ containers: [{ container: details.container.name, disruption: 'stop' }] }], null, storage);
+  const { dangers } = guardChanges(
+    [{ containers: [{ container: details.container.name, disruption: 'stop' }] }],
+    null,
+    storage,
+  );
   const danger = dangers.find(({ harm }) => !allowed.includes(harm));
   if (danger === undefined) return;
   const why = `if a lost connection made it exit, ${danger.text}; to attach anyway, pass --allow-${danger.harm} to trace or rehearse`;
@@ -125,7 +152,8 @@ async function examineUse(details: ContainerDetails, server: Server): Promise<Se
   const { access } = server;
   const name = displayName(details.container);
   const settings = readClientSettings(details.env).filter(
-    ({ protocol, servers }) => protocol === server.system && servers.some(({ host }) => findMemberByAddress([access.member], host) !== null),
+    ({ protocol, servers }) =>
+      protocol === server.system && servers.some(({ host }) => findMemberByAddress([access.member], host) !== null),
   );
   const withTls = settings.find(demandsTls);
   if (withTls !== undefined) {
@@ -164,5 +192,8 @@ function listEffects(purpose: AttachPurpose, client: string, members: readonly s
     `Closes its open connections, now and at the end, so it must reconnect. Open transactions get ${formatSeconds(renewalMs)} to end.`,
   ];
   if (purpose === 'trace') return [...effects, `If ${client} crashes, paws-top detaches and starts it again.`];
-  return [...effects, `Cuts its connections many times, and restarts ${client} if it exits or hangs. The test rows stay.`];
+  return [
+    ...effects,
+    `Cuts its connections many times, and restarts ${client} if it exits or hangs. The test rows stay.`,
+  ];
 }

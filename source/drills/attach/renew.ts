@@ -12,7 +12,11 @@ const marginMs = 50;
 const isInTransaction = ({ transactionMs, state }: Session): boolean =>
   transactionMs !== undefined || state.startsWith('idle in transaction');
 
-export async function renewConnections(call: Call<AgentFunctions>, servers: readonly Server[], signal: AbortSignal): Promise<void> {
+export async function renewConnections(
+  call: Call<AgentFunctions>,
+  servers: readonly Server[],
+  signal: AbortSignal,
+): Promise<void> {
   const openCount = await call('renew', { busy: [], minQuietMs: Number.MAX_SAFE_INTEGER });
   if (openCount === 0) return;
   const probes = await Promise.all(servers.map(async (server) => ({ ...server, ...(await openSessions(server)) })));

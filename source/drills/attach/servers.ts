@@ -12,12 +12,20 @@ import type { Route } from './agent-types.ts';
 const sessionsTimeoutMs = 2_000;
 
 /** `system` is the one whose protocol it speaks. `addresses` are those on the client's networks. */
-export type Server = MemberPort & { readonly system: string; readonly addresses: readonly string[]; readonly isTcpProxy: boolean };
+export type Server = MemberPort & {
+  readonly system: string;
+  readonly addresses: readonly string[];
+  readonly isTcpProxy: boolean;
+};
 
 export const listAddresses = (networks: ContainerDetails['networks']): readonly string[] =>
   networks.flatMap(({ address, ipv6 }) => [address, ipv6]).filter((address) => address != null);
 
-export async function listServers(client: ContainerDetails, members: readonly MemberAccess[], all: readonly ContainerDetails[]): Promise<readonly Server[]> {
+export async function listServers(
+  client: ContainerDetails,
+  members: readonly MemberAccess[],
+  all: readonly ContainerDetails[],
+): Promise<readonly Server[]> {
   const withNetwork = createSharedNetworkResolver(all);
   function findAddresses({ member }: MemberAccess): readonly string[] {
     const details = all.find(({ container }) => container.name === member.container);
@@ -33,15 +41,23 @@ export async function listServers(client: ContainerDetails, members: readonly Me
     const relay = systemByName(system)?.relay;
     if (system === 'tcp') proxies.push(access);
     if (relay === undefined) continue;
-    servers.push({ ...resolveClientPort(access, all, relay.defaultPort), system, isTcpProxy: false, addresses: findAddresses(access) });
+    servers.push({
+      ...resolveClientPort(access, all, relay.defaultPort),
+      system,
+      isTcpProxy: false,
+      addresses: findAddresses(access),
+    });
   }
 
   // Each port of a proxy speaks the protocol of the servers behind it.
   for (const access of proxies) {
     for (const { port, servers: backends } of Object.values(access.configured ?? {}) as ProxyRoute[]) {
       if (port === null) continue;
-      const behind = servers.find((server) => Object.values(backends).some((address) => leadsTo(address, server, port)));
-      if (behind !== undefined) servers.push({ access, port, system: behind.system, isTcpProxy: true, addresses: findAddresses(access) });
+      const behind = servers.find((server) =>
+        Object.values(backends).some((address) => leadsTo(address, server, port)),
+      );
+      if (behind !== undefined)
+        servers.push({ access, port, system: behind.system, isTcpProxy: true, addresses: findAddresses(access) });
     }
   }
   return servers;

@@ -24,16 +24,16 @@ export type Agent = {
 type AcceptTunnelled = (system: string, sockets: { client: RelaySocket; server: RelaySocket }) => void;
 
 /** @throws StackError */
-export async function startAgent(prepared: PreparedAttachment, accept?: AcceptTunnelled): Promise<Agent> {
-  // The build puts it beside this module.
-  const program = await readFile(new URL('./relay-agent.cjs', import.meta.url));
+export async function startAgent(file: URL, prepared: PreparedAttachment, accept?: AcceptTunnelled): Promise<Agent> {
+  const program = await readFile(file);
   const { stream, readErrors } = await prepared.startHelper(program);
   let reason: Problem | null = null;
 
   const tunnel: Tunnel = createTunnel(() => channel.call);
   const functions: OwnerFunctions = {
     ...tunnel.functions,
-    acceptTunnelled: ({ system, clientId, serverId }) => accept?.(system, { client: tunnel.open(clientId), server: tunnel.open(serverId) }),
+    acceptTunnelled: ({ system, clientId, serverId }) =>
+      accept?.(system, { client: tunnel.open(clientId), server: tunnel.open(serverId) }),
     reportEnd(problem) {
       reason = problem;
     },
@@ -59,7 +59,8 @@ export async function startAgent(prepared: PreparedAttachment, accept?: AcceptTu
   }
 
   return {
-    call: (name, ...argument) => withTimeout(channel.call(name, ...argument), callTimeoutMs, throwTimeout).catch(explainEnd),
+    call: (name, ...argument) =>
+      withTimeout(channel.call(name, ...argument), callTimeoutMs, throwTimeout).catch(explainEnd),
     ended,
     close: () => stream.destroy(),
   };

@@ -2,6 +2,7 @@
 import type { Problem } from '../../base/errors.ts';
 import type { CutKind, RelayFault, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { TracedStatement } from '../trace/types.ts';
 
 export type AttachPurpose = 'trace' | 'rehearsal';
 
@@ -16,9 +17,14 @@ export type AttachPlan = {
   readonly effects: readonly string[];
 };
 
-/** One execution of a statement. Its texts are redacted, and have no control characters. */
-export type LiveStatement = {
-  readonly system: string;
+/** One execution of a statement. `text` and `summary` have no values, but may have control characters. */
+export type LiveStatement = TracedStatement & {
+  /** When it was sent, in epoch ms by the engine's clock. */
+  readonly at: number;
+  /** For its plan; null for a command. It is not redacted, and must never be shown. */
+  readonly sql: string | null;
+  /** An earlier batch has had it already. */
+  readonly isUpdate?: boolean;
   readonly member: string;
   /** The role and the database of a PostgreSQL connection; otherwise null. */
   readonly user: string | null;

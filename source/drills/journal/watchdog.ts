@@ -11,9 +11,12 @@ import { appendUndoRecord } from './healed-log.ts';
 import { openJournal } from './journal.ts';
 import { isAttachmentEntry } from './journal-entry.ts';
 
-export type WatchdogArguments = { readonly project: string; readonly owner: ProcessIdentity;
+export type WatchdogArguments = {
+  readonly project: string;
+  readonly owner: ProcessIdentity;
   /** Attachments have their own watchdog, so that a drill's does not stay for as long as they do. */
-  readonly isForAttachments?: boolean };
+  readonly isForAttachments?: boolean;
+};
 
 const readyLine = 'ready\n';
 const startTimeoutMs = 10_000;
@@ -147,7 +150,9 @@ export async function runWatchdog(options: WatchdogOptions): Promise<void> {
       continue;
     }
 
-    const ownerEntries = listed.entries.filter((entry) => isSameProcess(entry.owner, owner) && isAttachmentEntry(entry) === isForAttachments);
+    const ownerEntries = listed.entries.filter(
+      (entry) => isSameProcess(entry.owner, owner) && isAttachmentEntry(entry) === isForAttachments,
+    );
     const due = schedule.selectDue(ownerEntries, polls);
     if (due === null) return;
     if (due.size === 0) {

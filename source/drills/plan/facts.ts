@@ -33,7 +33,9 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   // If an earlier drill in this process could not delete its test writes, that must not block a new drill.
   const isOwnLedgerLeftover = (entry: JournalEntry) =>
     entry.undo.length > 0 && isLedgerCleanupEntry(entry) && entry.owner.pid === process.pid;
-  const activeEntries = entries.filter((entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry) && !isAttachmentEntry(entry));
+  const activeEntries = entries.filter(
+    (entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry) && !isAttachmentEntry(entry),
+  );
   const systemFacts = [...drillSupportBySystem].map(([system, { facts }]) => {
     const names = new Set(
       access.filter(({ member }) => member.system === system).map(({ member }) => member.container),

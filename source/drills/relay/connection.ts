@@ -1,5 +1,5 @@
 /** Joins one client to the server, and moves bytes between them at the pace of the slower side. */
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import type { RelayLink, RelaySession, RelayTarget, StatementObserver } from '../../systems/kit/relay/types.ts';
@@ -7,6 +7,17 @@ import type { RelayLink, RelaySession, RelayTarget, StatementObserver } from '..
 const connectTimeoutMs = 10_000;
 /** A peer that reads nothing for this long after a cut does not get the rest. */
 const closeTimeoutMs = 30_000;
+
+/** A socket, or the end of a tunnel that leads to one. */
+export type RelaySocket = Duplex & {
+  destroySoon(): void;
+  resetAndDestroy(): void;
+  setTimeout(ms: number, onTimeout: () => void): void;
+};
+
+export type ConnectionTarget = Pick<RelayTarget, 'startSession'> & {
+  connect(onSocket: (socket: RelaySocket) => void): Promise<RelaySocket>;
+};
 
 export type ConnectionEvents = StatementObserver &
   Pick<RelayLink, 'onClientName'> & {
@@ -24,14 +35,14 @@ function join({ buffer, byteOffset }: Buffer, parts: readonly Buffer[]): Buffer 
   return Buffer.from(buffer, byteOffset, length);
 }
 
-function send(socket: Socket, parts: Buffer[]): void {
+function send(socket: RelaySocket, parts: Buffer[]): void {
   const [first] = parts;
   if (first === undefined) return;
   if (socket.writable) socket.write(parts.length === 1 ? first : join(first, parts));
   parts.length = 0;
 }
 
-function setPaused(socket: Socket, isPaused: boolean): void {
+function setPaused(socket: RelaySocket, isPaused: boolean): void {
   if (isPaused) socket.pause();
   else if (socket.isPaused()) socket.resume();
 }
@@ -39,16 +50,16 @@ function setPaused(socket: Socket, isPaused: boolean): void {
 export class RelayConnection {
   /** How often the client has met a fault: a write was refused, a request vanished, or the connection ended. */
   setbacks = 0;
-  readonly #client: Socket;
+  readonly #client: RelaySocket;
   readonly #session: RelaySession;
   /** With TLS, there are two. */
-  readonly #serverSockets: Socket[] = [];
+  readonly #serverSockets: RelaySocket[] = [];
   readonly #toServer: Buffer[] = [];
   readonly #toClient: Buffer[] = [];
-  #server: Socket | null = null;
+  #server: RelaySocket | null = null;
   #state: 'open' | 'silent' | 'closed' = 'open';
 
-  constructor(client: Socket, target: RelayTarget, events: ConnectionEvents) {
+  constructor(client: RelaySocket, target: ConnectionTarget, events: ConnectionEvents) {
     this.#client = client;
     const isOpen = (): boolean => this.#state === 'open';
     this.#session = target.startSession({
@@ -99,7 +110,7 @@ export class RelayConnection {
     for (const socket of [this.#client, ...this.#serverSockets]) socket.destroy();
   }
 
-  async #connect(target: RelayTarget, events: ConnectionEvents): Promise<void> {
+  async #connect(target: ConnectionTarget, events: ConnectionEvents): Promise<void> {
     const giveUp = () => this.#serverSockets.at(-1)?.destroy(new Error('the connection timed out'));
     const timer = setTimeout(giveUp, connectTimeoutMs).unref();
     try {

@@ -10,8 +10,9 @@ import { sanitizeLine } from '../../base/format.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
 import type { RelayFault } from '../../systems/kit/drills/rehearsal-types.ts';
 import { systemErrorCodeOf, toSocketError } from '../../systems/kit/failures.ts';
+import type { ProtocolReader } from '../../systems/kit/relay/attached.ts';
 import type { HostAndPort, RelayTarget, StatementObserver } from '../../systems/kit/relay/types.ts';
-import { type ConnectionEvents, RelayConnection } from './connection.ts';
+import { type ConnectionEvents, type ConnectionTarget, RelayConnection, type RelaySocket } from './connection.ts';
 
 const maxClientNames = 16;
 
@@ -24,10 +25,24 @@ export type HeldRelayFault = {
 };
 
 export type Relay = Awaited<ReturnType<typeof startRelay>>;
+export type RelayCore = ReturnType<typeof createRelay>;
 
 /** @throws StackError `precondition` */
 export async function startRelay(system: string, target: RelayTarget, listenAt: HostAndPort) {
   const name = sanitizeLine(joinHostPort(target.server.host, target.server.port));
+  const relay = createRelay(system, name, target);
+  const listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => relay.accept(socket, target));
+  const address = await listen(listener, listenAt);
+
+  function close(): void {
+    listener.close();
+    relay.close();
+  }
+  return { ...relay, target, address, ...target.describeAccess(address), close };
+}
+
+/** A relay without a port. Its owner brings the connections. */
+export function createRelay(system: string, name: string, target: ProtocolReader) {
   const connections = new Set<RelayConnection>();
   const clientNames = new Set<string>();
   const counts = { accepted: 0, refused: 0 };
@@ -49,13 +64,12 @@ export async function startRelay(system: string, target: RelayTarget, listenAt: 
     onClosed: (connection) => connections.delete(connection),
   };
 
-  const listener = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
+  function accept(client: RelaySocket, destination: ConnectionTarget): void {
     counts[isDown ? 'refused' : 'accepted']++;
     // The listener stays open, so that no other process can take its port.
     if (isDown) client.on('error', (error) => logIgnoredError('reset a client', error)).resetAndDestroy();
-    else connections.add(new RelayConnection(client, target, events));
-  });
-  const address = await listen(listener, listenAt);
+    else connections.add(new RelayConnection(client, destination, events));
+  }
 
   function hold(fault: RelayFault): HeldRelayFault {
     const affected = [...connections];
@@ -77,8 +91,7 @@ export async function startRelay(system: string, target: RelayTarget, listenAt: 
     system,
     name,
     target,
-    address,
-    ...target.describeAccess(address),
+    accept,
     counts: counts as Readonly<typeof counts>,
     clientNames: clientNames as ReadonlySet<string>,
     /** Returns the last failure to connect to the server, and forgets it. */
@@ -93,7 +106,6 @@ export async function startRelay(system: string, target: RelayTarget, listenAt: 
     /** Release one fault before holding the next. */
     hold,
     close(): void {
-      listener.close();
       for (const connection of connections) connection.destroy();
     },
   };

@@ -98,7 +98,9 @@ export function parseOpenSockets(output: string): readonly OpenSocket[] {
 /** `ss -K` needs CONFIG_INET_DIAG_DESTROY (ss(8)). Without it, a rule resets each connection when it is next used. */
 export async function resetSockets(sockets: readonly OpenSocket[]): Promise<void> {
   if (sockets.length === 0) return;
-  const filters = sockets.map(({ localPort, address, port }) => `( sport = :${localPort} and dst [${address}]:${port} )`);
+  const filters = sockets.map(
+    ({ localPort, address, port }) => `( sport = :${localPort} and dst [${address}]:${port} )`,
+  );
   await run('ss', ['-HKtn', 'state', 'established', filters.join(' or ')]);
 
   const keys = new Set(sockets.map(socketKeyOf));

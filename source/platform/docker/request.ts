@@ -84,7 +84,12 @@ export function postForStream(docker: Docker, command: MutatingCall): Promise<Re
 /** Sends a POST after which the connection carries a process's input and output. The caller closes it. */
 export function postForConnection(docker: Docker, command: MutatingCall): Promise<Duplex> {
   return withEngineTimeout(command.operation, command.timeoutMs, async (signal) => {
-    return (await dial(docker, { ...toModemOptions(command), isStream: true, hijack: true, abortSignal: signal })) as Duplex;
+    return (await dial(docker, {
+      ...toModemOptions(command),
+      isStream: true,
+      hijack: true,
+      abortSignal: signal,
+    })) as Duplex;
   });
 }
 

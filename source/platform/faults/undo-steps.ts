@@ -29,7 +29,11 @@ export type EngineUndo =
   | { readonly op: 'clear-host'; readonly engine: string; readonly name: string };
 
 /** Removes a relay from a client. `attachment` identifies its helper, and `startedAt` is the client's, in epoch ms. */
-export type DetachUndo = OnContainer & { readonly op: 'detach'; readonly attachment: string; readonly startedAt: number };
+export type DetachUndo = OnContainer & {
+  readonly op: 'detach';
+  readonly attachment: string;
+  readonly startedAt: number;
+};
 
 /** Resumes or kills stopped processes. `helper` is the pod that reaches them, or '' if their own container does. */
 export type SignalUndo = Readonly<

@@ -91,6 +91,7 @@ export function createPostgresSystem(
       schemes: ['postgres', 'postgresql'],
       urlVariable: 'DATABASE_URL',
       open: async (source) => (await import('./relay/target.ts')).openPostgresRelayTarget(source),
+      attach: async () => (await import('./relay/attach-support.ts')).postgresAttachSupport,
     },
     data: async () => (await import('./data.ts')).postgresDataRules,
     operations: async () => (await import('./operations.ts')).postgresOperations,

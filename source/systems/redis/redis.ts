@@ -84,6 +84,7 @@ export const redis: System<Redis> = {
     schemes: ['redis', 'rediss'],
     urlVariable: 'REDIS_URL',
     open: async (source) => (await import('./relay/target.ts')).openRedisRelayTarget(source),
+    attach: async () => (await import('./relay/attach-support.ts')).redisAttachSupport,
   },
   writes: {
     role: 'master',

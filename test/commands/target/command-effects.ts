@@ -31,6 +31,7 @@ export const otherCommands: readonly string[] = [
   'replay',
   'rehearse',
   'relay',
+  'trace',
   'doctor',
   'init',
   'keys',

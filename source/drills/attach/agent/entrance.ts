@@ -7,7 +7,8 @@ import { type ErrorCode, StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { pause } from '../../../base/wait.ts';
 import { getAttachedProtocol } from '../../../systems/attached-protocols.ts';
-import type { AttachedProtocol, ClientLogin } from '../../../systems/kit/relay/attached.ts';
+import type { AttachedProtocol } from '../../../systems/kit/relay/attached.ts';
+import type { ClientLogin } from '../../../systems/kit/relay/attach-support.ts';
 import { plainConnectionHint, type Route } from '../agent-types.ts';
 
 const connectTimeoutMs = 5_000;
@@ -52,7 +53,9 @@ export class Entrance {
 
   /** Lists the source ports of its clients' connections, and of its own. */
   listSourcePorts(): ReadonlySet<number | undefined> {
-    return new Set([...this.#sockets].map(({ localPort, remotePort }) => (localPort === this.#port ? remotePort : localPort)));
+    return new Set(
+      [...this.#sockets].map(({ localPort, remotePort }) => (localPort === this.#port ? remotePort : localPort)),
+    );
   }
 
   close(): void {
@@ -79,7 +82,11 @@ export class Entrance {
     }
 
     client.destroy();
-    const fail = () => this.#fail('precondition.attach-tls', `the client requires TLS to ${this.route.member}, which the relay cannot read`);
+    const fail = () =>
+      this.#fail(
+        'precondition.attach-tls',
+        `the client requires TLS to ${this.route.member}, which the relay cannot read`,
+      );
     if (greeting.kind === 'tls') fail();
     else if (greeting.asksForTls) {
       this.#prefersTls = true;

@@ -55,7 +55,11 @@ function onPair(pair: SocketPair): void {
     return;
   }
   // Data begins to flow in the next tick, so it follows this call.
-  const connection = { system: pair.route.system, clientId: sendThroughTunnel(pair.client), serverId: sendThroughTunnel(pair.server) };
+  const connection = {
+    system: pair.route.system,
+    clientId: sendThroughTunnel(pair.client),
+    serverId: sendThroughTunnel(pair.server),
+  };
   owner.call('acceptTunnelled', connection).catch(() => pair.client.destroy());
 }
 

@@ -1,5 +1,11 @@
 /** Leads the client's connections to the entrances: new ones by rules, and open ones by resetting them. */
-import { addRedirections, listOpenSockets, type OpenSocket, resetSockets, socketKeyOf } from '../../../platform/attach/namespace.ts';
+import {
+  addRedirections,
+  listOpenSockets,
+  type OpenSocket,
+  resetSockets,
+  socketKeyOf,
+} from '../../../platform/attach/namespace.ts';
 import type { Redirection } from '../../../platform/attach/rules.ts';
 import type { Renewal, Route } from '../agent-types.ts';
 import { Entrance, type EntranceEvents } from './entrance.ts';
@@ -14,7 +20,9 @@ export function createRedirector(events: EntranceEvents) {
   /** The kernel lists a redirected socket with the server's address, like a direct one. */
   async function listDirectSockets(): Promise<readonly OpenSocket[]> {
     const sockets = await listOpenSockets();
-    const relayedPorts = new Map([...entrances].map(([destination, entrance]) => [destination, entrance.listSourcePorts()]));
+    const relayedPorts = new Map(
+      [...entrances].map(([destination, entrance]) => [destination, entrance.listSourcePorts()]),
+    );
     return sockets.filter((socket) => relayedPorts.get(destinationOf(socket))?.has(socket.localPort) === false);
   }
 
@@ -38,7 +46,8 @@ export function createRedirector(events: EntranceEvents) {
     async renew({ busy, minQuietMs }: Renewal): Promise<number> {
       if (directKeys.size === 0) return 0;
       const isSpared = (socket: OpenSocket): boolean =>
-        socket.quietMs < minQuietMs || busy.some(({ address, port }) => port === socket.localPort || address === socket.address);
+        socket.quietMs < minQuietMs ||
+        busy.some(({ address, port }) => port === socket.localPort || address === socket.address);
       const direct = (await listDirectSockets()).filter((socket) => directKeys.has(socketKeyOf(socket)));
       directKeys = new Set(direct.filter(isSpared).map(socketKeyOf));
       await resetSockets(direct.filter((socket) => !isSpared(socket)));

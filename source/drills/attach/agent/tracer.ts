@@ -12,7 +12,12 @@ import type { SocketPair } from './entrance.ts';
 export const maxWaitingStatements = 20_000;
 const maxWaitingCharacters = 8_000_000;
 
-type Details = { readonly pair: SocketPair; readonly sql: string | null; readonly characters: number };
+type Details = {
+  readonly pair: SocketPair;
+  readonly sql: string | null;
+  readonly characters: number;
+  wasTaken: boolean;
+};
 
 function countCharacters({ text, changes }: TracedStatement, source: string): number {
   const values = changes.flatMap((change) => [...change.selector, ...change.values]);
@@ -37,7 +42,8 @@ export class Tracer {
     recordStatements(this.#relays.all, {
       onRequest: (statement, { connection, text, isQueued }) => {
         this.#remember(statement, connection, text);
-        if (this.#isArmedFor('answer-lost', statement) && this.#doomed?.statement.fate !== 'open') this.#doomed = { statement, isQueued };
+        if (this.#isArmedFor('answer-lost', statement) && this.#doomed?.statement.fate !== 'open')
+          this.#doomed = { statement, isQueued };
         return this.#strikeIf(this.#isArmedFor('cut-before', statement));
       },
       onAnswer: (statement) => {
@@ -69,9 +75,11 @@ export class Tracer {
 
   takeBatch(): TraceBatch {
     const statements: LiveStatement[] = [];
-    for (const [statement, { pair, sql, characters }] of this.#waiting) {
+    for (const [statement, details] of this.#waiting) {
+      const { pair, sql, characters, wasTaken } = details;
+      details.wasTaken = true;
       const at = performance.timeOrigin + statement.sentAt;
-      statements.push({ ...statement, ...pair.login, member: pair.route.member, at, sql });
+      statements.push({ ...statement, ...pair.login, member: pair.route.member, at, sql, isUpdate: wasTaken });
       this.#waiting.delete(statement);
       this.#waitingCharacters -= characters;
       if (statements.length === maxBatchStatements) break;
@@ -100,7 +108,7 @@ export class Tracer {
     }
     // Only a statement on a database has a plan.
     const sql = pair.login.database === null ? null : text;
-    this.#details.set(statement, { pair, sql, characters: countCharacters(statement, text) });
+    this.#details.set(statement, { pair, sql, characters: countCharacters(statement, text), wasTaken: false });
   }
 
   #enqueue(statement: TracedStatement): void {

@@ -20,7 +20,13 @@ export function createEngineAttacher(docker: Docker, engine: ContainerPlatform):
       const name = displayName(client.container);
       requireLocalContainer(engine, client, name);
       requireOwnNetwork(client, all, name);
-      const undo: DetachUndo = { op: 'detach', container: id, name, attachment: randomUUID(), startedAt: startedAt ?? 0 };
+      const undo: DetachUndo = {
+        op: 'detach',
+        container: id,
+        name,
+        attachment: randomUUID(),
+        startedAt: startedAt ?? 0,
+      };
 
       return {
         undo,
@@ -48,7 +54,11 @@ export function createEngineAttacher(docker: Docker, engine: ContainerPlatform):
   };
 }
 
-function requireLocalContainer({ local, machine }: ContainerPlatform, { origin }: ContainerDetails, name: string): void {
+function requireLocalContainer(
+  { local, machine }: ContainerPlatform,
+  { origin }: ContainerDetails,
+  name: string,
+): void {
   if (!local && !machine.isOwnVirtualMachine) {
     const message = `cannot attach to ${name}: its engine is on another machine; run paws-top on ${machine.name}`;
     throw new StackError('precondition.attach-remote', message);
@@ -68,7 +78,8 @@ function requireOwnNetwork(client: ContainerDetails, all: readonly ContainerDeta
     throw new StackError('precondition.no-own-network', `cannot attach to ${name}: ${why}; ${withoutAttachingHint}`);
   }
 
-  if (client.container.network === 'host' || client.networks.some((network) => network.name === 'host')) refuse('the host');
+  if (client.container.network === 'host' || client.networks.some((network) => network.name === 'host'))
+    refuse('the host');
   if (readNetworkOwner(client) !== undefined) refuse('another container');
   const guest = all
     .filter(({ container, labels }) => container.startedAt !== null && labels[helperContainerLabel] === undefined)

@@ -35,7 +35,12 @@ export async function endHelper(docker: Docker, engine: ContainerPlatform, undo:
 }
 
 /** Returns what was done. Safe to repeat. @throws StackError unless the rules are verified to be gone */
-export async function detach(docker: Docker, engine: ContainerPlatform, undo: DetachUndo, project: string): Promise<string> {
+export async function detach(
+  docker: Docker,
+  engine: ContainerPlatform,
+  undo: DetachUndo,
+  project: string,
+): Promise<string> {
   const { container, name } = undo;
   if (!(await endHelper(docker, engine, undo))) return `${name} is attached to another relay by now`;
   await Promise.all([clearRules(engine, undo, project), pause(crashWaitMs)]);
@@ -56,7 +61,8 @@ async function clearRules(engine: ContainerPlatform, { container, name }: Detach
     const helper = { image: relayImage, argv: ['sh', '-c', clearRelayRulesScript], project };
     const { exitCode, output } = await engine.control.runSidecar(container, helper);
     const why = output.trim().replaceAll('\n', '; ') || `exit code ${exitCode}`;
-    if (exitCode !== 0) throw new StackError('rejected.network-undo', `cannot remove the relay's rules from ${name}: ${why}`);
+    if (exitCode !== 0)
+      throw new StackError('rejected.network-undo', `cannot remove the relay's rules from ${name}: ${why}`);
   } catch (error) {
     // The engine reports an exit a moment after the namespace has gone.
     await pause(crashWaitMs);

@@ -18,7 +18,10 @@ const maxErrorLength = 2_000;
 export const helperNameOf = (containerId: string): string => `paws-top-relay-${containerId.slice(0, 12)}`;
 
 export const alreadyAttachedError = (name: string): StackError =>
-  new StackError('precondition.already-attached', `paws-top is already attached to ${name}; end that, or run paws-top heal`);
+  new StackError(
+    'precondition.already-attached',
+    `paws-top is already attached to ${name}; end that, or run paws-top heal`,
+  );
 
 /** However the program ends, its rules are removed at once. A trapped signal ends the first `wait` early. */
 const formatScript = (programBytes: number): string => `
@@ -30,7 +33,12 @@ wait; wait
 exec >&2
 ${clearRelayRulesScript}`;
 
-export async function startHelper(docker: Docker, undo: DetachUndo, project: string, program: Buffer): Promise<HelperProcess> {
+export async function startHelper(
+  docker: Docker,
+  undo: DetachUndo,
+  project: string,
+  program: Buffer,
+): Promise<HelperProcess> {
   const body = {
     Image: relayImage,
     Entrypoint: ['sh'],

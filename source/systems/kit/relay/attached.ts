@@ -1,10 +1,7 @@
 /** What a system provides so that a relay can take over the connections of a running client. */
 import type { Socket } from 'node:net';
-import type { ErrorCode } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../model/access.ts';
+import type { ClientLogin } from './attach-support.ts';
 import type { HostAndPort, RelayTarget } from './types.ts';
-
-export type ClientLogin = { readonly user: string | null; readonly database: string | null };
 
 /** How a connection began. `asksForTls`: the client asked, and the relay declined. `tls`: it began a handshake unasked. */
 export type Greeting =
@@ -24,20 +21,6 @@ export type AttachedProtocol = {
   readRejection?(answer: Buffer): string | null;
   /** `facts` is the result of `readFacts`, or null if no member has answered. */
   createReader(facts: unknown): ProtocolReader;
-};
-
-/** What is known of a client, from its variables and from a member's sessions. */
-export type KnownClient = {
-  readonly addresses: readonly string[];
-  readonly logins: readonly ClientLogin[];
-};
-
-/** Each function throws StackError. */
-export type AttachSupport = {
-  /** Returns why the member would not serve this client through a relay, as a clause. */
-  findObstacle(access: MemberAccess, client: KnownClient): Promise<{ code: ErrorCode; why: string } | null>;
-  /** Returns what the reader must know of the server, as data for JSON. */
-  readFacts(access: MemberAccess, client: KnownClient): Promise<unknown>;
 };
 
 /** The first byte of a TLS connection (RFC 8446, section 5.1). */

@@ -1,6 +1,7 @@
 /** What a system provides so that a relay can stand between an application and its server. */
 import type { Socket } from 'node:net';
 import type { ClusterSearch } from '../../find/discovery-types.ts';
+import type { AttachSupport } from './attach-support.ts';
 import type { CommandResult, StatementEffect } from './effects.ts';
 
 /** An SQL statement or a command, as one execution of it passes through the relay. */
@@ -81,4 +82,6 @@ export type RelaySupport = {
   readonly urlVariable: string;
   /** Checks that the server can be relayed. Writes nothing. @throws StackError */
   open(source: RelaySource): Promise<RelayTarget>;
+  /** Its protocol must also be listed in attached-protocols.ts. */
+  attach(): Promise<AttachSupport>;
 };

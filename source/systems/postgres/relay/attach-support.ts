@@ -1,5 +1,5 @@
 /** What PostgreSQL is asked before a relay is attached to one of its clients. */
-import type { AttachSupport, KnownClient } from '../../kit/relay/attached.ts';
+import type { AttachSupport, KnownClient } from '../../kit/relay/attach-support.ts';
 import { findHbaRejection, type HbaRule, mayReadHbaRulesSql, readHbaRules } from '../inspection/hba.ts';
 import { withMonitoringClient } from '../query-once.ts';
 import { harmlessNamesSql } from './effect.ts';
@@ -18,7 +18,9 @@ export function rejectsOnlyRelay(rules: readonly HbaRule[], { addresses, logins 
     unrelayableMethods.includes(rule.auth_method) ? { ...rule, auth_method: 'reject' } : rule,
   );
   return logins
-    .flatMap(({ user, database }) => addresses.map((address) => ({ role: user ?? '', database: database ?? user ?? '', address })))
+    .flatMap(({ user, database }) =>
+      addresses.map((address) => ({ role: user ?? '', database: database ?? user ?? '', address })),
+    )
     .some((client) => findHbaRejection(rules, client) === null && findHbaRejection(forRelay, client) !== null);
 }
 
@@ -28,11 +30,17 @@ export const postgresAttachSupport: AttachSupport = {
       const { name } = access.member;
       const [row] = await server.query<Record<string, boolean>>(clientSql, [client.addresses.join(' ')]);
       if (row?.has_certificate)
-        return { code: 'precondition.attach-tls', why: `it shows ${name} a client certificate, which the relay does not have` };
+        return {
+          code: 'precondition.attach-tls',
+          why: `it shows ${name} a client certificate, which the relay does not have`,
+        };
 
       const rules = row?.may_read_hba ? await readHbaRules(server) : null;
       if (rules === null || !rejectsOnlyRelay(rules, client)) return null;
-      return { code: 'precondition.attach-hba', why: `pg_hba.conf of ${name} admits it only by cert or ident, which would reject the relay` };
+      return {
+        code: 'precondition.attach-hba',
+        why: `pg_hba.conf of ${name} admits it only by cert or ident, which would reject the relay`,
+      };
     }),
 
   async readFacts(access, { logins }) {

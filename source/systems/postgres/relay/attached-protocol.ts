@@ -2,7 +2,14 @@
 import type { Socket } from 'node:net';
 import { authMethods } from '../../../base/ssl-modes.ts';
 import { arrayOrEmpty } from '../../kit/fields.ts';
-import { type AttachedProtocol, type ClientLogin, type Greeting, peek, tlsHandshakeByte } from '../../kit/relay/attached.ts';
+import {
+  type AttachedProtocol,
+  
+  type Greeting,
+  peek,
+  tlsHandshakeByte,
+} from '../../kit/relay/attached.ts';
+import type { ClientLogin } from '../../kit/relay/attach-support.ts';
 import { openPostgresSocket } from '../login/socket.ts';
 import type { PreparedTransactions } from './commits.ts';
 import { createSqlDescriber } from './effect.ts';
@@ -19,7 +26,8 @@ async function greet(client: Socket): Promise<Greeting> {
     if (start === null) return { kind: 'left', asksForTls };
     if (start[0] === tlsHandshakeByte) return { kind: 'tls' };
     // Terminate, which node-postgres sends before it gives up, is shorter.
-    if (!encryptionRequests.includes(start.readUInt32BE(4))) return { kind: 'plain', asksForTls, login: readLogin(start) };
+    if (!encryptionRequests.includes(start.readUInt32BE(4)))
+      return { kind: 'plain', asksForTls, login: readLogin(start) };
     client.read(startBytes);
     client.write('N');
   }

@@ -5,7 +5,7 @@ import type { RelayLink } from '../../kit/relay/types.ts';
 import { editBody, encodeMessage, headerBytes } from './wire.ts';
 
 /** SSLRequest and GSSENCRequest. */
-const encryptionRequests = [80_877_103, 80_877_104];
+export const encryptionRequests = [80_877_103, 80_877_104];
 const authenticationOk = 0;
 const saslFinal = 12;
 const methodsByCode: Readonly<Record<number, AuthMethod>> = {

@@ -1,5 +1,5 @@
 /** What Redis is asked before a relay is attached to one of its clients. */
-import type { AttachSupport } from '../../kit/relay/attached.ts';
+import type { AttachSupport } from '../../kit/relay/attach-support.ts';
 import { openRedisSession } from '../probes/session.ts';
 
 const timeoutMs = 5_000;

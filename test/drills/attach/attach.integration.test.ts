@@ -1,0 +1,78 @@
+import { pathToFileURL } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { defaultFlags } from '../../../source/commands/flags.ts';
+import { openAttachContext } from '../../../source/commands/trace/attach-context.ts';
+import { startLiveTrace } from '../../../source/drills/attach/live-trace.ts';
+import { planAttachment } from '../../../source/drills/attach/plan.ts';
+import type { LiveStatement, TraceListener } from '../../../source/drills/attach/types.ts';
+import { cli, plainEnvironment } from '../../helpers/pty.ts';
+import { patience, startTrace } from './shop.ts';
+import { useShop } from './use-shop.ts';
+
+const project = 'paws-attach';
+const shop = await useShop(project);
+const { request } = shop;
+const insert = 'INSERT INTO orders (id) VALUES (?)';
+
+test('trace spares an open transaction and other clients, and neither SIGSTOP nor SIGKILL stops the client', async () => {
+  const bystander = await request('fragile', 'session');
+  const [, address] = (await request('web', 'session')).split(' ');
+  const cacheSession = await request('web', 'cacheSession');
+  await request('web', 'begin');
+  const trace = startTrace(['web', '--project', project]);
+  await trace.waitForStep('renewing');
+  // The idle connection to Redis is renewed at once, and the one in a transaction is not.
+  await expect.poll(() => request('web', 'cacheSession'), { ...patience, interval: 500 }).not.toBe(cacheSession);
+  await request('web', 'commit');
+  await trace.waitForStep();
+  expect(await request('web', 'session')).toContain(` ${address}`);
+
+  trace.child.kill('SIGSTOP');
+  await request('web', 'order/secret-4711');
+  await request('fragile', 'count/0');
+  trace.child.kill('SIGCONT');
+  await expect.poll(() => trace.statements().slice(-2), patience).toMatchObject([
+    { member: 'db', user: 'postgres', text: insert, rows: 1, fate: 'committed' },
+    { member: 'cache', text: 'SET last' },
+  ]);
+  expect(trace.output.stdout).not.toMatch(/secret-4711|count/);
+
+  expect(await shop.hasRules('web')).toBe(true);
+  trace.child.kill('SIGKILL');
+  await expect.poll(() => shop.hasRules('web'), patience).toBe(false);
+  await shop.expectToWork('web');
+  expect(await request('fragile', 'session')).toBe(bystander);
+});
+
+test('a cut strikes once, and a fault holds for this client alone', async () => {
+  const options = { flags: { ...defaultFlags, project }, env: plainEnvironment(), program: [process.execPath, cli] };
+  const context = { ...(await openAttachContext(options)), agentFile: new URL('bundle/relay-agent.cjs', pathToFileURL(cli)) };
+  onTestFinished(context.platform.close);
+  const statements = new Map<number, LiveStatement>();
+  const listener: TraceListener = {
+    onStep() {},
+    onBatch(batch) {
+      for (const statement of batch.statements) statements.set(statement.number, statement);
+    },
+    onDetached: ({ message }) => expect.unreachable(message),
+  };
+  const target = await planAttachment(context, 'web', 'trace');
+  const trace = await startLiveTrace(context, target, listener, new AbortController().signal);
+
+  for (const kind of ['answer-lost', 'cut-before'] as const) {
+    await trace.armCut({ kind, system: 'postgres', shape: insert });
+    await request('web', `order/${kind}`);
+  }
+  await trace.setFault('outage');
+  await expect(request('web', 'count/0')).rejects.toThrow();
+  expect(await request('fragile', 'count/answer-lost')).toBe('2');
+  await trace.detach();
+
+  expect(await request('web', 'count/cut-before')).toBe('1');
+  expect([...statements.values()].filter(({ text }) => text === insert)).toMatchObject([
+    { cut: 'answer-lost', fate: 'committed' },
+    { cut: null, fate: 'committed' },
+    { cut: 'cut-before', fate: 'rolled-back' },
+    { cut: null, fate: 'committed' },
+  ]);
+});
