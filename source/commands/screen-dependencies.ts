@@ -1,6 +1,7 @@
 import { ignoreError } from '../base/debug.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import { startAddressPrefix } from '../config/startup.ts';
+import type { AttachController } from '../drills/attach/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
@@ -58,6 +59,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
     dependencies: {
       drills,
       actions: drills === null ? null : await createScreenActions(options, drills),
+      attach: flags.readOnly ? null : createLazyAttachController(options),
       ...(await createScreenConsoles(options)),
       doctor: await createScreenDoctor(options),
       passwords: createPasswordPrompts(monitor),
@@ -85,6 +87,19 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
 async function startAlerts(options: ScreenDependenciesOptions): Promise<() => Promise<void>> {
   const { startBackgroundNotifiers } = await import('./metrics/notifiers.ts');
   return startBackgroundNotifiers(options.monitor, options);
+}
+
+function createLazyAttachController(options: ScreenDependenciesOptions): AttachController {
+  const open = once(async () => {
+    const { openAttachController } = await import('./trace/attach-controller.ts');
+    return openAttachController(options, () => projectNameOf(options) || null);
+  });
+  return {
+    plan: async (...args) => (await open()).plan(...args),
+    attach: async (...args) => (await open()).attach(...args),
+    canRehearse: async () => (await open()).canRehearse(),
+    rehearse: async (...args) => (await open()).rehearse(...args),
+  };
 }
 
 /** A stack can be chosen only from the list, so the switcher has loaded by then. */

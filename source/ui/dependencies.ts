@@ -1,3 +1,4 @@
+import type { AttachController } from '../drills/attach/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { RecordingControls, TimeTravel } from '../monitor/types.ts';
 import type { StackChoice } from '../platform/platform.ts';
@@ -22,6 +23,7 @@ export type UiDependencies = {
   /** Creates the log pipeline when the first log is opened. The UI does not close the pipeline; the caller must. */
   readonly logs: (() => Promise<LogPipeline>) | null;
   readonly actions: ActionController | null;
+  readonly attach: AttachController | null;
   readonly consoles: ConsoleFinder | null;
   readonly connections: ConnectionStringSource | null;
   readonly passwords: PasswordPrompts | null;
@@ -46,6 +48,7 @@ export const noUiDependencies: UiDependencies = {
   drills: null,
   logs: null,
   actions: null,
+  attach: null,
   consoles: null,
   connections: null,
   passwords: null,

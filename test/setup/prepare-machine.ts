@@ -51,6 +51,8 @@ async function ensureImages({ platform, cli }: EngineWithTools): Promise<void> {
     await removeStack(stack);
   }
   await ensureNettoolsImage({ platform, env, project: project.name, onStep: () => {} });
+  const attacher = await platform.openAttacher?.();
+  await attacher?.setUp({ env, project: project.name, onStep: () => {}, signal: new AbortController().signal });
 }
 
 /** Returns false if Docker keeps the stack's network, in which case the next run uses other addresses. */

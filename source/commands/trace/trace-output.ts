@@ -26,7 +26,7 @@ export function createStatementQueue() {
 
 function toJson(statement: LiveStatement): object {
   const { number, system, member, user, database, connection, transaction, text, rows, error, fate } = statement;
-  const at = new Date(statement.at).toISOString();
+  const at = new Date(statement.sentAt).toISOString();
   const durationMs = Number((statement.durationMs ?? 0).toFixed(3));
   return {
     schema: 1,
@@ -93,7 +93,7 @@ export function formatTextLines(
 ): string {
   const memberWidth = Math.max(...members.map(({ length }) => length));
   const lines = foldRepeats(statements).map(({ first, transaction, count, durationMs, rows }, index, all) => {
-    const date = new Date(first.at);
+    const date = new Date(first.sentAt);
     const time = `${date.toTimeString().slice(0, 8)}.${String(date.getMilliseconds()).padStart(3, '0')}`;
     const duration = `${durationMs.toFixed(1)} ms`;
     const rowCount = rows === null ? '' : plural(rows, 'row');

@@ -20,8 +20,8 @@ export type AttachPlan = {
 /** One execution of a statement. `text` and `summary` have no values, but may have control characters. */
 export type LiveStatement = TracedStatement & {
   /** When it was sent, in epoch ms by the engine's clock. */
-  readonly at: number;
-  /** For its plan; null for a command. It is not redacted, and must never be shown. */
+  readonly sentAt: number;
+  /** As it was sent, with secrets redacted; null for a command. */
   readonly sql: string | null;
   /** An earlier batch has had it already. */
   readonly isUpdate?: boolean;
@@ -42,7 +42,13 @@ export type TraceBatch = {
 };
 
 /** `shape` is the statement without its values. */
-export type ArmedCut = { readonly kind: CutKind; readonly system: string; readonly shape: string };
+export type ArmedCut = {
+  readonly kind: CutKind;
+  readonly system: string;
+  readonly shape: string;
+  /** If present, only a transaction that has already run a statement with this shape is cut. */
+  readonly after?: string | undefined;
+};
 
 export type TraceListener = {
   /** Reports a step of attaching or detaching, such as the build of the helper's image. */

@@ -16,7 +16,8 @@ const routes = {
     await redis.set('last', id, 'EX', 60);
   },
   count: async (id) => (await pool.query('SELECT count(*) FROM orders WHERE id = $1', [id])).rows[0].count,
-  session: async () => (await pool.query("SELECT pg_backend_pid() || ' ' || host(inet_client_addr()) AS id")).rows[0].id,
+  session: async () =>
+    (await pool.query("SELECT pg_backend_pid() || ' ' || host(inet_client_addr()) AS id")).rows[0].id,
   cacheSession: async () => String(await redis.client('ID')),
   async begin() {
     held = await pool.connect();

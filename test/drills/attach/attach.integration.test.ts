@@ -7,10 +7,10 @@ import { planAttachment } from '../../../source/drills/attach/plan.ts';
 import type { LiveStatement, TraceListener } from '../../../source/drills/attach/types.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { patience, startTrace } from './shop.ts';
-import { useShop } from './use-shop.ts';
+import { shopForFile } from './shop-for-file.ts';
 
 const project = 'paws-attach';
-const shop = await useShop(project);
+const shop = await shopForFile(project);
 const { request } = shop;
 const insert = 'INSERT INTO orders (id) VALUES (?)';
 
@@ -31,10 +31,12 @@ test('trace spares an open transaction and other clients, and neither SIGSTOP no
   await request('web', 'order/secret-4711');
   await request('fragile', 'count/0');
   trace.child.kill('SIGCONT');
-  await expect.poll(() => trace.statements().slice(-2), patience).toMatchObject([
-    { member: 'db', user: 'postgres', text: insert, rows: 1, fate: 'committed' },
-    { member: 'cache', text: 'SET last' },
-  ]);
+  await expect
+    .poll(() => trace.statements().slice(-2), patience)
+    .toMatchObject([
+      { member: 'db', user: 'postgres', text: insert, rows: 1, fate: 'committed' },
+      { member: 'cache', text: 'SET last' },
+    ]);
   expect(trace.output.stdout).not.toMatch(/secret-4711|count/);
 
   expect(await shop.hasRules('web')).toBe(true);
@@ -46,7 +48,10 @@ test('trace spares an open transaction and other clients, and neither SIGSTOP no
 
 test('a cut strikes once, and a fault holds for this client alone', async () => {
   const options = { flags: { ...defaultFlags, project }, env: plainEnvironment(), program: [process.execPath, cli] };
-  const context = { ...(await openAttachContext(options)), agentFile: new URL('bundle/relay-agent.cjs', pathToFileURL(cli)) };
+  const context = {
+    ...(await openAttachContext(options)),
+    agentFile: new URL('bundle/relay-agent.cjs', pathToFileURL(cli)),
+  };
   onTestFinished(context.platform.close);
   const statements = new Map<number, LiveStatement>();
   const listener: TraceListener = {

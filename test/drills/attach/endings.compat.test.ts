@@ -4,10 +4,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { patience, startTrace } from './shop.ts';
-import { useShop } from './use-shop.ts';
+import { shopForFile } from './shop-for-file.ts';
 
 const project = 'paws-attach-endings';
-const shop = await useShop(project);
+const shop = await shopForFile(project);
 const { docker, nameOf, request, psql } = shop;
 const trace = (service: string) => startTrace([service, '--project', project]);
 
@@ -47,7 +47,18 @@ test('a second relay is refused and leaves the first alone, whose rules go when 
 test('a real fault runs beside it and reaches the client, and heal detaches', async () => {
   const running = await attach('web');
   const check = `fetch('${shop.urlOf('web', 'count/0')}').then(({ status }) => console.log('status', status))`;
-  const broken = await runCli(['break', 'kill', 'db', '--yes', '--project', project, '--', process.execPath, '-e', check]);
+  const broken = await runCli([
+    'break',
+    'kill',
+    'db',
+    '--yes',
+    '--project',
+    project,
+    '--',
+    process.execPath,
+    '-e',
+    check,
+  ]);
   expect(broken.stdout, broken.stderr).toContain('status 500');
   await shop.expectToWork('web');
   await expect.poll(() => running.output.stdout, patience).toContain('INSERT');
@@ -76,13 +87,17 @@ test('a client that crashes when its connections are renewed is started again', 
 });
 
 async function setHba(...rules: string[]): Promise<void> {
-  const script = 'printf "%s\\n" "$@" "host all all all scram-sha-256" > $PGDATA/pg_hba.conf; kill -HUP $(head -1 $PGDATA/postmaster.pid)';
+  const script =
+    'printf "%s\\n" "$@" "host all all all scram-sha-256" > $PGDATA/pg_hba.conf; kill -HUP $(head -1 $PGDATA/postmaster.pid)';
   await docker('exec', nameOf('db'), 'sh', '-c', script, 'sh', ...rules);
 }
 const isEncryptedSql = 'select ssl from pg_stat_ssl where pid = pg_backend_pid()';
 
 test('the way to the server is encrypted exactly if it was, and a client that requires TLS is let go', async () => {
-  const { stdout: input } = await execa('openssl', 'req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout -'.split(' '));
+  const { stdout: input } = await execa(
+    'openssl',
+    'req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout -'.split(' '),
+  );
   const install = 'cd $PGDATA; umask 077; tee server.key > server.crt; echo ssl=on >> postgresql.conf';
   await execa('docker', ['exec', '-i', '-u', 'postgres', nameOf('db'), 'sh', '-c', install], { input });
   await setHba();

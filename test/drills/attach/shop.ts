@@ -57,7 +57,11 @@ export function startTrace(args: readonly string[], env: NodeJS.ProcessEnv = {})
     output,
     stop,
     waitForStep: (text = 'tracing') => expect.poll(() => output.stderr, patience).toContain(text),
-    statements: (): LiveStatement[] => output.stdout.split('\n').slice(0, -1).map((line) => JSON.parse(line)),
+    statements: (): LiveStatement[] =>
+      output.stdout
+        .split('\n')
+        .slice(0, -1)
+        .map((line) => JSON.parse(line)),
     async readErrorCode(): Promise<string> {
       await child;
       return /"code":"([^"]+)"/.exec(output.stderr)?.[1] ?? output.stderr;

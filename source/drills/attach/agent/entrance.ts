@@ -7,8 +7,8 @@ import { type ErrorCode, StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { pause } from '../../../base/wait.ts';
 import { getAttachedProtocol } from '../../../systems/attached-protocols.ts';
-import type { AttachedProtocol } from '../../../systems/kit/relay/attached.ts';
 import type { ClientLogin } from '../../../systems/kit/relay/attach-support.ts';
+import type { AttachedProtocol } from '../../../systems/kit/relay/attached.ts';
 import { plainConnectionHint, type Route } from '../agent-types.ts';
 
 const connectTimeoutMs = 5_000;

@@ -1,5 +1,7 @@
 /** Relays a client's connections, and keeps their statements until paws-top fetches them. */
+import { redactSql } from '../../../base/redact/sql.ts';
 import type { CutKind, RelayFault } from '../../../systems/kit/drills/rehearsal-types.ts';
+import { maxStatementLength } from '../../../systems/kit/relay/messages.ts';
 import type { HeldRelayFault } from '../../relay/relay.ts';
 import { recordStatements } from '../../trace/record.ts';
 import type { TracedStatement } from '../../trace/types.ts';
@@ -33,6 +35,8 @@ export class Tracer {
   #waitingCharacters = 0;
   #skipped = 0;
   #armed: ArmedCut | null = null;
+  /** Those that have run the statement that the armed cut must follow. */
+  #eligibleTransactions = new WeakSet<object>();
   /** The statement whose answer is to be lost. For a queued command, that is the answer to EXEC. */
   #doomed: { readonly statement: TracedStatement; readonly isQueued: boolean } | null = null;
   #held: { readonly fault: RelayFault; readonly onRelays: readonly HeldRelayFault[] } | null = null;
@@ -40,11 +44,11 @@ export class Tracer {
   constructor(facts: ProtocolFacts) {
     this.#relays = createAttachedRelays(facts, []);
     recordStatements(this.#relays.all, {
-      onRequest: (statement, { connection, text, isQueued }) => {
+      onRequest: (statement, { connection, text, isQueued, transaction }) => {
+        const kind = this.#findArmedKind(statement, transaction);
         this.#remember(statement, connection, text);
-        if (this.#isArmedFor('answer-lost', statement) && this.#doomed?.statement.fate !== 'open')
-          this.#doomed = { statement, isQueued };
-        return this.#strikeIf(this.#isArmedFor('cut-before', statement));
+        if (kind === 'answer-lost' && this.#doomed?.statement.fate !== 'open') this.#doomed = { statement, isQueued };
+        return this.#strikeIf(kind === 'cut-before');
       },
       onAnswer: (statement) => {
         const doomed = this.#doomed;
@@ -65,6 +69,7 @@ export class Tracer {
 
   armCut(cut: ArmedCut | null): void {
     this.#armed = cut;
+    this.#eligibleTransactions = new WeakSet();
     this.#doomed = null;
   }
 
@@ -78,8 +83,16 @@ export class Tracer {
     for (const [statement, details] of this.#waiting) {
       const { pair, sql, characters, wasTaken } = details;
       details.wasTaken = true;
-      const at = performance.timeOrigin + statement.sentAt;
-      statements.push({ ...statement, ...pair.login, member: pair.route.member, at, sql, isUpdate: wasTaken });
+      const sentAt = performance.timeOrigin + statement.sentAt;
+      const redacted = sql && redactSql(sql, Buffer.byteLength(sql) >= maxStatementLength);
+      statements.push({
+        ...statement,
+        ...pair.login,
+        member: pair.route.member,
+        sentAt,
+        sql: redacted,
+        isUpdate: wasTaken,
+      });
       this.#waiting.delete(statement);
       this.#waitingCharacters -= characters;
       if (statements.length === maxBatchStatements) break;
@@ -89,8 +102,12 @@ export class Tracer {
     return { statements, skipped, armed: this.#armed, fault: this.#held?.fault ?? null };
   }
 
-  #isArmedFor(kind: CutKind, { system, text }: TracedStatement): boolean {
-    return this.#armed?.kind === kind && this.#armed.system === system && this.#armed.shape === text;
+  #findArmedKind({ system, text }: TracedStatement, transaction: object): CutKind | null {
+    if (this.#armed?.system !== system) return null;
+    const { kind, shape, after } = this.#armed;
+    const isEligible = after === undefined || this.#eligibleTransactions.has(transaction);
+    if (text === after) this.#eligibleTransactions.add(transaction);
+    return isEligible && text === shape ? kind : null;
   }
 
   #strikeIf(isHit: boolean): boolean {

@@ -17,4 +17,3 @@ export type AttachSupport = {
   /** Returns what the reader must know of the server, as data for JSON. */
   readFacts(access: MemberAccess, client: KnownClient): Promise<unknown>;
 };
-

@@ -2,14 +2,8 @@
 import type { Socket } from 'node:net';
 import { authMethods } from '../../../base/ssl-modes.ts';
 import { arrayOrEmpty } from '../../kit/fields.ts';
-import {
-  type AttachedProtocol,
-  
-  type Greeting,
-  peek,
-  tlsHandshakeByte,
-} from '../../kit/relay/attached.ts';
 import type { ClientLogin } from '../../kit/relay/attach-support.ts';
+import { type AttachedProtocol, type Greeting, peek, tlsHandshakeByte } from '../../kit/relay/attached.ts';
 import { openPostgresSocket } from '../login/socket.ts';
 import type { PreparedTransactions } from './commits.ts';
 import { createSqlDescriber } from './effect.ts';

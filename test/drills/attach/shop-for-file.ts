@@ -2,15 +2,18 @@ import { execa } from 'execa';
 import { afterEach, beforeAll, expect, vi } from 'vitest';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
+import { freePort } from '../../helpers/programs.ts';
 import { plainEnvironment } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { createShopFiles, patience } from './shop.ts';
-import { freePort } from 'FREEPORT';
 
 /** Starts the shop for the tests of a file, and checks after each that no helper and no journal entry is left. */
-export async function useShop(project: string) {
+export async function shopForFile(project: string) {
   const ports = { web: await freePort(), fragile: await freePort() };
-  const stack = foreignStackForFile(project, await createShopFiles(await resolveImage('postgres:17'), Object.values(ports)));
+  const stack = foreignStackForFile(
+    project,
+    await createShopFiles(await resolveImage('postgres:17'), Object.values(ports)),
+  );
   const docker = async (...args: string[]) => (await execa('docker', args)).stdout;
   const nameOf = (service: string): string => `${project}-${service}-1`;
   const urlOf = (service: keyof typeof ports, path: string): string => `http://127.0.0.1:${ports[service]}/${path}`;
