@@ -1,5 +1,6 @@
 /** The members that a client may connect to, and the routes that lead there. */
 import { fallbackOnStackError } from '../../base/errors.ts';
+import { defaultPorts } from '../../config/clients/settings.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { createSharedNetworkResolver } from '../../systems/find/aliases.ts';
@@ -37,12 +38,11 @@ export async function listServers(
   const proxies: MemberAccess[] = [];
   for (const access of members) {
     const inspection = await systemByName(access.member.system)?.inspection?.();
-    const system = inspection?.clientProtocol ?? '';
-    const relay = systemByName(system)?.relay;
+    const system = inspection?.clientProtocol;
     if (system === 'tcp') proxies.push(access);
-    if (relay === undefined) continue;
+    if (system === undefined || system === 'tcp' || systemByName(system)?.relay === undefined) continue;
     servers.push({
-      ...resolveClientPort(access, all, relay.defaultPort),
+      ...resolveClientPort(access, all, defaultPorts[system]),
       system,
       isTcpProxy: false,
       addresses: findAddresses(access),

@@ -13,7 +13,7 @@ import { plainConnectionHint, type Route } from '../agent-types.ts';
 
 const connectTimeoutMs = 5_000;
 const probeIntervalMs = 200;
-/** For sslmode=prefer, pgx opens a second connection where libpq goes on with the first (pgconn, `Config.Fallbacks`). */
+/** For sslmode=prefer, pgx opens a second connection where libpq goes on with the first (pgconn/config.go). */
 const fallbackMs = 1_000;
 
 /** The client's socket is paused. */
