@@ -80,10 +80,18 @@ const keywordsByDriverName = new Map([
   ['sslNegotiation', 'sslnegotiation'],
 ]);
 
-/** Translates the spellings of JDBC, asyncpg and node-postgres. libpq itself reads ssl=true as sslmode=require. */
+/** Prisma's `sslaccept=strict` verifies the server. Its `sslcert` is then the authority's certificate, not the client's. */
+function translateSslAccept(options: Record<string, string>): Record<string, string> {
+  const { sslaccept, sslcert = 'system', ...others } = options;
+  if (sslaccept !== 'strict' && sslaccept !== 'accept_invalid_certs') return options;
+  if (sslaccept !== 'strict' || others.sslmode === 'disable') return others;
+  return { sslrootcert: sslcert, ...others, sslmode: 'verify-full' };
+}
+
+/** Translates the spellings of JDBC, Prisma, asyncpg and node-postgres. libpq itself reads ssl=true as sslmode=require. */
 export function translateDriverOptions(given: Iterable<readonly [string, string]>): Record<string, string> {
   const renamed = [...given].map(([name, value]) => [keywordsByDriverName.get(name) ?? name, value] as const);
-  const { ssl, requiressl, ...options } = Object.fromEntries(renamed);
+  const { ssl, requiressl, ...options } = translateSslAccept(Object.fromEntries(renamed));
 
   // `ssl` and `requiressl` are off, on (which an empty value also means), or the name of a mode.
   const impliedModes = [ssl, requiressl]

@@ -1,5 +1,6 @@
 /** Joins one client to the server, and moves bytes between them at the pace of the slower side. */
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import type { RelayLink, RelaySession, RelayTarget, StatementObserver } from '../../systems/kit/relay/types.ts';
@@ -69,6 +70,8 @@ export class RelayConnection {
       onProgress: (statement) => events.onProgress?.(statement),
       onClientName: events.onClientName,
       onWriteRefused: () => this.setbacks++,
+      readServerCertificate: () =>
+        this.#server instanceof TLSSocket ? this.#server.getPeerCertificate().raw : undefined,
       toServer: (bytes) => this.#toServer.push(bytes),
       toClient: (bytes) => this.#toClient.push(bytes),
       discardAnswers: () => this.#toClient.splice(0),

@@ -128,7 +128,7 @@ describe('PostgreSQL', () => {
     await expect(client.query(insert, [6])).rejects.toMatchObject(readOnly);
     await expect(client.query('begin; commit; do $$ begin delete from jobs; end $$')).rejects.toMatchObject(readOnly);
     await client.query('begin');
-    await client.query('set transaction isolation level serializable');
+    await client.query('set transaction isolation level repeatable read');
     await expect(client.query('select from jobs where queue = $1 for update', [0])).rejects.toMatchObject(readOnly);
     await client.query('rollback');
     expect((await client.query('select pg_is_in_recovery()')).rows).toEqual([{ pg_is_in_recovery: true }]);
@@ -163,8 +163,24 @@ describe('PostgreSQL', () => {
     await openClient(relay.url);
   });
 
+  test.each(['prefer', 'require'])('with channel_binding=%s, a client still needs the password', async (mode) => {
+    const relay = await startRelay(`${servers.urls.postgres}?sslmode=require&channel_binding=${mode}`);
+    onTestFinished(relay.close);
+    async function logIn(connectionString: string): Promise<void> {
+      const options = { connectionString, enableChannelBinding: true };
+      const client = new pg.Client(options);
+      await client.connect().finally(() => client.end());
+    }
+
+    await logIn(relay.url);
+    await run('psql', ['-Xc', 'select', relay.url]);
+    await expect(logIn(relay.url.replace(shopPassword, 'wrong'))).rejects.toMatchObject({ code: '28P01' });
+    await expect(logIn(relay.url.replace('//shop', '//postgres'))).rejects.toMatchObject({ code: '28000' });
+  });
+
   test.each([
-    ['channel_binding=require', /channel_binding/],
+    ['sslmode=disable&channel_binding=require', /channel_binding/],
+    ['sslaccept=strict', /certificate/],
     ['sslcert=client.pem&sslkey=client.key', /sslcert/],
     ['sslmode=verify-full&sslrootcert=system', /certificate/],
   ])('%s is refused', async (options, message) => {

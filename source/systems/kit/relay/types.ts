@@ -42,6 +42,8 @@ export type RelayLink = StatementObserver & {
   /** Sends what was passed on so far, and closes both sides. */
   cut(): void;
   onWriteRefused(): void;
+  /** In DER; undefined if the connection to the server has no TLS. */
+  readServerCertificate?(): Buffer | undefined;
   /** Reports the name under which a client library introduces itself. */
   onClientName(name: string): void;
 };

@@ -2,12 +2,17 @@
 import type { AuthMethod } from '../../../base/ssl-modes.ts';
 import { malformedMessageError } from '../../kit/relay/messages.ts';
 import type { RelayLink } from '../../kit/relay/types.ts';
-import { editBody, encodeMessage, headerBytes } from './wire.ts';
+import { bindingMechanism, type ScramAccount, type ScramBridge, startScramBridge } from './scram.ts';
+import { editBody, encodeMessage, findStringEnd, headerBytes } from './wire.ts';
 
 /** SSLRequest and GSSENCRequest. */
 export const encryptionRequests = [80_877_103, 80_877_104];
 const authenticationOk = 0;
+const saslStart = 10;
+const saslContinue = 11;
 const saslFinal = 12;
+/** The length of an authentication request's code, and of a SASL response's length. */
+const intBytes = 4;
 const methodsByCode: Readonly<Record<number, AuthMethod>> = {
   3: 'password',
   5: 'md5',
@@ -16,16 +21,75 @@ const methodsByCode: Readonly<Record<number, AuthMethod>> = {
   10: 'scram-sha-256',
 };
 
-export function createLoginFilter(link: RelayLink, allowedMethods: readonly AuthMethod[]) {
+const unknownAccount: ScramAccount = { user: null, password: null, requiresBinding: false };
+
+function refuseLogin(link: RelayLink, problem: string): null {
+  link.toClient(encodeMessage('E', `SFATAL\0VFATAL\0C28000\0Mthe relay of paws-top ${problem}\0\0`));
+  link.cut();
+  return null;
+}
+
+/** Passes a SCRAM exchange on unchanged, unless channel binding makes a bridge necessary. */
+function createScramFilter(link: RelayLink, account: ScramAccount) {
+  let offer: 'plain' | 'binding' | null = null;
+  let bridge: ScramBridge | null = null;
+  let serverFirst = '';
+
+  function handleClientFirst(head: Buffer, user: string, offersBinding: boolean): Buffer | null {
+    const clientFirst = head.toString('latin1', findStringEnd(head, headerBytes) + 1 + intBytes);
+    // `y` says that the client could bind, which a server that offers it takes for an attack. node-postgres sends it
+    // even without TLS (lib/crypto/sasl.js).
+    if (!account.requiresBinding && !(offersBinding && clientFirst.startsWith('y'))) return head;
+    if (user !== account.user || account.password === null)
+      return refuseLogin(
+        link,
+        'can use channel binding only for the role in its address; use that role, or turn it off',
+      );
+
+    const certificate = offersBinding ? link.readServerCertificate?.() : undefined;
+    if (certificate === undefined)
+      return refuseLogin(link, 'requires channel binding, which the server does not offer');
+    bridge = startScramBridge(account.password, clientFirst, certificate);
+    const length = Buffer.alloc(intBytes);
+    length.writeUInt32BE(bridge.clientFirst.length);
+    return editBody(head, () => `${bindingMechanism}\0${length.toString('latin1')}${bridge?.clientFirst}`);
+  }
+
+  return {
+    fromClient(head: Buffer, user: string): Buffer | null {
+      const answeredOffer = offer;
+      offer = null;
+      if (answeredOffer !== null) return handleClientFirst(head, user, answeredOffer === 'binding');
+      return editBody(head, (body) => bridge?.translateClientFinal(serverFirst, body) ?? body);
+    },
+    fromServer(code: number, head: Buffer): Buffer | null {
+      const data = head.toString('latin1', headerBytes + intBytes);
+      if (code === saslStart) {
+        offer = data.includes(`${bindingMechanism}\0`) ? 'binding' : 'plain';
+        // libpq gives up if channel binding is offered on a connection without TLS (fe-auth.c, pg_SASL_init).
+        return editBody(head, (body) => body.replace(`${bindingMechanism}\0`, ''));
+      }
+      if (code === saslContinue) serverFirst = data;
+      if (code !== saslFinal || (bridge === null && !account.requiresBinding)) return head;
+
+      const final = bridge?.translateServerFinal(data) ?? null;
+      if (final === null) return refuseLogin(link, 'got no proof that the server knows the password');
+      return editBody(head, (body) => body.slice(0, intBytes) + final);
+    },
+  };
+}
+
+export function createLoginFilter(link: RelayLink, allowedMethods: readonly AuthMethod[], account = unknownAccount) {
+  const scram = createScramFilter(link, account);
+  let user = '';
   let isStartup = true;
   let declinedRequests = 0;
   let completed: AuthMethod = 'none';
 
-  function allow(method: AuthMethod): boolean {
-    if (allowedMethods.includes(method)) return true;
-    const message = `the relay of paws-top does not allow the authentication method "${method}" for this server`;
-    link.toClient(encodeMessage('E', `SFATAL\0VFATAL\0C28000\0M${message}\0\0`));
-    link.cut();
+  /** Closes the connection and returns false if the method is not allowed. */
+  function enforceMethod(method: AuthMethod): boolean {
+    if (allowedMethods.includes(method) && (method === 'scram-sha-256' || !account.requiresBinding)) return true;
+    refuseLogin(link, `does not allow the authentication method "${method}" for this server`);
     return false;
   }
 
@@ -41,25 +105,24 @@ export function createLoginFilter(link: RelayLink, allowedMethods: readonly Auth
       }
       isStartup = false;
       const fields = head.toString('utf8', 8).split('\0');
+      user = fields.findLast((_, place) => place % 2 === 1 && fields[place - 1] === 'user') ?? '';
       const index = fields.indexOf('application_name');
       if (index >= 0) link.onClientName(fields[index + 1] ?? '');
       return head;
     },
+    handlePassword: (head: Buffer): Buffer | null => scram.fromClient(head, user),
     handleAuthentication(head: Buffer): Buffer | null {
-      if (head.length < headerBytes + 4) throw malformedMessageError('short authentication request');
+      if (head.length < headerBytes + intBytes) throw malformedMessageError('short authentication request');
       const code = head.readUInt32BE(headerBytes);
-      if (code === authenticationOk) return allow(completed) ? head : null;
+      if (code === authenticationOk) return enforceMethod(completed) ? head : null;
       if (code === saslFinal) completed = 'scram-sha-256';
 
       const method = methodsByCode[code];
-      if (method === undefined) return head;
-      if (!allow(method)) return null;
-      // libpq gives up if channel binding is offered on a connection without TLS (fe-auth.c, pg_SASL_init).
-      if (method === 'scram-sha-256') return editBody(head, (body) => body.replace('SCRAM-SHA-256-PLUS\0', ''));
-      completed = method;
-      return head;
+      if (method !== undefined && !enforceMethod(method)) return null;
+      if (method !== undefined && code !== saslStart) completed = method;
+      return scram.fromServer(code, head);
     },
     /** Call it for the first ReadyForQuery, because a server could leave out AuthenticationOk. */
-    confirm: (): boolean => allow(completed),
+    confirm: (): boolean => enforceMethod(completed),
   };
 }

@@ -13,8 +13,9 @@ import {
 } from '../../kit/relay/messages.ts';
 import type { RelayedStatement, RelayLink, RelaySession } from '../../kit/relay/types.ts';
 import { CommitTracker, type PreparedTransactions } from './commits.ts';
-import { demoteParse, demoteQuery, guardMessages, guardName, needsGuard } from './demotion.ts';
+import { demoteQuery, guardName, PostgresDemotion } from './demotion.ts';
 import { createLoginFilter } from './login.ts';
+import type { ScramAccount } from './scram.ts';
 import {
   type AnswerType,
   createEndFinder,
@@ -56,6 +57,7 @@ export class PostgresRelaySession implements RelaySession {
   readonly #link: RelayLink;
   readonly #login: ReturnType<typeof createLoginFilter>;
   readonly #commits: CommitTracker;
+  readonly #demotion: PostgresDemotion;
   /** Round 0 is the login. */
   readonly #sent: Position = { round: 1, step: 0 };
   readonly #answered: Position = { round: 0, step: 0 };
@@ -68,7 +70,6 @@ export class PostgresRelaySession implements RelaySession {
   /** The round of the last statement, if that used the extended protocol. */
   #executeRound: number | null = null;
   #transaction: object = {};
-  #isDemoted = false;
   #lastGuardedRound = -1;
   #isInGuardAnswer = false;
   /** The connection is cut once the server has ended the rounds before this one. */
@@ -76,10 +77,16 @@ export class PostgresRelaySession implements RelaySession {
   #isLosingAnswer = false;
   #losesAnswerAfterSync = false;
 
-  constructor(link: RelayLink, allowedMethods: readonly AuthMethod[], prepared: PreparedTransactions = new Map()) {
+  constructor(
+    link: RelayLink,
+    allowedMethods: readonly AuthMethod[],
+    prepared: PreparedTransactions = new Map(),
+    account?: ScramAccount,
+  ) {
     this.#link = link;
     this.#commits = new CommitTracker((statement) => link.onProgress?.(statement), prepared);
-    this.#login = createLoginFilter(link, allowedMethods);
+    this.#login = createLoginFilter(link, allowedMethods, account);
+    this.#demotion = new PostgresDemotion(link.onWriteRefused);
     this.#mustAwaitLogin = !allowedMethods.includes('none');
     const findRequestEnd = createEndFinder(this.#login.isStartup);
     const findAnswerEnd = createEndFinder(() => false);
@@ -88,7 +95,7 @@ export class PostgresRelaySession implements RelaySession {
   }
 
   setDemoted(isDemoted: boolean): void {
-    this.#isDemoted = isDemoted;
+    this.#demotion.isActive = isDemoted;
   }
 
   end(): void {
@@ -109,6 +116,8 @@ export class PostgresRelaySession implements RelaySession {
       throw malformedMessageError('a request before the end of the login');
 
     switch (type) {
+      case 'Password':
+        return this.#login.handlePassword(head);
       case 'Query':
         return this.#handleQuery(head);
       case 'Parse':
@@ -142,27 +151,30 @@ export class PostgresRelaySession implements RelaySession {
 
   #handleQuery(head: Buffer): Buffer | null {
     if (!this.#admit(readString(head, headerBytes, maxStatementLength), head, null)) return null;
-    if (this.#isDemoted) this.#lastGuardedRound = this.#sent.round;
+    if (this.#demotion.isActive) this.#lastGuardedRound = this.#sent.round;
     this.#executeRound = null;
     this.#endSentRound();
-    return this.#isDemoted ? demoteQuery(head) : head;
+    return this.#demotion.isActive ? demoteQuery(head) : head;
   }
 
   #handleParse(head: Buffer): Buffer {
     const name = readString(head, headerBytes, maxNameBytes);
-    remember(this.#prepared, name, readString(head, findStringEnd(head, headerBytes) + 1, maxStatementLength));
+    const text = readString(head, findStringEnd(head, headerBytes) + 1, maxStatementLength);
+    remember(this.#prepared, name, text);
+    this.#demotion.recordParse(name, text, head);
     this.#sent.step++;
-    return this.#isDemoted && name === '' ? demoteParse(head) : head;
+    return head;
   }
 
   #handleBind(head: Buffer): Buffer {
     const name = readString(head, findStringEnd(head, headerBytes) + 1, maxNameBytes);
     const text = this.#prepared.get(name) ?? unknownStatement;
     remember(this.#portals, readString(head, headerBytes, maxNameBytes), text);
-    if (this.#isDemoted && needsGuard(text)) this.#sendGuard();
+    const { before, bind } = this.#demotion.changeBind(name, text, head);
+    this.#sendGuard(before);
     this.#lastBind = head;
     this.#sent.step++;
-    return head;
+    return bind;
   }
 
   #handleExecute(head: Buffer): Buffer | null {
@@ -180,9 +192,9 @@ export class PostgresRelaySession implements RelaySession {
     texts.delete(target.slice(1));
   }
 
-  #sendGuard(): void {
+  #sendGuard(messages: readonly Buffer[]): void {
     if (this.#guardSteps.length > maxPendingChanges) throw malformedMessageError('endless pipeline');
-    for (const message of guardMessages) {
+    for (const message of messages) {
       this.#link.toServer(message);
       this.#guardSteps.push({ ...this.#sent });
       this.#sent.step++;
@@ -220,11 +232,11 @@ export class PostgresRelaySession implements RelaySession {
     if (this.#answered.round >= round) this.#link.cut();
   }
 
-  #handleAnswer(head: Buffer): Buffer | null {
-    const type = readAnswerType(head);
+  #handleAnswer(received: Buffer): Buffer | null {
+    const type = readAnswerType(received);
+    const head = this.#demotion.changeAnswer(type, received, this.#pending[0]?.statement.text ?? '');
     if (type === 'Authentication') return this.#login.handleAuthentication(head);
     if (type === 'ReadyForQuery') return this.#handleReady(head);
-    if (type === 'ErrorResponse' && readSqlState(head) === '25006') this.#link.onWriteRefused();
     // A client that is being cut off sends no data for a later COPY, so the server would wait for ever.
     if (type === 'CopyInResponse' && this.#cutRound !== null) this.#link.cut();
 

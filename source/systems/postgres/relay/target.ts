@@ -28,8 +28,6 @@ export async function openPostgresRelayTarget(source: RelaySource): Promise<Rela
 
 async function openServer(member: ListedMember, source: RelaySource): Promise<RelayTarget> {
   const options = member.postgres?.libpq ?? {};
-  if (options.channel_binding === 'require')
-    throw unsupportedOptionError('channel_binding=require', 'it rules out any relay; use sslmode=verify-full instead');
   if (options.sslcert)
     throw unsupportedOptionError('sslcert', 'a relay would lend the certificate to every client; use a password');
 
@@ -59,10 +57,12 @@ async function openServer(member: ListedMember, source: RelaySource): Promise<Re
 
   const harmlessNames = await readHarmlessNames({ ...access, postgres: login });
   const prepared: PreparedTransactions = new Map();
+  const requiresBinding = restrictions.channelBinding === 'require';
+  const account = { user: credentials.username, password: credentials.password, requiresBinding };
   return {
     server: endpoint,
     connect: (onSocket) => openPostgresSocket(login.endpoint, ssl.mode !== 'disable', onSocket),
-    startSession: (link) => new PostgresRelaySession(link, allowed, prepared),
+    startSession: (link) => new PostgresRelaySession(link, allowed, prepared, account),
     describe: createSqlDescriber(harmlessNames),
     describeAccess: (relay) => describeAccess(source.text, login, relay),
   };

@@ -8,7 +8,7 @@ import {
 } from '../../kit/relay/messages.ts';
 import type { RelayedStatement, RelayLink, RelaySession } from '../../kit/relay/types.ts';
 import { formatCommand, type IsWrite, isBlocking, isConnectionCommand } from './commands.ts';
-import { type DemotedCommand, demoteCommand, invalidCommand, readOnlyAnswer, unblockedAnswer } from './demotion.ts';
+import { type ChangeAnswer, type DemotedCommand, RedisDemotion, readOnlyText, unblockedAnswer } from './demotion.ts';
 import { emptyAnswer, inspectedBytes, readQueuedResults, readResult, withoutAnswer } from './results.ts';
 import { createEndFinder, readWords } from './wire.ts';
 
@@ -23,10 +23,10 @@ export class RedisRelaySession implements RelaySession {
   readonly fromClient: RelaySession['fromClient'];
   readonly #readAnswers: RelaySession['fromServer'];
   readonly #link: RelayLink;
-  readonly #isWrite: IsWrite;
+  readonly #demotion: RedisDemotion;
   /** Both maps are by the number of the answer. */
   readonly #pending = new Map<number, RelayedStatement>();
-  readonly #replacements = new Map<number, DemotedCommand['replaceAnswer']>();
+  readonly #replacements = new Map<number, ChangeAnswer>();
   /** By the EXEC or DISCARD that ends them. */
   readonly #queues = new WeakMap<RelayedStatement, Queue>();
   #sent = 0;
@@ -35,14 +35,13 @@ export class RedisRelaySession implements RelaySession {
   #replyMode = 'ON';
   #hasUsedSubscriptions = false;
   #isSubscribed = false;
-  #isDemoted = false;
   /** The connection is cut once the earlier commands have their answers. */
   #isCutting = false;
   #isLosingAnswers = false;
 
   constructor(link: RelayLink, isWrite: IsWrite) {
     this.#link = link;
-    this.#isWrite = isWrite;
+    this.#demotion = new RedisDemotion(isWrite);
     const handleRequest = (head: Buffer) => this.#handleRequest(head);
     const handleAnswer = (head: Buffer) => this.#handleAnswer(head);
     this.fromClient = createMessageFilter(createEndFinder('requests'), handleRequest, link.toServer);
@@ -55,7 +54,7 @@ export class RedisRelaySession implements RelaySession {
   }
 
   setDemoted(isDemoted: boolean): void {
-    this.#isDemoted = isDemoted;
+    this.#demotion.isActive = isDemoted;
     if (!isDemoted || !isBlocking(this.#pending.get(this.#answered)?.text ?? '')) return;
     this.#link.toClient(Buffer.from(unblockedAnswer));
     this.#link.cut();
@@ -104,12 +103,12 @@ export class RedisRelaySession implements RelaySession {
       return null;
     }
 
-    const demoted = this.#isDemoted ? demoteCommand(head, words, this.#isWrite) : null;
+    const demoted = this.#demotion.changeCommand(head, name, words);
     if (this.#followClientSettings(name, args)) this.#expectAnswer(statement, demoted);
     else if (statement?.isQueued === false) this.#settle(statement, withoutAnswer('unknown'));
-    if (demoted === null) return head;
-    if (demoted.head === null) this.#link.toServer(invalidCommand);
-    return demoted.head;
+    if (!demoted?.isRefused) return demoted?.head ?? head;
+    this.#link.toServer(demoted.head);
+    return null;
   }
 
   #toStatement(name: string, args: readonly string[]): RelayedStatement | null {
@@ -137,7 +136,7 @@ export class RedisRelaySession implements RelaySession {
 
   #expectAnswer(statement: RelayedStatement | null, demoted: DemotedCommand | null): void {
     if (this.#replacements.size > maxPendingChanges) throw malformedMessageError('endless pipeline');
-    if (demoted !== null) this.#replacements.set(this.#sent, demoted.replaceAnswer);
+    if (demoted !== null) this.#replacements.set(this.#sent, demoted.changeAnswer);
     if (statement?.isQueued === false && this.#pending.size < maxPendingStatements)
       this.#pending.set(this.#sent, statement);
     else if (statement?.isQueued === false) this.#settle(statement, withoutAnswer('unknown'));
@@ -175,9 +174,7 @@ export class RedisRelaySession implements RelaySession {
     const answer = replacement === null ? head : Buffer.from(replacement, 'latin1');
     if (statement !== undefined) this.#settle(statement, readResult(statement.text, answer), answer);
     if (this.#isLosingAnswers) return null;
-    if (replacement === null) return head;
-    if (replacement === readOnlyAnswer) this.#link.onWriteRefused();
-    this.#link.toClient(answer);
-    return null;
+    if (replacement?.includes(readOnlyText)) this.#link.onWriteRefused();
+    return answer;
   }
 }
