@@ -8,7 +8,7 @@ import {
   type ClientFault,
   type ClientLibrary,
   type ClientRuntime,
-  describeChange,
+  formatAdvice,
 } from '../../systems/kit/drills/client-libraries.ts';
 import type { AppDrillResult, DrillReport } from '../../systems/kit/drills/types.ts';
 import type { ClientRemedy } from '../../systems/kit/sessions.ts';
@@ -48,10 +48,10 @@ function listLibraryRemedies(
 ): ClientRemedy[] {
   const remedies: ClientRemedy[] = [];
   for (const library of libraries) {
-    const change = describeChange(library, fault);
+    const text = formatAdvice(library, fault);
     const mayBeUsed = apps.some(({ runtime }) => runtime === undefined || runtime === library.runtime);
-    if (change === null || !mayBeUsed) continue;
-    remedies.push({ of: symptomByFault[fault], text: `${library.name}: use ${change}.`, source: library.source });
+    if (text === null || !mayBeUsed) continue;
+    remedies.push({ of: symptomByFault[fault], text, source: library.source });
   }
   return remedies;
 }

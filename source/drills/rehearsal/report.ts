@@ -1,7 +1,8 @@
 import type { TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { judgeDrill } from '../judge/judge.ts';
-import { identifyLibraries, listFixes } from './fixes.ts';
+import { listFixes } from './fixes.ts';
+import { identifyLibraries } from './libraries.ts';
 import { type RehearsalOptions, runRehearsal } from './rehearsal.ts';
 
 export const rehearsalId = 'rehearse';

@@ -98,7 +98,7 @@ def write():
     with pool.connection() as connection:
         try:
             connection.execute('${insert}')
-        except psycopg.errors.ReadOnlySqlTransaction:
+        except (psycopg.errors.ReadOnlySqlTransaction, psycopg.errors.FeatureNotSupported):
             ${onError}
             raise`),
   },
@@ -139,7 +139,7 @@ public class Application {
           statement.execute("${insert}");
           status = 200;
         } catch (SQLException error) {
-          if ("25006".equals(error.getSQLState())) { ${onError}; }
+          if ("25006".equals(error.getSQLState()) || "0A000".equals(error.getSQLState())) { ${onError}; }
         }
       } catch (SQLException error) {
         error.printStackTrace();

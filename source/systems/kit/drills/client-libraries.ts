@@ -4,7 +4,7 @@
  */
 
 /** A client's language runtime, which determines its database driver. */
-export type ClientRuntime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
+export type ClientRuntime = 'node' | 'python' | 'java' | 'go' | 'ruby' | 'libpq' | 'unknown';
 
 export type ClientFault = 'crash' | 'switchover' | 'demotion' | 'blackhole';
 
@@ -17,10 +17,14 @@ export type ClientLibrary = {
   readonly source: string;
   /** Matches its name in a script or a manifest, or the name that it gives a server. */
   readonly sign: RegExp;
+  /** For Go: the text to look for in a compiled program. */
+  readonly importPath?: string;
   /** Says in words where each place is. */
   readonly places: ByPlace;
   /** The code that the library needs to survive each fault; absent if its defaults are enough. */
   readonly changes: Readonly<Partial<Record<ClientFault, ByPlace>>>;
+  /** A sentence with an alternative to a change, or with its limit. */
+  readonly notes?: Readonly<Partial<Record<ClientFault, string>>>;
 };
 
 export const tcpTimeoutCaveat = "no effect through a proxy, such as Docker's for a published port";
@@ -32,4 +36,10 @@ export function describeChange({ places, changes }: ClientLibrary, fault: Client
   return Object.entries(change)
     .map(([place, code]) => `\`${code}\` ${places[place as keyof ByPlace]}`)
     .join(', and ');
+}
+
+/** Returns the advice of a report; null if the library needs no change. */
+export function formatAdvice(library: ClientLibrary, fault: ClientFault): string | null {
+  const change = describeChange(library, fault);
+  return change === null ? null : `${library.name}: use ${change}. ${library.notes?.[fault] ?? ''}`.trimEnd();
 }

@@ -1,18 +1,22 @@
 /**
  * The changes that each client library needs in order to recover from each kind of failover. `changes` has the code to
  * add, and `places` says where it goes; for a kind that is absent, the defaults are enough. In a `demotion`, open
- * connections become read-only (SQLSTATE 25006). In a `blackhole`, they get no answer.
+ * connections become read-only: a standby refuses a write with SQLSTATE 25006, but a READ WRITE or SERIALIZABLE
+ * transaction with 0A000. In a `blackhole`, they get no answer.
  */
 import { type ClientLibrary, tcpTimeoutCaveat } from '../../kit/drills/client-libraries.ts';
 
 const ignorePoolErrors = {
   setup: "pool.on('error', console.error).on('connect', (client) => client.on('error', console.error))",
 };
+const suggestLifetime = (setting: string) => ({
+  demotion: `Or set \`${setting}\`, so that errors last no longer than that many seconds.`,
+});
 const nodePostgres = {
   runtime: 'node',
   source: 'node-postgres.com/apis/pool',
   // Under an ORM, the pool is the ORM's.
-  sign: /^(?!.*(knex|sequelize|typeorm)).*["']pg["']/s,
+  sign: /^(?!.*(knex|pg-promise|sequelize|typeorm)).*["']pg["']/s,
   places: {
     options: "in the pool's options",
     setup: 'after creating the pool',
@@ -24,6 +28,7 @@ export const postgresLibraries: readonly ClientLibrary[] = [
   {
     ...nodePostgres,
     name: 'node-postgres, pool.connect',
+    notes: suggestLifetime('maxLifetimeSeconds: 2'),
     changes: {
       crash: ignorePoolErrors,
       switchover: ignorePoolErrors,
@@ -61,7 +66,9 @@ export const postgresLibraries: readonly ClientLibrary[] = [
     source: 'knexjs.org/guide/#aftercreate',
     places: { setup: "in the pool's afterCreate" },
     changes: {
-      demotion: { setup: "client.connection.on('errorMessage', ({ code }) => code === '25006' && client.end())" },
+      demotion: {
+        setup: "client.connection.on('errorMessage', ({ code }) => ['25006', '0A000'].includes(code) && client.end())",
+      },
       blackhole: { setup: 'client.connection.stream.setTimeout(2000, function () { this.destroy(); })' },
     },
   },
@@ -72,7 +79,7 @@ export const postgresLibraries: readonly ClientLibrary[] = [
     source: 'psycopg.org/psycopg3/docs/advanced/pool.html',
     places: {
       options: `as an argument of ConnectionPool (${tcpTimeoutCaveat})`,
-      onError: 'after ReadOnlySqlTransaction',
+      onError: 'after ReadOnlySqlTransaction or FeatureNotSupported',
     },
     changes: {
       demotion: { onError: 'connection.close()' },
@@ -82,6 +89,7 @@ export const postgresLibraries: readonly ClientLibrary[] = [
   {
     name: 'SQLAlchemy',
     sign: /sqlalchemy/i,
+    notes: suggestLifetime('pool_recycle=2'),
     runtime: 'python',
     source: 'docs.sqlalchemy.org/en/20/core/pooling.html',
     places: {
@@ -90,7 +98,8 @@ export const postgresLibraries: readonly ClientLibrary[] = [
     },
     changes: {
       demotion: {
-        onError: "if getattr(context.original_exception, 'sqlstate', '') == '25006': context.is_disconnect = True",
+        onError:
+          "if any(getattr(context.original_exception, name, '') in ('25006', '0A000') for name in ('sqlstate', 'pgcode')): context.is_disconnect = True",
       },
       blackhole: { options: "connect_args={'tcp_user_timeout': 2000}" },
     },
@@ -100,7 +109,7 @@ export const postgresLibraries: readonly ClientLibrary[] = [
     sign: /hikari|spring-boot-starter-(jdbc|data-jpa)/i,
     runtime: 'java',
     source: 'github.com/brettwooldridge/HikariCP/wiki/Rapid-Recovery',
-    places: { options: 'in the JDBC URL', setup: 'on the pool', onError: 'after SQLSTATE 25006' },
+    places: { options: 'in the JDBC URL', setup: 'on the pool', onError: 'after SQLSTATE 25006 or 0A000' },
     changes: {
       demotion: { onError: 'pool.evictConnection(connection)' },
       blackhole: { options: 'socketTimeout=2', setup: 'pool.setValidationTimeout(250)' },
@@ -108,8 +117,8 @@ export const postgresLibraries: readonly ClientLibrary[] = [
   },
 ];
 
-/** Not in the benchmark. By its documentation, this value closes the connection at the end of each request. */
-export const django: ClientLibrary = {
+/** By its documentation, this value closes the connection at the end of each request. */
+const django: ClientLibrary = {
   name: 'Django',
   sign: /django/i,
   runtime: 'python',
@@ -117,3 +126,54 @@ export const django: ClientLibrary = {
   places: { options: 'in DATABASES, without a pool, so that each request opens its own connection' },
   changes: { demotion: { options: "'CONN_MAX_AGE': 0" }, blackhole: { options: "'CONN_MAX_AGE': 0" } },
 };
+
+/** Not in the benchmark. test/drills/rehearsal/other-clients.manual.test.ts rehearses those after Django. */
+export const otherPostgresLibraries: readonly ClientLibrary[] = [
+  django,
+  {
+    name: 'pg-promise',
+    sign: /["']pg-promise["']/,
+    runtime: 'node',
+    source: nodePostgres.source,
+    places: { options: "in its connection's options, which go to the pool of node-postgres" },
+    changes: {
+      demotion: { options: 'maxLifetimeSeconds: 2' },
+      blackhole: { options: 'query_timeout: 2000, maxLifetimeSeconds: 2' },
+    },
+  },
+  {
+    name: 'lib/pq',
+    sign: /github\.com\/lib\/pq\b(?! \S+ \/\/ indirect)/,
+    importPath: 'github.com/lib/pq',
+    runtime: 'go',
+    source: 'pkg.go.dev/github.com/lib/pq',
+    places: {
+      setup: "on the pool of database/sql, or the application's setting for it",
+      options: 'on a wrapper of net.Conn, which the dialer of its Connector returns',
+    },
+    changes: {
+      demotion: { setup: 'db.SetConnMaxLifetime(2 * time.Second)' },
+      blackhole: {
+        options:
+          'func (c conn) Read(p []byte) (int, error) { c.SetReadDeadline(time.Now().Add(2 * time.Second)); return c.Conn.Read(p) }',
+      },
+    },
+  },
+  {
+    name: 'Rails',
+    sign: /\b(gem|require) ["'](rails|active_?record)["'/]/,
+    runtime: 'ruby',
+    source: 'api.rubyonrails.org/classes/ActiveRecord/ConnectionAdapters/AbstractAdapter.html',
+    places: {
+      onError: 'where ActiveRecord::StatementInvalid is rescued, as with rescue_from',
+      options: `in database.yml (${tcpTimeoutCaveat})`,
+    },
+    changes: {
+      demotion: {
+        onError:
+          'ActiveRecord::Base.connection.throw_away! if [PG::ReadOnlySqlTransaction, PG::FeatureNotSupported].include?(error.cause.class)',
+      },
+      blackhole: { options: 'tcp_user_timeout: 2000' },
+    },
+  },
+];

@@ -2,7 +2,7 @@ import { readLogText } from '../../kit/facts-logs.ts';
 import type { ClientQueries } from '../../kit/sessions.ts';
 import { openActivityProbe } from '../statements/activity.ts';
 import { explainSessionQuery, fetchFullQueryText } from './explain.ts';
-import { django, postgresLibraries } from './libraries.ts';
+import { otherPostgresLibraries, postgresLibraries } from './libraries.ts';
 import { postgresClientRemedies } from './remedies.ts';
 import { openSessionsProbe } from './sessions.ts';
 
@@ -29,5 +29,5 @@ export const postgresClientQueries: ClientQueries = {
   explain: explainSessionQuery,
   writing: findWritingSessions,
   remedies: postgresClientRemedies,
-  libraries: [...postgresLibraries, django],
+  libraries: [...postgresLibraries, ...otherPostgresLibraries],
 };

@@ -14,6 +14,9 @@ export const redisLibraries: readonly ClientLibrary[] = [
     source: 'github.com/redis/ioredis',
     places: { options: 'in its options' },
     changes: ioredisChanges,
+    notes: {
+      demotion: 'It is not called for a script inside MULTI, so also look for READONLY in the results of `exec`.',
+    },
   },
   {
     name: 'node-redis',
@@ -42,5 +45,6 @@ export const redisLibraries: readonly ClientLibrary[] = [
     source: 'docs.bullmq.io/guide/connections',
     places: { options: "in the queue's connection options" },
     changes: ioredisChanges,
+    notes: { demotion: 'It is not called for a flow, so also replace a FlowProducer after READONLY.' },
   },
 ];
