@@ -18,6 +18,8 @@ export type Finding = {
   readonly level: Level;
   /** What is wrong, with the measured values. */
   readonly text: string;
+  /** For a failing client: the systems whose trouble could cause that, and the member that it uses, if that is known. */
+  readonly dependsOn?: { readonly systems: SystemName[]; readonly member: string | null };
   /** The finding that explains this one. A root cause has none. */
   readonly cause?: FindingId;
   /** What shows it, one line each: a quoted log line, or a query with its result. */

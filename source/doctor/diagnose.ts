@@ -75,10 +75,20 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
   }
 
   // What causes an outage is bad, even if it would only be a warning by itself.
-  const related = groupByCause(verdict).map(({ level, roots, consequences }): readonly DoctorEntry[] => [
-    ...roots.flatMap(takeEntries).map((entry): DoctorEntry => (level === 'down' ? { ...entry, level: 'bad' } : entry)),
-    ...consequences.flatMap(takeEntries),
-  ]);
+  const related = groupByCause(verdict).map(({ level, roots, consequences }): readonly DoctorEntry[] => {
+    const causes = roots
+      .flatMap(takeEntries)
+      .map((entry): DoctorEntry => (level === 'down' ? { ...entry, level: 'bad' } : entry));
+    // JSON gives every entry a fix. That of a consequence is its cause's.
+    const effects = consequences.flatMap((finding) =>
+      takeEntries(finding).map((entry) => ({
+        ...entry,
+        ...(finding.cause && { cause: finding.cause }),
+        mend: causes[0]?.mend ?? entry.mend,
+      })),
+    );
+    return [...causes, ...effects];
+  });
   const unrelated = [...remaining].map((result) => [toEntry(result)]);
   const groups = [...related, ...unrelated];
 
@@ -113,7 +123,6 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   const outage = reasons.find(({ level }) => level === 'down');
   // The verdict knows a member's role and an application's error, and so whether starting it is safe and would help.
   const stopped = reasons.find((reason) => kindOf(reason) === 'stopped' || reason.code === 'containers.not-running');
-  const cause = stopped?.system === 'containers' ? stopped.cause : undefined;
   const { evidence = [], quotesLog } = finding;
   const verdictEvidence = quotesLog ? [] : reasons.flatMap((other) => other.evidence ?? []);
   const defaultFix = isCustomStack(facts) ? (check.customStackFix ?? check.fix) : check.fix;
@@ -127,7 +136,6 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     subject: finding.member ?? null,
     text: finding.text,
     ...(outage && { effect: outage.text }),
-    ...(cause && { cause }),
     how: [...new Set([...evidence, ...verdictEvidence])].join('; '),
     why,
     mend: stopped?.fix ?? finding.fix ?? defaultFix,

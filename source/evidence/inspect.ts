@@ -30,12 +30,12 @@ import {
   findRecurrences,
   type MemberRecurrence,
   type Recurrence,
-  readRecentLines,
   recurringLineReasons,
 } from './judge/recurring-lines.ts';
 import { LinkInspection } from './links/links.ts';
 import { type DiskSpace, findOnlyVolume, hasRoom, readLocalDiskSpace, runDf, toDiskGauge } from './observe/disk.ts';
 import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './observe/entry-points.ts';
+import { logWindowMs, type ReadLog } from './observe/log-source.ts';
 import { findMembersServingOthers } from './observe/serving-others.ts';
 import { createProxyCheck } from './observe/unknown-proxies.ts';
 import { createPrerequisiteCheck } from './prerequisites/prerequisites.ts';
@@ -46,6 +46,7 @@ import { createPrerequisiteCheck } from './prerequisites/prerequisites.ts';
  */
 export type InspectionInput = StackState &
   Pick<InspectionContext, 'platform' | 'access' | 'containers' | 'logins' | 'probesClients'> & {
+    readonly readLog: ReadLog;
     /** The errors of clients, which are read while the inspection runs. Never rejects. */
     readonly errors?: Promise<readonly ErrorRow[]>;
   };
@@ -119,7 +120,7 @@ class StackInspection {
       this.#links.inspect(context, input.errors ?? Promise.resolve([]), probes),
       this.#checkProxies(context, input.errors ?? Promise.resolve([])),
       this.#readLogs(context),
-      explainFindings(context, this.#now),
+      explainFindings(context),
       this.#readFailovers(context),
     ]);
     if (input.probesClients === false) unchecked.add('the entry points: client probes are off');
@@ -262,7 +263,7 @@ class StackInspection {
     details: ExaminedMember['details'],
     containerMembers: readonly ExaminedMember[],
     lastStartAt: number,
-    { platform, report, inspections, unchecked }: Context,
+    { readLog, report, inspections, unchecked }: Context,
   ): Promise<LogResult<MemberRecurrence> | null> {
     const residents = containerMembers.map(({ access }) => access.member);
     const [first] = residents;
@@ -280,18 +281,15 @@ class StackInspection {
       return null;
     }
 
-    const { id } = details.container;
     const rules = residents.flatMap(({ system }) => inspections.get(system)?.log ?? []);
 
     const read = async (): Promise<LogResult<Recurrence>> => {
-      const host = platform.hosts?.of(id) ?? platform;
-      const skew = await host.skew();
-      const engineNow = this.#now() + skew.ms;
-      const lines = await readRecentLines(platform, id, lastStartAt, engineNow);
+      const { lines: recent, now: engineNow, skewMs } = await readLog(details);
+      const lines = recent.filter(({ at }) => at >= Math.max(lastStartAt, engineNow - logWindowMs));
       const recurring = findRecurrences(lines, rules, details.env, engineNow);
       const attempts = findRepeatedAttempts(lines, rules, engineNow);
       return {
-        recurrences: recurring.map((line) => ({ ...line, since: Math.round(line.since - skew.ms) })),
+        recurrences: recurring.map((line) => ({ ...line, since: Math.round(line.since - skewMs) })),
         findings: attempts.flatMap((repeated) => judgeAttempts(first.system, first.name, repeated)),
       };
     };
@@ -310,7 +308,7 @@ class StackInspection {
   }
 }
 
-type Context = Omit<InspectionContext, 'members' | 'checksCandidates'>;
+type Context = Omit<InspectionContext, 'members' | 'checksCandidates'> & Pick<InspectionInput, 'readLog'>;
 
 type ProbeResult = {
   readonly rows: Evidence['entryPoints'];

@@ -22,7 +22,7 @@ import {
   loadInspections,
 } from './inspect.ts';
 import { createDeadlineTracker } from './judge/deadlines.ts';
-import { createErrorWatch } from './watch.ts';
+import { ClientWatch } from './watch.ts';
 
 /** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */
 const intervalMs = { healthy: 30_000, unhealthy: 5_000, changed: 2_000 };
@@ -40,7 +40,7 @@ export function createInspector(
   const deadlines = createDeadlineTracker();
   const compareInventories = createInventoryTracker();
   const nextInspection = createDeferredCall(() => void inspect());
-  const errorWatch = createErrorWatch(options, inspectSoon);
+  const clientWatch = new ClientWatch(options, inspectSoon);
   let inspections: Inspections = new Map();
   /** The last result that was accepted. This is what the monitor shows. */
   let evidence: Evidence | null = null;
@@ -67,9 +67,9 @@ export function createInspector(
 
     const { access = [], logins = [] } = discovered ?? {};
     const probesClients = allowsClientProbes && discovered?.probesClients !== false;
-    const errors = errorWatch.collect();
+    const errors = clientWatch.collect(inspections);
     const inspected = await inspectStack(
-      { ...state, platform, containers, access, logins, probesClients, errors },
+      { ...state, platform, containers, access, logins, probesClients, errors, readLog: clientWatch.readLog },
       inspections,
     );
     await errors;
@@ -103,7 +103,7 @@ export function createInspector(
       .then(() => {
         running = null;
         if (isStopped) return;
-        errorWatch.setEvidence(evidence);
+        clientWatch.setEvidence(evidence);
         if (isContinuous)
           nextInspection.schedule(isChangePending ? intervalMs.changed : chooseIntervalMs(evidence, polled));
         onEvidence();
@@ -117,7 +117,7 @@ export function createInspector(
       if (isStopped) return;
       polled = withoutEvidence(state);
       deadlines.follow(polled);
-      errorWatch.follow(polled);
+      clientWatch.follow(polled);
 
       const before = polledKey;
       polledKey = computeStateKey(polled);
@@ -128,10 +128,10 @@ export function createInspector(
       for (const event of compareInventories(polled, inspections)) queueMicrotask(() => emit(event));
     },
     inspect,
-    read: errorWatch.read,
+    read: clientWatch.read,
     stop() {
       isStopped = true;
-      errorWatch.stop();
+      clientWatch.stop();
       nextInspection.stop();
     },
   };

@@ -1,87 +1,166 @@
-/** Keeps the errors in the evidence up to date between inspections, which are too rare for that. */
+/** Keeps the clients' part of the evidence up to date between inspections, which are too rare for that. */
+import type { ErrorRow } from '../model/errors.ts';
 import type { Evidence } from '../model/evidence.ts';
+import type { Finding } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
 import { createDeferredCall } from '../monitor/deferred-call.ts';
 import type { CreateInspector } from '../monitor/types.ts';
+import { acceptFindings } from '../stack/verdict.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { isRoutineError } from '../systems/kit/client-errors/classify.ts';
-import { listClusterLeaders } from './inspect.ts';
-import { addErrors } from './judge/clients.ts';
-import { ErrorCollector } from './observe/collector.ts';
+import { ErrorCollector } from './classify/collector.ts';
+import { isFailure } from './classify/error-list.ts';
+import { type Inspections, listClusterLeaders } from './inspect.ts';
+import { judgeClients } from './judge/clients.ts';
+import type { ReadLog } from './observe/log-source.ts';
+import { OutcomeWatch } from './outcomes.ts';
+
+type Options = Parameters<CreateInspector>[0];
 
 const refreshMs = 1_000;
+/** How long a single inspection waits for an error to recur and for its outcome, and how often it looks. */
+const waitMs = { recurrence: 3_500, outcome: 13_000, interval: 400 };
 
-/** `onFailingChange` is called when a client begins or ceases to fail, which an inspection may be able to explain. */
-export function createErrorWatch(options: Parameters<CreateInspector>[0], onFailingChange: () => void) {
-  const { isContinuous, getState, onEvidence, now } = options;
-  const nextRefresh = createDeferredCall(refresh);
-  const collector = new ErrorCollector(now, isContinuous ? () => nextRefresh.schedule(refreshMs) : null);
-  let polled: StackState | null = null;
-  let inspected: Evidence | null = null;
-  let combined: Evidence | null = null;
+export class ClientWatch {
+  readonly readLog: ReadLog;
+  readonly #options: Options;
+  readonly #onFailingChange: () => void;
+  readonly #collector: ErrorCollector;
+  readonly #outcomes: OutcomeWatch;
+  readonly #nextRefresh = createDeferredCall(() => this.#refresh());
+  #inspections: Inspections = new Map();
+  #polled: StackState | null = null;
+  #inspected: Evidence | null = null;
+  #combined: Evidence | null = null;
+  #observing: Promise<void> | null = null;
   /** The leaders, and the problems of members. The end of one is a recovery. */
-  let conditions: readonly string[] = [];
+  #conditions: readonly string[] = [];
 
-  const listMemberProblems = () =>
-    [...(polled?.report.verdict.reasons ?? []), ...(inspected?.reasons ?? [])].filter(
+  /** `onFailingChange` is called when a client begins or ceases to fail, which an inspection may be able to explain. */
+  constructor(options: Options, onFailingChange: () => void) {
+    const { now, isContinuous } = options;
+    this.#options = options;
+    this.#onFailingChange = onFailingChange;
+    this.#collector = new ErrorCollector(now, isContinuous ? () => this.#nextRefresh.schedule(refreshMs) : null);
+    this.#outcomes = new OutcomeWatch(this.#collector, now);
+    this.readLog = this.#collector.readLog;
+  }
+
+  /** Takes note of each polled state. */
+  follow(state: StackState): void {
+    this.#polled = state;
+    if (this.#detectRecovery(state)) this.#combine();
+    const { platform, details = [], view } = this.#options.getState();
+    if (platform != null && view?.state === 'connected') this.#collector.follow(state.snapshot, platform, details);
+  }
+
+  /** Catches up with the logs. A single inspection then waits for whatever could still change the verdict. */
+  async collect(inspections: Inspections): Promise<readonly ErrorRow[]> {
+    const { now, isContinuous } = this.#options;
+    const startedAt = now();
+    this.#inspections = inspections;
+    // If a member is down, the verdict does not depend on the clients.
+    const mayWait = !isContinuous && !this.#listMemberProblems().some(({ level }) => level === 'down');
+    for (;;) {
+      await this.#collector.read();
+      if (mayWait || isContinuous) await this.#observe();
+      if (!mayWait || !this.#isOpen(startedAt)) return this.#outcomes.listRows();
+      await new Promise((resolve) => setTimeout(resolve, waitMs.interval));
+    }
+  }
+
+  setEvidence(evidence: Evidence | null): void {
+    this.#inspected = evidence;
+    this.#combine();
+  }
+
+  /** Returns the last inspection's evidence, with the current errors and their findings. */
+  readonly read = (): { readonly evidence?: Evidence } => (this.#combined === null ? {} : { evidence: this.#combined });
+
+  stop(): void {
+    this.#inspected = null;
+    this.#polled = null;
+    this.#nextRefresh.stop();
+    this.#collector.stop();
+  }
+
+  /** A log does not show that a cause has just been removed, so a failure must occur once more. */
+  #isOpen(startedAt: number): boolean {
+    const elapsedMs = this.#options.now() - startedAt;
+    if (this.#polled === null || elapsedMs >= waitMs.outcome) return false;
+    if (this.#outcomes.isOpen()) return true;
+    if (elapsedMs >= waitMs.recurrence || this.#listMemberProblems().length > 0) return false;
+
+    const isRunning = ({ log }: ErrorRow) =>
+      this.#polled?.snapshot.containers.some(({ name, state }) => name === log?.container && state === 'running');
+    const failures = this.#outcomes
+      .listRows()
+      .filter((row) => isFailure(row) && isRunning(row) && (row.client ?? row.statement) !== null);
+    if (failures.length > 0) return failures.some(({ lastAt }) => lastAt < startedAt);
+    return this.#outcomes.listSymptoms().some(({ level }) => level !== 'ok');
+  }
+
+  async #observe(): Promise<void> {
+    const { platform, discovered } = this.#options.getState();
+    if (this.#polled === null || platform == null) return;
+
+    const context = { ...this.#polled, platform, access: discovered?.access ?? [], inspections: this.#inspections };
+    this.#observing ??= this.#outcomes.observe(context).finally(() => {
+      this.#observing = null;
+    });
+    return this.#observing;
+  }
+
+  #listMemberProblems(): readonly Finding[] {
+    if (this.#polled === null) return [];
+    const { report, snapshot } = this.#polled;
+    return [...report.verdict.reasons, ...acceptFindings(this.#inspected?.reasons ?? [], snapshot)].filter(
       ({ system, code, level }) =>
         (system !== 'containers' || code === 'containers.proxy-failed') && (level === 'degraded' || level === 'down'),
     );
+  }
 
-  function detectRecovery({ report }: StackState): void {
-    const previous = conditions;
+  #detectRecovery({ report }: StackState): boolean {
+    const previous = this.#conditions;
     const leaders = systemNames.flatMap((system) => listClusterLeaders(report, system));
-    conditions = [...leaders, ...listMemberProblems().map(({ code, member }) => `${code} ${member}`)];
-    if (previous.some((condition) => !conditions.includes(condition))) collector.noteRecovery();
+    this.#conditions = [...leaders, ...this.#listMemberProblems().map(({ code, member }) => `${code} ${member}`)];
+    const hasRecovered = previous.some((condition) => !this.#conditions.includes(condition));
+    if (hasRecovered) this.#collector.noteRecovery();
+    return hasRecovered;
   }
 
-  function combine(): void {
-    combined = inspected;
-    if (polled === null || inspected === null) return;
+  #combine(): void {
+    this.#combined = this.#inspected;
+    if (this.#polled === null || this.#inspected === null) return;
 
-    detectRecovery(polled);
-    const errors = collector.listRows();
-    const evidence = { ...inspected, unchecked: [...inspected.unchecked, ...collector.listUnchecked()] };
-    combined = addErrors(errors, { ...polled, evidence, findInitError: (member) => collector.findInitError(member) });
-    if (isContinuous && errors.some(({ perSecond }) => perSecond > 0)) nextRefresh.schedule(refreshMs);
+    this.#detectRecovery(this.#polled);
+    const errors = this.#outcomes.listRows();
+    const symptoms = this.#outcomes.listSymptoms();
+    const unchecked = [
+      ...this.#inspected.unchecked,
+      ...this.#collector.listUnchecked(),
+      ...this.#outcomes.listUnchecked(),
+    ];
+    const evidence = { ...this.#inspected, unchecked };
+    const findInitError = (member: string | null) => this.#collector.findInitError(member);
+    this.#combined = judgeClients(errors, { ...this.#polled, evidence, findInitError }, symptoms);
+
+    const mayChange = symptoms.length > 0 || errors.some(({ perSecond }) => perSecond > 0);
+    if (this.#options.isContinuous && mayChange) this.#nextRefresh.schedule(refreshMs);
   }
 
-  function refresh(): void {
-    const previous = combined;
-    combine();
-    const hasFailingChanged = summarizeFailing(previous) !== summarizeFailing(combined);
-    if (hasFailingChanged) onFailingChange();
+  #refresh(): void {
+    // The next refresh judges these samples.
+    void this.#observe();
+    const previous = this.#combined;
+    this.#combine();
+    const hasFailingChanged = summarizeFailing(previous) !== summarizeFailing(this.#combined);
+    if (hasFailingChanged) this.#onFailingChange();
     // New counts can wait for the next poll.
-    if (hasFailingChanged || previous?.errors?.length !== combined?.errors?.length) onEvidence();
+    if (hasFailingChanged || previous?.errors?.length !== this.#combined?.errors?.length) this.#options.onEvidence();
   }
-
-  return {
-    /** Takes note of each polled state. */
-    follow(state: StackState): void {
-      polled = state;
-      detectRecovery(state);
-      const { platform, details = [], view } = getState();
-      if (platform != null && view?.state === 'connected') collector.follow(state.snapshot, platform, details);
-    },
-    /** If a member has a problem, the verdict does not depend on the errors, so it need not wait for them to recur. */
-    collect: () => collector.collect({ confirms: !isContinuous && listMemberProblems().length === 0 }),
-    setEvidence(evidence: Evidence | null): void {
-      inspected = evidence;
-      combine();
-    },
-    /** Returns the last inspection's evidence, with the current errors and their findings. */
-    read: (): { readonly evidence?: Evidence } => (combined === null ? {} : { evidence: combined }),
-    stop(): void {
-      inspected = null;
-      nextRefresh.stop();
-      collector.stop();
-    },
-  };
 }
 
 function summarizeFailing(evidence: Evidence | null): string {
-  const failing = (evidence?.errors ?? []).filter(
-    ({ isOngoing, kind, client }) => isOngoing && client !== null && !isRoutineError(kind),
-  );
+  const failing = (evidence?.errors ?? []).filter((row) => isFailure(row) && row.client !== null);
   return [...new Set(failing.map(({ client, kind }) => `${client} ${kind}`))].sort().join();
 }

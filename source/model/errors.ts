@@ -10,8 +10,22 @@ export type ErrorKind =
   | ('privilege' | 'missing-object' | 'migration' | 'read-only' | 'pooler' | 'wrong-server' | 'unavailable')
   /** The server or a pool has run out of something. */
   | ('connections' | 'pool' | 'memory' | 'disk')
-  /** Healthy applications meet these too, so they never change the verdict. */
-  | ('disconnected' | 'constraint' | 'conflict' | 'timeout' | 'statement');
+  /** Damaged data, a failing disk, or an internal error. */
+  | 'server-fault'
+  /** Healthy applications meet these too, so their outcome decides. */
+  | ('disconnected' | 'constraint' | 'conflict' | 'timeout' | 'statement' | 'unknown');
+
+/** What became of the work that met an error. Its texts are redacted. */
+export type ErrorOutcome = {
+  /** `handled`: the work gets done, or the client expects the error. `typed`: it comes from a person's console. */
+  readonly result: 'failing' | 'handled' | 'typed' | 'unknown';
+  /** What shows the result. */
+  readonly text: string;
+  /** The client, if its session or its answers show it. */
+  readonly client?: string | undefined;
+  /** What the server's catalog shows to be the cause. */
+  readonly cause?: { readonly text: string; readonly fix: string } | undefined;
+};
 
 /** All occurrences of one error. Its texts are redacted, and are those of the last occurrence. */
 export type ErrorRow = {
@@ -26,6 +40,12 @@ export type ErrorRow = {
   readonly address: string | null;
   readonly text: string;
   readonly statement: string | null;
+  /** As it was logged, or else that of the recognised message. */
+  readonly sqlState?: string | undefined;
+  /** `ERROR`, `FATAL` or `PANIC`, if the server's log has the error. */
+  readonly severity?: string | undefined;
+  /** Judged only while the error is ongoing. */
+  readonly outcome?: ErrorOutcome | undefined;
   /** The occurrences that were read. Of a flooded log, only samples are read. */
   readonly count: number;
   /** The rate over the last minute. */

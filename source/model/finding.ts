@@ -12,6 +12,9 @@ const clientFailureCodes: readonly string[] = [
   'containers.link-ambiguous',
   'containers.link-failed',
   'containers.client-errors',
+  'containers.client-waiting',
+  'containers.requests-failing',
+  'containers.link-idle-timeout',
   'containers.proxy-failed',
   'containers.port-misrouted',
 ];

@@ -25,6 +25,8 @@ export type Link = {
   readonly member: string | null;
   /** `failing` needs evidence from the client. An `idle` link has no connection now, and may have a `problem`. */
   readonly state: 'connected' | 'idle' | 'failing' | 'not-checked';
+  /** The client's container does not run. */
+  readonly isClientStopped?: true;
   /** Null if they cannot be counted. */
   readonly connections: number | null;
   /** The address is outside the stack, so it is never contacted. */
@@ -38,3 +40,6 @@ export type Link = {
 
 /** Whether the client is one of the user's programs, rather than a member. */
 export const isOwnClient = ({ kind }: Link): boolean => kind === 'application' || kind === 'process';
+
+export const describeLinkState = ({ state, isClientStopped }: Pick<Link, 'state' | 'isClientStopped'>): string =>
+  isClientStopped && state === 'idle' ? 'client stopped' : state.replace('-', ' ');

@@ -61,7 +61,7 @@ const codesByKind = {
   clients:
     'entry-point-failed writes-unacknowledged clients-waiting no-leader-connection writes-miss-leader service-empty unhealthy',
   /** A client fails, and the finding says why. */
-  failing: 'link-failed client-errors proxy-failed',
+  failing: 'link-failed link-idle-timeout client-errors client-waiting requests-failing proxy-failed',
   /** A container that is no member does not run, or has not come up. */
   absent: 'not-running starting',
   /** The platform or the log reports a problem of a member once more. */
@@ -131,6 +131,32 @@ const proxyIsDown: Explains = (cause, effect) => cause.servers.length > 0 && ser
 const proxyIsOut: Explains = (cause, effect) => cause.servers.length > 0 && serverIsOut(cause, effect);
 
 const clientIsFailing: Explains = (cause, effect) => cause.kind === 'failing' && isSameContainer(cause, effect);
+
+/** What makes clients fail or wait, although their server is only degraded. A risk, such as a skewed clock, does not. */
+const hindersClients = (placed: PlacedFinding): boolean =>
+  isOut(placed) ||
+  /\.(?:entry-point-failed|limit-reached|connections-\w+|lock-wait|pool-exhausted|clients-waiting|no-server|writes-[\w-]+|stale-\w+|database-disabled|all-servers-disabled|no-leader-connection|certificate-expired|member-error|link-down)$/.test(
+    placed.finding.code,
+  );
+const dependencyIsDown: Explains = ({ finding: cause }, { finding: { dependsOn } }) =>
+  cause.level === 'down' &&
+  dependsOn !== undefined &&
+  (cause.code === 'containers.proxy-failed' || dependsOn.systems.some((system) => system === cause.system));
+const dependencyHinders: Explains = (cause, { finding: { dependsOn } }) =>
+  dependsOn?.systems.some((system) => system === cause.finding.system) === true &&
+  hindersClients(cause) &&
+  (dependsOn.member === null ||
+    (cause.finding.member ?? dependsOn.member) === dependsOn.member ||
+    (cause.servers.length > 0 && !isOut(cause)));
+const linkIsCut: Explains = (cause, effect) =>
+  cause.finding.code === 'containers.link-idle-timeout' &&
+  effect.finding.dependsOn !== undefined &&
+  isSameContainer(cause, effect);
+/** The server's log has the error that a client's finding quotes and repairs. */
+const clientHasSameError: Explains = ({ finding }, effect) => {
+  const error = findQuotedError(finding);
+  return error !== undefined && finding.fix !== undefined && effect.finding.text.includes(error);
+};
 /** Compose creates all containers, and then starts none that depends on one that has failed. */
 const dependencyHasFailed: Explains = ({ container }, effect) =>
   effect.container?.state === 'created' &&
@@ -149,8 +175,9 @@ const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
   reacting: [databaseLostLeader],
   unrouted: [addressIsStale, serverIsDown, serversHaveNoLeader, replicaIsOut],
   clients: [memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing],
+  failing: [dependencyIsDown, dependencyHinders, linkIsCut],
   absent: [clientIsFailing, dependencyHasFailed],
-  repeated: [memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing],
+  repeated: [memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing, clientHasSameError],
 };
 
 /** Adds to each finding what an inspection has quoted for it, and its cause. A finding with a quote explains itself. */
@@ -179,8 +206,14 @@ export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, r
 
   return explained.map((finding) => {
     const cause = causes.get(finding);
-    return cause === undefined ? finding : { ...finding, cause: idOf(cause) };
+    return withoutOwnFix(cause === undefined ? finding : { ...finding, cause: idOf(cause) }, problems);
   });
+}
+
+/** A consequence gives no fix: that of its cause repairs both, and its own could do harm. */
+function withoutOwnFix(finding: Finding, problems: readonly Finding[]): Finding {
+  const { fix: _, ...consequence } = finding;
+  return problems.some((other) => finding.cause && isSameFinding(other, finding.cause)) ? consequence : finding;
 }
 
 /** The findings about a server that show paws-top failing at the same step as one of its clients. */
@@ -380,8 +413,16 @@ const hasEvidence = ({ evidence = [] }: Finding): boolean => evidence.length > 0
 export const orderByCause = (findings: readonly Finding[]): readonly Finding[] =>
   groupByCause(findings).flatMap(({ roots, consequences }) => [...roots, ...consequences]);
 
+const findQuotedError = ({ code, evidence }: Finding): string | undefined =>
+  code === 'containers.client-errors' ? evidence?.[0]?.replace(/^\S+ (?:logs|answers): /, '') : undefined;
+
 /** Puts a finding's first evidence after what is wrong, and before any remark such as the remaining tolerance. */
-export function textWithEvidence({ text, evidence = [] }: Finding): string {
+export function textWithEvidence(finding: Finding): string {
+  const { text, member, evidence = [] } = finding;
+  // Where the line is cut off, a client's error says more than our description of it.
+  const error = findQuotedError(finding);
+  if (error !== undefined && !finding.isAccepted) return `${member}: ${error}; ${text}`;
+
   const [quote] = evidence;
   const endOfFirstClause = /(?=; )|$/;
   return quote === undefined ? text : text.replace(endOfFirstClause, () => `: ${quote}`);

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { explainFindings } from '../../source/evidence/advise/explanations.ts';
 import { loadInspections } from '../../source/evidence/inspect.ts';
+import { LogSource } from '../../source/evidence/observe/log-source.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { Platform } from '../../source/platform/platform.ts';
@@ -38,7 +39,7 @@ async function explain(snapshot: Snapshot, logs: Record<string, string | Error>,
       read.push(id);
       const log = logs[id] ?? '';
       if (log instanceof Error) throw log;
-      return { stream: Readable.from([Buffer.from(log)]), framed: false };
+      return { stream: Readable.from([Buffer.from(`${log}\n`)]), framed: false };
     },
   } as unknown as Platform;
   const containers = snapshot.containers.map((container) => {
@@ -47,8 +48,10 @@ async function explain(snapshot: Snapshot, logs: Record<string, string | Error>,
   });
   const state = { snapshot, report: assessSnapshot(snapshot) };
   const unchecked = createReadFailureCollector();
-  const context = { ...state, platform: engine, containers, unchecked, inspections: await loadInspections(state) };
-  const found = await explainFindings(context, () => h.now);
+  const readLog = (details: ContainerDetails) =>
+    new LogSource({ platform: engine, details, now: () => h.now }).readRecent();
+  const context = { ...state, readLog, containers, unchecked, inspections: await loadInspections(state) };
+  const found = await explainFindings(context);
   return { found, quotes: found.map(({ quote }) => quote), read, unchecked: unchecked.messages() };
 }
 

@@ -24,7 +24,8 @@ async function inspectRepeatedly(times: number, errors: string[]) {
     },
   };
   const inspect = createStackInspection({ readFailovers: async () => [], now: () => now });
-  const input = { ...state, platform: {} as Platform, access: [], containers: [], logins: [] };
+  const readLog = async () => ({ lines: [], now, skewMs: 0 });
+  const input = { ...state, readLog, platform: {} as Platform, access: [], containers: [], logins: [] };
   let evidence = await inspect(input, new Map([['patroni', inspection]]));
   while (checked.length < times) {
     now += 30_000;

@@ -7,6 +7,8 @@ import { forEachJsonPair, jsonValueText } from './scan-json.ts';
 export type PostgresRecord = {
   readonly severity: string;
   readonly message: string;
+  readonly sqlState: string | undefined;
+  readonly remoteHost: string | undefined;
   readonly fields: readonly (readonly [string, string])[];
 };
 
@@ -36,7 +38,13 @@ export function parsePostgresRecord(line: string): PostgresRecord | null {
   if (message === undefined) return null;
 
   const shown = [...record].filter(([key, value]) => shownFields.has(key) && value !== '');
-  return { severity, message, fields: shown.map(([key, value]) => [shownFields.get(key) ?? key, value]) };
+  return {
+    severity,
+    message,
+    sqlState: record.get('state_code') ?? record.get('sql_state_code'),
+    remoteHost: record.get('remote_host') ?? record.get('connection_from'),
+    fields: shown.map(([key, value]) => [shownFields.get(key) ?? key, value]),
+  };
 }
 
 function readFields(json: string): ReadonlyMap<string, string> {

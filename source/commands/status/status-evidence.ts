@@ -3,7 +3,7 @@ import { describeFailoverTest } from '../../drills/report/failover-text.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { LimitRow } from '../../model/evidence.ts';
 import { formatAmount } from '../../model/limits.ts';
-import type { Link } from '../../model/link.ts';
+import { describeLinkState, type Link } from '../../model/link.ts';
 import type { Report } from '../../model/report.ts';
 import {
   cell,
@@ -83,12 +83,12 @@ function fullestOfEachKind(limits: readonly LimitRow[]): readonly LimitRow[] {
 }
 
 function formatLinks(links: readonly Link[], options: TextOptions): readonly string[] {
-  const rows = links.map(({ client, variable, address, member, state, isExternal, problem, detail }) => [
+  const rows = links.map(({ client, variable, address, member, isExternal, problem, detail, ...link }) => [
     cell(client),
     cell(variable ?? missingValue),
     cell(address.replace(/,.*/, ',…')),
     cell(member ?? (isExternal ? 'external' : missingValue)),
-    cell(state.replace('-', ' '), state === 'failing' ? 'red' : undefined),
+    cell(describeLinkState(link), link.state === 'failing' ? 'red' : undefined),
     cell(problem === null ? (detail ?? '') : `step: ${problem.step}`),
   ]);
   return rows.length === 0

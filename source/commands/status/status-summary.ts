@@ -5,7 +5,7 @@ import { describeFailoverTest } from '../../drills/report/failover-text.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow, FailoverRow, LimitRow } from '../../model/evidence.ts';
 import { problemsOf } from '../../model/finding.ts';
-import { isOwnClient, type Link } from '../../model/link.ts';
+import { describeLinkState, isOwnClient, type Link } from '../../model/link.ts';
 import type { Report } from '../../model/report.ts';
 import { colourize, formatHeading, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import { evidenceBlocks } from './status-evidence.ts';
@@ -57,7 +57,7 @@ const mayRunOut = ({ used, limit, fullInMs }: LimitRow): boolean =>
   limit === null || fullInMs !== null || used >= limit / 2;
 
 function summarizeLinks(links: readonly Link[], options: TextOptions): string[] {
-  const byState = Map.groupBy(links.filter(isOwnClient), ({ state }) => state.replace('-', ' '));
+  const byState = Map.groupBy(links.filter(isOwnClient), describeLinkState);
   const texts = [...byState].map(([state, group]) => {
     const pairs = new Set(group.map(({ client, member, address }) => `${client} → ${member ?? address}`));
     return pairs.size <= 2 ? `${[...pairs].join(', ')} ${state}` : `${group.length} ${state}`;

@@ -1,4 +1,5 @@
 /** Reads the logs that can explain why a member has stopped, does not serve, does not replicate or is not promoted. */
+
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { SystemName } from '../../base/topology.ts';
@@ -16,9 +17,11 @@ import type { InspectionContext } from '../../systems/kit/inspection.ts';
 import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/kit/restart-causes.ts';
 import { chooseQuote, type Quote, type QuoteScope } from '../classify/choose-quote.ts';
 import { assembleEntries, type LogEntry } from '../classify/log-entries.ts';
-import { readRecentLines } from '../judge/recurring-lines.ts';
+import type { ReadLog } from '../observe/log-source.ts';
 
-type Context = Pick<InspectionContext, 'snapshot' | 'report' | 'platform' | 'containers' | 'inspections' | 'unchecked'>;
+type Context = Pick<InspectionContext, 'snapshot' | 'report' | 'containers' | 'inspections' | 'unchecked'> & {
+  readonly readLog: ReadLog;
+};
 
 /** A member whose container exists. */
 type Source = {
@@ -51,10 +54,13 @@ export const mayBeExplainedByLog = (finding: Finding): boolean =>
   isElectionPending(finding) || ['stopped', 'silent', 'detached'].includes(kindOf(finding) ?? '');
 
 /** Explains the findings that no other finding explains. It reads no log if there are none, and each log once. */
-export async function explainFindings(context: Context, now: () => number): Promise<readonly Explanation[]> {
+export async function explainFindings(context: Context): Promise<readonly Explanation[]> {
   const logs = new Map<ContainerDetails, Promise<Log | null>>();
-  const readOnce = (source: Source, around: number | null): Promise<Log | null> => {
-    const read = () => readLog(source, around, context, now);
+  const readOnce = (source: Source): Promise<Log | null> => {
+    const read = async (): Promise<Log> => {
+      const { lines, now } = await context.readLog(source.details);
+      return { entries: assembleEntries(lines), now };
+    };
     const log =
       logs.get(source.details) ?? context.unchecked.attempt(`the log of ${source.member.name}`, read, logTimeoutMs);
     logs.set(source.details, log);
@@ -65,7 +71,7 @@ export async function explainFindings(context: Context, now: () => number): Prom
   const applicationExits = explainApplicationExits(context);
   const explanations = await Promise.all(
     findings.map(async (finding) => {
-      const search = { ...context, finding, readLog: readOnce };
+      const search = { ...context, finding, readEntries: readOnce };
       return (await explainByMember(search)) ?? (await explainElection(search));
     }),
   );
@@ -73,7 +79,7 @@ export async function explainFindings(context: Context, now: () => number): Prom
 }
 
 /** Quotes why each container that is no member has stopped. It may run any program, so the servers' fixes do not apply. */
-function explainApplicationExits({ report, containers, platform, unchecked }: Context) {
+function explainApplicationExits({ report, containers, readLog, unchecked }: Context) {
   const stopped = problemsOf(report.verdict).filter(({ code }) => code === 'containers.not-running');
   return Promise.all(
     stopped.slice(0, maxPeers).map(async (finding): Promise<Explanation | null> => {
@@ -81,7 +87,7 @@ function explainApplicationExits({ report, containers, platform, unchecked }: Co
       const details = containers.find(({ container }) => container.id === row?.id);
       if (details === undefined) return null;
 
-      const { id, exitCode, finishedAt } = details.container;
+      const { exitCode, finishedAt } = details.container;
       const quote = (source: string, text: string): Explanation => {
         const redacted = createLogRedactor(details.env)(sanitizeLine(text));
         return { ...idOf(finding), quote: `${source}: ${clip(redacted, maxQuoteLength)}` };
@@ -90,32 +96,17 @@ function explainApplicationExits({ report, containers, platform, unchecked }: Co
       if (details.oomKilled && exitCode === killedExitCode) return quote('the engine reports', 'out of memory');
       if (requestedExitCodes.includes(exitCode) || finishedAt == null) return null;
 
-      const read = () => readRecentLines(platform, id, finishedAt - lastWordsMs, finishedAt);
-      const lines = await unchecked.attempt(`the log of ${finding.member}`, read, logTimeoutMs);
+      const log = await unchecked.attempt(`the log of ${finding.member}`, () => readLog(details), logTimeoutMs);
+      const lines = log?.lines.filter(({ at }) => at >= finishedAt - lastWordsMs);
       const error = findLastError((lines ?? []).map(({ text }) => text));
       return error === null ? null : { ...quote(`${finding.member} logs`, error), ...findStalePidFix(error, details) };
     }),
   );
 }
 
-/** Reads from some minutes before the time `around`, or before now, to the end of the log. */
-async function readLog(
-  { details }: Source,
-  around: number | null,
-  { platform }: Context,
-  now: () => number,
-): Promise<Log> {
-  const { id } = details.container;
-  const host = platform.hosts?.of(id) ?? platform;
-  const skew = await host.skew();
-  const engineNow = now() + skew.ms;
-  const lines = await readRecentLines(platform, id, 0, around ?? engineNow);
-  return { entries: assembleEntries(lines), now: engineNow };
-}
-
 type Search = Context & {
   readonly finding: Finding;
-  readonly readLog: (source: Source, around: number | null) => Promise<Log | null>;
+  readonly readEntries: (source: Source) => Promise<Log | null>;
 };
 
 function listSources(part: 'cluster' | 'coordinators', { finding, snapshot, containers }: Search): readonly Source[] {
@@ -180,7 +171,7 @@ async function explainExit(source: Source, search: Search): Promise<Explanation 
     return { ...about, quote: 'the engine reports: out of memory', ...findFix('out of memory', source, search) };
   if (requestedExitCodes.includes(exitCode)) return null;
 
-  const log = await search.readLog(source, finishedAt);
+  const log = await search.readEntries(source);
   if (log === null) return null;
 
   const exitedAt = finishedAt ?? log.entries.at(-1)?.at ?? 0;
@@ -212,7 +203,7 @@ async function explainElection(search: Search): Promise<Explanation | null> {
   const quotes = await Promise.all(
     voters.map(async (source) => {
       if (lostAt === 0) return quoteOngoing(source, source.details.container.startedAt ?? 0, search);
-      const log = await search.readLog(source, lostAt);
+      const log = await search.readEntries(source);
       return log && quoteFrom(source, log.entries, { kind: 'reaction', at: lostAt }, search);
     }),
   );
@@ -226,7 +217,7 @@ async function explainElection(search: Search): Promise<Explanation | null> {
 
 /** With `about`, only the messages that name that member count. */
 async function quoteOngoing(source: Source, since: number, search: Search, about?: Source) {
-  const log = await search.readLog(source, null);
+  const log = await search.readEntries(source);
   if (log === null) return null;
 
   const entries = about === undefined ? log.entries : listEntriesAbout(about, log);

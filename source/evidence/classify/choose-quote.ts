@@ -1,8 +1,8 @@
 /** Ranks the messages of a log by how well they explain a failure. Nothing here knows a particular fault. */
 import type { LogLevel } from '../../logs/types.ts';
 import type { LogRules } from '../../systems/kit/inspection.ts';
-import { toLineTemplate } from '../judge/recurring-lines.ts';
 import type { LogEntry } from './log-entries.ts';
+import { toLineTemplate } from './log-entries.ts';
 
 /** The part of a log that can explain a state. Times are by the engine's clock. */
 export type QuoteScope =
@@ -37,7 +37,7 @@ const reasonPattern =
   /\b(?:denied|not permitted|forbidden|unauthori[sz]ed|authentication failed|not found|no such file|no space left|read-only file system|already in use|out of memory|cannot allocate|too many open files|input\/output error|expired|verify failed|invalid value|unrecognized)\b/i;
 
 /** These sound like reasons, but mean that a server is away. */
-const absencePattern = /timeout expired|server on socket .* No such file|lease (?:not found|expired)/i;
+const absencePattern = /timeout expired|server on socket .{1,300} No such file|lease (?:not found|expired)/i;
 
 /** What every program logs while another one is away. */
 const consequencePattern = new RegExp(
@@ -46,7 +46,7 @@ const consequencePattern = new RegExp(
     'connection (?:refused|reset|broken|closed|lost|timed out)|closed (?:the connection|unexpectedly)|broken pipe|\\bEOF\\b',
     'no route to host|(?:host|network) is unreachable|timed out|time-?out|deadline|max retries|no more machines',
     'could not translate host name|name or service not known|name resolution|no such host',
-    '(?:lost|closed) .*connection|connection with \\w+ lost|is not running|(?:connect|reconnect|ping|reach)\\b[^:]*$',
+    '(?:lost|closed) .{0,300}connection|connection with \\w+ lost|is not running|(?:connect|reconnect|ping|reach)\\b[^:]{0,300}$',
     'communicating with DCS|DCS is not accessible|list of (?:machines|servers)|did not respond|Exception\\(\\)$',
     'unable to (?:connect|reconnect|ping)|leader changed|no leader|sending buffer is full|read response from the server',
   ].join('|'),

@@ -1,9 +1,11 @@
 /** Counts occurrences in groups, and decides which errors are still going on. Its memory is bounded. */
+
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { redactSql } from '../../base/redact/sql.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import { classifyError, isRoutineError } from '../../systems/kit/client-errors/classify.ts';
 import type { Occurrence } from './occurrences.ts';
+import { isLongRun, isOverdue, maxPauseMs, measureRun, minSeconds, minSpanMs } from './recurrence.ts';
 
 /** Where occurrences were read. */
 export type ErrorOrigin = Pick<ErrorRow, 'member' | 'client'> & {
@@ -18,6 +20,8 @@ export type ErrorGroup = {
   origin: ErrorOrigin;
   last: Occurrence;
   count: number;
+  /** Its statement has not always had the same text. */
+  hasVaried?: boolean;
   readonly firstAt: number;
   lastAt: number;
   /** The counts of the last seconds that had any, oldest first. */
@@ -26,7 +30,6 @@ export type ErrorGroup = {
   readonly hasUnreadPast: boolean;
 };
 
-export const errorWindowMs = 600_000;
 const maxGroups = 100;
 const maxRows = 30;
 const maxTextLength = 300;
@@ -34,11 +37,15 @@ const rateWindowMs = 60_000;
 /** A chain of exceptions repeats one error in other words, in lines that are written together. */
 const sameTraceMs = 50;
 
-/** An error recurs if it was seen in this many different seconds, over at least `minSpanMs`. */
-const minSeconds = 3;
-const minSpanMs = 5_000;
-/** A rarer error stays out of the verdict, which must clear within 30 s of a fix. */
-const maxPauseMs = 25_000;
+/** The outcome is judged for each statement, which its first words tell apart. An unknown text may vary in any way. */
+function identify({ kind, signature, statement }: Occurrence): string {
+  if (statement === null || !isRoutineError(kind)) return signature;
+  const start = statement
+    .replace(/^\s*\/\*.*?\*\//s, '')
+    .slice(0, 80)
+    .replace(/['\d].*|\/\*.*/s, '');
+  return kind === 'unknown' ? start : `${signature} ${start}`;
+}
 
 export function createErrorList() {
   /** The group that was seen last is the last. */
@@ -53,11 +60,12 @@ export function createErrorList() {
 
   return {
     add(origin: ErrorOrigin, last: Occurrence, { count = 1, hasUnreadPast = false } = {}): void {
-      const key = [origin.side, origin.member, origin.client, last.kind, last.signature].join('\n');
+      const key = [origin.side, origin.member, origin.client, last.kind, identify(last)].join('\n');
       const at = Math.round(last.at - origin.skewMs);
       const group = groups.get(key) ?? { origin, last, count: 0, firstAt: at, lastAt: at, seconds: [], hasUnreadPast };
       if (origin.side === 'client' && at - group.lastAt < sameTraceMs && last.text !== group.last.text) return;
 
+      group.hasVaried ||= last.statement !== group.last.statement;
       Object.assign(group, { origin, last, lastAt: at, count: group.count + count });
       const second = group.seconds.at(-1);
       if (second !== undefined && Math.floor(second.at / 1_000) >= Math.floor(at / 1_000)) second.count += count;
@@ -78,17 +86,16 @@ export function createErrorList() {
 
 /** Whether an error has kept recurring after the time `since`, and its next occurrence is not overdue. */
 export function isRecurring(group: ErrorGroup, since: number, now: number): boolean {
-  const times = group.seconds.map(({ at }) => at).filter((at) => at > since);
-  const pauses = times.slice(1).map((at, index) => at - (times[index] ?? at));
-  const run = pauses.slice(pauses.findLastIndex((pauseMs) => pauseMs > maxPauseMs) + 1);
-  const spanMs = run.reduce((sum, pauseMs) => sum + pauseMs, 0);
-
-  const isLong = run.length + 1 >= minSeconds && spanMs >= minSpanMs;
-  const isFirstRun = run.length + 1 === group.seconds.length;
+  const run = measureRun(group.seconds.map(({ at }) => at).filter((at) => at > since));
+  const isFirstRun = run.seconds === group.seconds.length;
   const isInFlood = group.hasUnreadPast && isFirstRun && group.count >= minSeconds && group.lastAt - since >= minSpanMs;
-  // The longest pause is ignored, because it may separate two incidents that are both over.
-  const [, usualPauseMs = 1_000] = run.slice(-8).sort((a, b) => b - a);
-  return (isLong || isInFlood) && now - group.lastAt <= Math.min(maxPauseMs, 2 * usualPauseMs + 1_000);
+  return (isLongRun(run) || isInFlood) && !isOverdue({ ...run, lastAt: group.lastAt }, now);
+}
+
+/** Whether an error shows that work is failing now: by its outcome, or because healthy applications never meet it. */
+export function isFailure({ isOngoing, kind, outcome }: ErrorRow): boolean {
+  if (!isOngoing || outcome?.result === 'typed') return false;
+  return outcome?.result === 'failing' || !isRoutineError(kind);
 }
 
 /** A server knows the statement, and a client's log tells who sent it. An error that both have becomes one row. */
@@ -96,31 +103,41 @@ export function toErrorRows(
   groups: readonly ErrorGroup[],
   isOngoing: (group: ErrorGroup) => boolean,
   now: number,
+  judge: (group: ErrorGroup, client: string | null) => ErrorRow['outcome'] = () => undefined,
 ): readonly ErrorRow[] {
   const ofServers = groups.filter(({ origin }) => origin.side !== 'client');
   const unmatched = new Set(ofServers);
   const rows: ErrorRow[] = [];
+  const withOutcome = (row: ErrorRow, group: ErrorGroup): ErrorRow =>
+    row.isOngoing ? { ...row, outcome: judge(group, row.client) } : row;
   for (const group of groups.filter(({ origin }) => origin.side === 'client')) {
     const row = toRow(group, isOngoing(group), now);
     const twin = ofServers.findLast((other) => isSameError(other, group));
     if (twin === undefined) {
-      rows.push(row);
+      rows.push(withOutcome(row, group));
       continue;
     }
 
     // If the server goes on logging it, another client has the error too.
     if (twin.lastAt - group.lastAt < minSpanMs) unmatched.delete(twin);
-    rows.push({ ...row, member: twin.origin.member, ...(twin.origin.side === 'server' && redactTexts(twin)) });
+    const { side, member } = twin.origin;
+    const { severity, sqlState = row.sqlState } = twin.last;
+    if (side === 'server') rows.push(withOutcome({ ...row, member, severity, sqlState, ...redactTexts(twin) }, twin));
+    else rows.push(withOutcome({ ...row, member }, group));
   }
-  for (const group of unmatched) rows.push(toRow(group, isOngoing(group), now));
+  for (const group of unmatched) rows.push(withOutcome(toRow(group, isOngoing(group), now), group));
 
-  const rank = (row: ErrorRow): number => Number(row.isOngoing && !isRoutineError(row.kind));
+  const rank = (row: ErrorRow): number => Number(row.isOngoing) + Number(isFailure(row));
   const kept = rows.sort((a, b) => rank(b) - rank(a) || b.lastAt - a.lastAt).slice(0, maxRows);
   return kept.sort((a, b) => b.lastAt - a.lastAt);
 }
 
 function isSameError(server: ErrorGroup, client: ErrorGroup): boolean {
-  if (server.last.kind !== client.last.kind || server.last.protocol !== client.last.protocol) return false;
+  // Only one of the two may have logged the SQLSTATE.
+  const isUnclassified =
+    server.origin.side === 'server' && [server, client].some(({ last }) => last.kind === 'unknown');
+  if ((server.last.kind !== client.last.kind && !isUnclassified) || server.last.protocol !== client.last.protocol)
+    return false;
   if (server.origin.client !== null && server.origin.client !== client.origin.client) return false;
   if (client.lastAt - server.lastAt > maxPauseMs) return false;
   return server.origin.side === 'counter' || server.last.signature === client.last.signature;
@@ -135,7 +152,9 @@ function toRow(group: ErrorGroup, isOngoing: boolean, now: number): ErrorRow {
     protocol: last.protocol,
     member: origin.member,
     client: origin.client,
-    address: last.address && clip(last.address, maxTextLength),
+    address: last.address && clip(origin.redact(last.address), maxTextLength),
+    sqlState: last.sqlState,
+    severity: last.severity,
     ...redactTexts(group),
     count,
     perSecond: Math.round((recent * 100_000) / elapsedMs) / 100,
@@ -174,15 +193,22 @@ function withoutSecretColumn(message: string, statement: string, redact: ErrorOr
 }
 
 /** Errors quote values, which may be secret. Knex and others also put the whole statement before the error. */
-function withoutValues({ kind, text, statement }: Occurrence): string {
-  const message = text
-    .replace(/\b(?:insert into|update \S+ set|select|delete from|(?:create|alter) (?:role|user)) .* - /i, '')
-    .replace(/(?<=\w: )"[^"]*"$|(?<=(?:for type|for enum) [\w ]+: |with args beginning with: ).*/, '"…"');
-  if (kind !== 'statement') return message;
+export function withoutValues({ kind, text, statement }: Pick<Occurrence, 'kind' | 'text' | 'statement'>): string {
+  const sqlStart = text.search(/\b(?:insert into|update \S+ set|select|delete from|(?:create|alter) (?:role|user)) /i);
+  const sqlEnd = text.lastIndexOf(' - ');
+  const withoutSql =
+    sqlStart >= 0 && sqlEnd > sqlStart ? text.slice(0, sqlStart) + text.slice(sqlEnd + ' - '.length) : text;
+  const message = withoutSql.replace(
+    /(?<=\w: )"[^"]*"$|(?<=(?:for type|for enum) [\w ]{1,70}: |with args beginning with: ).*/,
+    '"…"',
+  );
+  if (kind !== 'statement' && kind !== 'unknown') return message;
 
-  // An unknown error may quote anything, so only what the redacted statement shows too is kept.
+  // An unknown error may quote anything, so only objects' names and what the redacted statement shows too are kept.
   const visible = redactSql(statement ?? '', true);
   const [start = '', ...pieces] = message.split('"');
-  const isSafe = pieces.every((piece, index) => index % 2 === 1 || visible.includes(piece));
+  const followsObjectType = (index: number): boolean =>
+    /\b(?:relation|table|index|sequence|constraint|view) $/.test(pieces[index - 1] ?? start);
+  const isSafe = pieces.every((piece, index) => index % 2 === 1 || visible.includes(piece) || followsObjectType(index));
   return isSafe ? message : `${start}"…"`;
 }

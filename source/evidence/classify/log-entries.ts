@@ -1,7 +1,8 @@
 import { sanitizeLine } from '../../base/format.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
+import { parseLogLine } from '../../logs/parse-line.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import { summarizeLogLine, type TimedLine } from '../judge/recurring-lines.ts';
+import type { TimedLine } from '../observe/log-tail.ts';
 
 /** One message of a log, which may have taken many lines. */
 export type LogEntry = {
@@ -17,6 +18,7 @@ export type LogEntry = {
 const sameWriteMs = 100;
 /** Far more than is ever quoted. It bounds the time that patterns take. */
 const maxTextLength = 2_000;
+const maxTemplateLength = 240;
 
 /** PostgreSQL and repmgr continue a message on lines with a label. Only the detail says more about the cause. */
 const labelledPattern = /(?:^|[\s[])(DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT)(?:: {2}|\] ?)/;
@@ -105,3 +107,15 @@ function describeException(lines: readonly string[]): string {
     .map((line) => jsonMessagePattern.exec(line)?.[1]?.replaceAll('\\', '') ?? line);
   return [exception.replace(exceptionModulePattern, ''), ...details].join(' ');
 }
+
+/** Returns a line without its time and level. A structured line keeps its error field. */
+export function summarizeLogLine(text: string): string {
+  const { message, fields } = parseLogLine(text);
+  return [message, ...fields.filter(([name]) => name === 'error').map(([, value]) => value)].join(': ');
+}
+
+/** Removes what differs between occurrences: every word with a digit, such as a time, an address or an ID. */
+export const toLineTemplate = (text: string): string =>
+  parseLogLine(text)
+    .message.slice(0, maxTemplateLength)
+    .replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word));

@@ -1,38 +1,45 @@
 /** Finds the database errors in the lines of a server's or a client's log. */
+
 import { sanitizeLine } from '../../base/format.ts';
-import { parsePostgresRecord } from '../../base/log-formats/postgres-json.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
 import { classifyError, guessProtocol } from '../../systems/kit/client-errors/classify.ts';
 import { allAddressesRefused, findAddress } from '../../systems/kit/client-errors/network.ts';
+import { classifySqlState, findSqlState } from '../../systems/kit/client-errors/sql-states.ts';
 import { isOwnStatement } from '../../systems/kit/own-statements.ts';
-import type { TimedLine } from '../judge/recurring-lines.ts';
+import type { TimedLine } from '../observe/log-tail.ts';
+import { parseServerRecord, type ServerRecord } from './server-records.ts';
 
 /** One error at one time. Its texts are not redacted. */
-export type Occurrence = Pick<ErrorRow, 'kind' | 'protocol' | 'address' | 'text' | 'statement'> & {
-  readonly at: number;
-  /** The part of the text that the server and all drivers have in common, without what varies. */
-  readonly signature: string;
-  /** The address from which the server saw the client. */
-  readonly clientAddress?: string | undefined;
-};
-
-const maxStatementLength = 2_000;
+export type Occurrence = ServerRecord &
+  Pick<ErrorRow, 'kind' | 'protocol' | 'address'> & {
+    readonly at: number;
+    /** The part of the text that the server and all drivers have in common, without what varies. */
+    readonly signature: string;
+    /** The server rejected the statement's text or a parameter, and so has read no table. */
+    readonly isBeforeExecution?: boolean;
+  };
 
 const toSignature = (text: string): string =>
   text
     .slice(0, 200)
     .replace(/^ERROR: +|: ".*/g, '')
-    .replace(/\w*\d\w*/g, '0');
+    .replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word));
 
-/** PostgreSQL puts two spaces after the label. With log_error_verbosity = verbose, the SQLSTATE follows. */
-const postgresLabel = /\b(ERROR|FATAL|PANIC|STATEMENT|LOG|WARNING|DETAIL|HINT|CONTEXT|QUERY): {2}(?:[\dA-Z]{5}: )?/;
-/** PgBouncer logs `C-0x55d1: shop/app@10.0.0.4:5012 pooler error: …` (src/proto.c, send_pooler_error). */
-const poolerError = / C-\w+: (?!pgbouncer\/)\S*@\[?(\S+?)\]?:\d+ pooler error: (.*)/;
-/** The errors of the server's own processes, and of a pg_isready that logs in as the container's user. */
-const notAboutClients =
-  /primary server|WAL|wal(?:receiver|sender)|replication|timeline|background worker|autovacuum|^(?:role|database) "root" does not/;
+const ownProcesses =
+  /primary server|\bWAL\b|wal(?:receiver|sender)|(?<!non-)replication|timeline|background worker|autovacuum/;
+const replicationCommand = /^(?:\w+_REPLICATION\w*|BASE_BACKUP|TIMELINE_HISTORY|IDENTIFY_SYSTEM)\b/;
+
+/** Leaves out the errors of the server's own processes, and of a pg_isready that logs in as the container's user. */
+function isAboutClient({ text, statement }: ServerRecord): boolean {
+  if (/^(?:role|database) "root" does not/.test(text)) return false;
+  if (statement === null) return !ownProcesses.test(text.replace(/"[^"]*"/g, ''));
+  return (
+    !replicationCommand.test(statement) && !/\bpg_\w{0,30}(?:replication|wal)_/.test(statement) && !isOurs(statement)
+  );
+}
+
 /** The polls and test writes of any paws-top process. */
 const ownStatement = /paws[_-]top|^select \* from \(select\) as one|pg_catalog\.(?:lo_|pg_largeobject)/;
 const isOurs = (statement: string): boolean => ownStatement.test(statement) || isOwnStatement(statement);
@@ -40,86 +47,47 @@ const isOurs = (statement: string): boolean => ownStatement.test(statement) || i
 /** Reads the log of PostgreSQL or PgBouncer. */
 export function findServerErrors(lines: readonly TimedLine[]): readonly Occurrence[] {
   const occurrences: Occurrence[] = [];
-  for (const [index, { at, text: line }] of lines.entries()) {
-    const logged = /ERROR|FATAL|PANIC|pooler error/.test(line) ? parseServerError(line, lines, index) : null;
-    if (logged === null || isOurs(logged.statement ?? '')) continue;
+  for (const [index, { at }] of lines.entries()) {
+    const record = parseServerRecord(lines, index);
+    if (record === null || !isAboutClient(record)) continue;
 
-    const text = logged.text.replace(/ at character \d+$/, '');
-    if (notAboutClients.test(text.replace('non-replication', ''))) continue;
-
+    const text = record.text.replace(/ at character \d+$/, '');
     // An invalid value is quoted at the end, and may read like any error.
     const classified = classifyError(`ERROR:  ${text.replace(/: ".*/, '')}`);
     const known = classified?.protocol === 'postgres' ? classified : null;
     occurrences.push({
+      ...record,
       at,
-      kind: known?.kind ?? (logged.statement === null ? 'disconnected' : 'statement'),
+      text,
+      kind: known?.kind ?? classifyUnknownRecord(record),
+      sqlState: record.sqlState ?? known?.sqlState,
       protocol: 'postgres',
       signature: toSignature(known?.match[0] ?? text),
       address: null,
-      clientAddress: logged.clientAddress ?? /for host "([\da-f.:]+)"/.exec(text)?.[1],
-      text,
-      statement: logged.statement,
+      clientAddress: record.clientAddress ?? /for host "([\da-f.:]+)"/.exec(text)?.[1],
+      isBeforeExecution: text !== record.text || /portal .{0,70}parameter \$/.test(record.context ?? ''),
     });
   }
   return occurrences;
 }
 
-function parseServerError(
-  line: string,
-  lines: readonly TimedLine[],
-  index: number,
-): Pick<Occurrence, 'text' | 'statement' | 'clientAddress'> | null {
-  const isError = (severity = ''): boolean => ['ERROR', 'FATAL', 'PANIC'].includes(severity);
-  const record = parsePostgresRecord(line);
-  if (record !== null) {
-    const statement = new Map(record.fields).get('statement') ?? null;
-    return isError(record.severity) ? { text: record.message, statement } : null;
-  }
-  // These continue a statement, or are from a client in the server's container, such as an init script or Patroni.
-  if (/^(?:\s|psql:|psycopg)/.test(line)) return null;
-
-  const [, clientAddress, poolerText] = poolerError.exec(line) ?? [];
-  if (poolerText !== undefined) {
-    // A client on a Unix socket is `unix(PID)`, which would make a group of each process.
-    return {
-      text: poolerText,
-      statement: null,
-      clientAddress: clientAddress?.startsWith('unix') ? undefined : clientAddress,
-    };
-  }
-
-  const label = postgresLabel.exec(line);
-  if (label === null || !isError(label[1])) return null;
-  return {
-    text: line.slice(label.index + label[0].length),
-    statement: findStatement(lines.slice(index + 1, index + 100)),
-    clientAddress: /\b\d+(?:\.\d+){3}\b/.exec(line.slice(0, label.index))?.[0],
-  };
-}
-
-/** The statement is the last part of a message. Its further lines begin with a tab. */
-function findStatement(following: readonly TimedLine[]): string | null {
-  let statement: string | null = null;
-  for (const { text } of following) {
-    if (text.startsWith('\t')) {
-      if (statement !== null && statement.length < maxStatementLength) statement += `\n${text}`;
-      continue;
-    }
-
-    const label = postgresLabel.exec(text);
-    if (statement !== null || /ERROR|FATAL|PANIC|LOG|WARNING/.test(label?.[1] ?? '')) break;
-    if (label?.[1] === 'STATEMENT') statement = text.slice(label.index + label[0].length);
-  }
-  return statement;
+function classifyUnknownRecord({ severity, sqlState }: ServerRecord): ErrorRow['kind'] {
+  // PgBouncer closes the connection after each of its errors.
+  if (severity === undefined) return 'disconnected';
+  return severity === 'PANIC' ? 'server-fault' : (classifySqlState(sqlState) ?? 'unknown');
 }
 
 /** One cheap test for the many lines that report no error. Every known error has one of these words. */
 const mayBeError =
-  /err|exception|fail|fatal|denied|refus|\bnot?\b|n't|cannot|unable|time(?:d |)out|too (?:many|long)|exceed|reach|require|must be|already|exhaust|invalid|violates|unsupported|unknown|out of|reserved|database system|deadlock|terminat|unexpected|cancel|abort|disabled|certificate|misbehaving|rejects|protected mode|pq:|pg::|ENOTFOUND|EAI_|ENOENT|ETIMEDOUT|NOAUTH|MOVED|MISCONF|DOWN\b|NOREPLICAS|WRONG|LOADING/i;
-/** The frames of a stack trace, and the requests in an access log, which may contain any text. */
-const neverError = /^\s+(?:at |from |File ")|^#\d+ |"(?:GET|POST|PUT|PATCH|DELETE|HEAD) \S+ HTTP\//;
-/** Drivers also log the server's notices, and their own harmless attempts. */
-const harmless = /, skipping\b|\bNOTICE\b|\[WARN\] (?:This )?Redis server/;
+  /err|exception|fail|fatal|denied|refus|\bnot?\b|n't|cannot|unable|time(?:d |)out|too (?:many|long)|exceed|reach|require|must be|already|exhaust|invalid|violates|unsupported|unknown|out of|reserved|database system|deadlock|terminat|unexpected|cancel|abort|disabled|certificate|misbehaving|rejects|protected mode|pq:|pg::|ENOTFOUND|EAI_|ENOENT|ETIMEDOUT|NOAUTH|MOVED|MISCONF|DOWN\b|NOREPLICAS|WRONG|LOADING|nxdomain|went away|issue connecting|chunk number|corrupt|ambiguous/i;
+const stackFrame = /^\s+(?:at |from |File ")|^#\d+ /;
+/** A request, and the headers that a web server logs after it, may contain any text. */
+const loggedRequest = /"(?:GET|POST|PUT|PATCH|DELETE|HEAD) \S+ HTTP\/.*/;
+/** Drivers also log the server's notices, and their own harmless attempts. PHP-FPM calls every message a notice. */
+const harmless = /(?:does not exist|already exists), skipping\b|\bNOTICE: {2}|\[WARN\] (?:This )?Redis server/;
+/** The lines of one stack trace are written together. */
+const trace = { maxLines: 12, maxMs: 50 };
+const databaseLibrary = /django\.db|sqlalchemy|ActiveRecord|Sequelize|sqlx|with database|to (?:the )?database/i;
 
 /** Reads an application's log. A stack trace needs no parser, since the line with the error is found by its words. */
 export function findClientErrors(
@@ -127,13 +95,14 @@ export function findClientErrors(
   env: Readonly<Record<string, string>>,
 ): readonly Occurrence[] {
   const occurrences: Occurrence[] = [];
-  for (const [index, { at, text: line }] of lines.entries()) {
-    if (!mayBeError.test(line) || neverError.test(line) || harmless.test(line)) continue;
+  for (const [index, { at, text }] of lines.entries()) {
+    if (!mayBeError.test(text) || stackFrame.test(text) || harmless.test(text)) continue;
+    const line = text.replace(loggedRequest, '');
     const isChatter = ['debug', 'info'].includes(parseLogLevel(line) ?? '');
     if (isChatter && !/err|exception|fail|fatal|retry|waiting/i.test(line)) continue;
 
     const isDetailedLater = allAddressesRefused.test(line.trimEnd()) && hasInnerErrors(lines.slice(index, index + 20));
-    const error = isDetailedLater ? null : findFirstError(line, env);
+    const error = isDetailedLater ? null : findFirstError(line, env, () => readTrace(lines, index));
     if (error !== null) occurrences.push({ ...error, at });
   }
   return occurrences;
@@ -150,21 +119,57 @@ function findServer(message: string, env: Readonly<Record<string, string>>): Ret
   return findAddress(message) ?? (isLocalhost ? localhost : null);
 }
 
-function findFirstError(line: string, env: Readonly<Record<string, string>>): Omit<Occurrence, 'at'> | null {
+/** Returns the frames and the other exceptions around a line, which may name the driver and the address. */
+function readTrace(lines: readonly TimedLine[], index: number): string {
+  const at = lines[index]?.at ?? 0;
+  return lines
+    .slice(Math.max(0, index - trace.maxLines), index + trace.maxLines)
+    .filter((line) => Math.abs(line.at - at) <= trace.maxMs)
+    .map(({ text }) => text.slice(0, 300))
+    .filter((text) => /^\s|Error|Exception/.test(text))
+    .join('\n');
+}
+
+type Variables = Readonly<Record<string, string>>;
+
+/** A general database library speaks to PostgreSQL if the client's variables say so. */
+function guessClientProtocol(text: string, env: Variables): ErrorRow['protocol'] {
+  const isPostgres = databaseLibrary.test(text) && /postgres|PGHOST|\b5432\b/i.test(JSON.stringify(env));
+  return guessProtocol(text) ?? (isPostgres ? 'postgres' : null);
+}
+
+/** Tells which server a network error is about; null if it is no database. */
+function locateNetworkError(message: string, line: string, env: Variables, getTrace: () => string) {
+  const ownServer = findServer(message, env);
+  const ownProtocol = guessClientProtocol(line, env);
+  const around = ownServer === null && ownProtocol === null ? getTrace() : '';
+  const server = ownServer ?? findAddress(around.replace(/^\s+(?:at|from|File) .*/gm, ''));
+  const protocol = ownProtocol ?? guessClientProtocol(around, env);
+  if (protocol === null && !isDatabaseAddress(server, env)) return null;
+
+  const address = server && (server.port === undefined ? server.host : joinHostPort(server.host, server.port));
+  return { protocol, address, signature: address ?? '' };
+}
+
+/** Whether a line has a driver's name, or the label with which drivers pass on a server's message. */
+const isFromDriver = (line: string, protocol: ErrorRow['protocol']): boolean =>
+  guessProtocol(line) !== null || (protocol === 'postgres' && /FATAL: |ERROR: {2}|^error: |\bpq: /.test(line));
+
+function findFirstError(line: string, env: Variables, getTrace: () => string): Omit<Occurrence, 'at'> | null {
   for (const message of splitIntoMessages(line)) {
     const known = classifyError(message);
-    if (known === null) continue;
+    if (known === null || (known.isAmbiguous && !isFromDriver(line, known.protocol))) continue;
 
-    const { kind, match } = known;
-    const server = known.protocol === null ? findServer(message, env) : null;
-    const protocol = known.protocol ?? guessProtocol(line);
-    if (protocol === null && !isDatabaseAddress(server, env)) continue;
-    // Web servers use the same words for their own users.
-    if (match[0] === 'Authentication required.' && guessProtocol(line) === null) continue;
+    const { protocol, match } = known;
+    const place =
+      protocol === null
+        ? locateNetworkError(message, line, env, getTrace)
+        : { protocol, address: null, signature: toSignature(match[0]) };
+    if (place === null) continue;
 
-    const address = server && (server.port === undefined ? server.host : joinHostPort(server.host, server.port));
-    const signature = known.protocol === null ? (address ?? '') : toSignature(match[0]);
-    return { kind, protocol, address, signature, text: trimAround(message, match), statement: null };
+    const sqlState = findSqlState(message) ?? known.sqlState;
+    const kind = known.kind === 'unknown' ? (classifySqlState(sqlState) ?? 'unknown') : known.kind;
+    return { ...place, kind, sqlState, text: trimAround(message, match), statement: null };
   }
   return null;
 }
@@ -174,7 +179,7 @@ function splitIntoMessages(line: string): readonly string[] {
   const strings = line.startsWith('{"') ? (line.match(/"(?:[^"\\]|\\.)*"?/g) ?? []) : null;
   const texts = strings?.map((literal) => literal.replace(/^"|"$/g, '')) ?? [line];
   return texts
-    .flatMap((text) => text.replace(/\\+(?:"|u0022)/g, '"').split('\\n'))
+    .flatMap((text) => text.replace(/\\{1,8}(?:"|u0022)/g, '"').split('\\n'))
     .filter((text) => mayBeError.test(text))
     .map((text) => sanitizeLine(text).trim());
 }

@@ -1,4 +1,4 @@
-/** Notes the clients that keep losing connections at a proxy's idle timeout (github.com/DandyDeveloper/charts/issues/34). */
+/** Finds the clients that keep losing connections at a proxy's idle timeout (github.com/DandyDeveloper/charts/issues/34). */
 import { formatDuration } from '../../base/format.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Finding } from '../../model/finding.ts';
@@ -30,12 +30,15 @@ export function findIdleTimeouts(
     if (timeoutMs === undefined) continue;
 
     const losses = errors.filter((error) => error.client === client && error.kind === 'disconnected');
-    const loss = losses.find((error) => fitsIdleTimeout(error, timeoutMs, snapshot.at));
+    const loss = losses.find((error) =>
+      fitsIdleTimeout(error, timeoutMs, error.isOngoing ? error.lastAt : snapshot.at),
+    );
     if (loss === undefined) continue;
 
     const text = `${client} keeps losing connections, and ${member} closes those that are idle for ${formatDuration(timeoutMs)}`;
     const fix = `Raise timeout client and timeout server (or timeout tunnel, if it is set) in ${member}, and reload it.`;
-    const reason = createReason('containers.link-idle-timeout', 'ok', client, text, fix);
+    const level = loss.outcome?.result === 'failing' ? 'degraded' : 'ok';
+    const reason = createReason('containers.link-idle-timeout', level, client, text, fix);
     findings.set(client, { ...reason, evidence: [loss.text] });
   }
   return [...findings.values()];

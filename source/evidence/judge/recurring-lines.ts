@@ -1,32 +1,27 @@
 /** Finds the warnings and errors that a member keeps logging, and turns them into findings. */
+
 import { clip, formatDuration, sanitizeLine } from '../../base/format.ts';
-import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
-import { parseLogLine } from '../../logs/parse-line.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { RecurringLogLine } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createObstacle, createReason } from '../../model/member-reasons.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import type { Platform } from '../../platform/platform.ts';
-import { readLogText } from '../../systems/kit/facts-logs.ts';
 import type { LogRules } from '../../systems/kit/inspection.ts';
 import { findCrashCause } from '../../systems/kit/restart-causes.ts';
+import { summarizeLogLine, toLineTemplate } from '../classify/log-entries.ts';
+import { measureRun } from '../classify/recurrence.ts';
+import { maxKeptLines, type TimedLine } from '../observe/log-tail.ts';
 
-export type TimedLine = { readonly at: number; readonly text: string };
 export type Recurrence = Omit<RecurringLogLine, 'system' | 'member'> & {
   /** The name of the member for which the line shows a failover obstacle. */
   readonly obstacleOf?: string;
 };
 
-const windowMs = 600_000;
-const maxLines = 1_000;
-/** The limit cuts off the newest lines, so it must allow for long ones. */
-const maxBytes = maxLines * 4_096;
 const maxLineLength = 240;
 const maxRecurrences = 3;
 /** A line recurs if it was logged in at least this many different seconds, over at least `minSpanMs`. */
@@ -38,30 +33,8 @@ const minSecondsInFlood = 3;
 const maxPauseMs = 70_000;
 /** A rarer line stays out of the verdict, which could not clear promptly after a fix. */
 const maxVerdictPauseMs = 10_000;
-/** A line's usual pause is taken from this many of its latest pauses. */
-const recentPauseCount = 8;
 /** A line has stopped recurring once it is overdue by more than this. */
 const overdueMs = 2_000;
-
-/** Reads a container's last lines since `since`, by the engine's clock. @throws StackError */
-export async function readRecentLines(
-  platform: Platform,
-  id: string,
-  since: number,
-  now: number,
-): Promise<TimedLine[]> {
-  const sinceSeconds = Math.floor(Math.max(since, now - windowMs) / 1_000);
-  const log = await readLogText({ platform, id }, { since: `${sinceSeconds}.0`, tail: maxLines }, maxBytes);
-
-  const lines: TimedLine[] = [];
-  for (const line of log.split(/\r?\n/)) {
-    // The engine puts a timestamp and a space before each line.
-    const space = line.indexOf(' ');
-    const at = Date.parse(line.slice(0, space));
-    if (!Number.isNaN(at)) lines.push({ at, text: toPlainPostgresLine(line.slice(space + 1)) });
-  }
-  return lines;
-}
 
 /** Finds the warnings and errors that are still recurring at `now`: those for the verdict first, then the most frequent. */
 export function findRecurrences(
@@ -86,7 +59,7 @@ export function findRecurrences(
 
   const recurrences: Recurrence[] = [];
   for (const group of groups.values()) {
-    const run = findOngoingRun(group, now, lines.length >= maxLines);
+    const run = findOngoingRun(group, now, lines.length >= maxKeptLines);
     const first = run?.lines[0];
     const last = run?.lines.at(-1);
     if (run === null || first === undefined || last === undefined) continue;
@@ -110,38 +83,17 @@ export function findRecurrences(
     .slice(0, maxRecurrences);
 }
 
-/** Returns a line without its time and level. A structured line keeps its error field. */
-export function summarizeLogLine(text: string): string {
-  const { message, fields } = parseLogLine(text);
-  return [message, ...fields.filter(([name]) => name === 'error').map(([, value]) => value)].join(': ');
-}
-
-/** Removes what differs between occurrences: every word with a digit, such as a time, an address or an ID. */
-export const toLineTemplate = (text: string): string =>
-  parseLogLine(text)
-    .message.slice(0, maxLineLength)
-    .replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word));
-
 /** Returns the latest unbroken run of occurrences and its usual pause; null if it is too short or has stopped. */
 function findOngoingRun(group: readonly TimedLine[], now: number, isFlooded: boolean) {
-  const start = group.findLastIndex(({ at }, index) => {
-    const previousAt = group[index - 1]?.at ?? -Infinity;
-    return at - previousAt > maxPauseMs;
-  });
-  const lines = group.slice(start);
-
-  const seconds = [...new Set(lines.map(({ at }) => Math.floor(at / 1_000)))];
-  const pausesMs = seconds.slice(1).map((second, index) => (second - (seconds[index] ?? second)) * 1_000);
-  const spanMs = pausesMs.reduce((sum, pauseMs) => sum + pauseMs, 0);
-  const isLong = seconds.length >= minSeconds && spanMs >= minSpanMs;
-  const isShownInFlood = isFlooded && seconds.length >= minSecondsInFlood;
+  const times = group.map(({ at }) => at - (at % 1_000));
+  const { firstAt, lastAt, seconds, usualPauseMs } = measureRun(times, maxPauseMs);
+  const isLong = seconds >= minSeconds && lastAt - firstAt >= minSpanMs;
+  const isShownInFlood = isFlooded && seconds >= minSecondsInFlood;
   if (!isLong && !isShownInFlood) return null;
 
-  // The longest pause is ignored, because it may separate two incidents that are both over.
-  const longestFirst = pausesMs.slice(-recentPauseCount).sort((a, b) => b - a);
-  const pauseMs = longestFirst[1] ?? 0;
+  const lines = group.filter(({ at }) => at >= firstAt);
   const silenceMs = now - (lines.at(-1)?.at ?? 0);
-  return silenceMs <= pauseMs + overdueMs ? { lines, pauseMs, isLong } : null;
+  return silenceMs <= usualPauseMs + overdueMs ? { lines, pauseMs: usualPauseMs, isLong } : null;
 }
 
 export type MemberRecurrence = Recurrence & Pick<RecurringLogLine, 'system' | 'member'>;

@@ -294,6 +294,7 @@ async function judgeTarget(
     system: server?.system ?? null,
     member: server?.name ?? null,
     state,
+    ...markIfStopped(client),
     connections: count,
     isExternal,
     problem,
@@ -301,6 +302,9 @@ async function judgeTarget(
   };
   return { link, error };
 }
+
+const markIfStopped = ({ container }: ContainerDetails): Pick<Link, 'isClientStopped'> =>
+  ['exited', 'dead', 'created'].includes(container.state) ? { isClientStopped: true } : {};
 
 const formatLogin = ({ protocol, user, database }: ClientSettings): string | null =>
   protocol === 'postgres' && user !== null ? `${user}@${database ?? user}` : user;

@@ -1,45 +1,36 @@
-/** Turns the log of one container into occurrences of errors. */
+/** The one reader of a container's log. It passes new lines on, and keeps the last ones. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { toProblem } from '../../base/errors.ts';
-import { clip, sanitizeLine } from '../../base/format.ts';
-import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import { StackError, toProblem } from '../../base/errors.ts';
+import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { errorWindowMs } from '../classify/error-list.ts';
-import { findClientErrors, findServerErrors, type Occurrence } from '../classify/occurrences.ts';
-import type { TimedLine } from '../judge/recurring-lines.ts';
-import { LogTail } from './log-tail.ts';
+import { LogTail, maxKeptLines, type TimedLine } from './log-tail.ts';
 
 type Options = {
   readonly platform: Platform;
   readonly details: ContainerDetails;
-  /** The member's name, or the client's display name. */
-  readonly name: string;
-  readonly side: 'server' | 'client';
   readonly now: () => number;
-  readonly onErrors: (source: LogSource, occurrences: readonly Occurrence[], hasUnreadPast: boolean) => void;
+  /** When another member stopped, by the engine's clock. The reaction to that is read too. */
+  readonly peerLostAt?: number | undefined;
+  /** `isCutOff` means that these are the first lines read, and that the log has earlier ones. */
+  readonly onLines?: (lines: readonly TimedLine[], isCutOff: boolean) => void;
 };
 
+/** The times are by the engine's clock, which is `skewMs` ahead of ours. */
+export type RecentLog = Readonly<{ lines: readonly TimedLine[]; now: number; skewMs: number }>;
+/** @throws StackError */
+export type ReadLog = (details: ContainerDetails) => Promise<RecentLog>;
+
+export const logWindowMs = 600_000;
+const maxKeptCharacters = 500_000;
 const retryMs = 10_000;
-/** A read that is cut off within this time cannot show for how long an error has recurred. */
-const shortReadMs = 6_000;
-/** PostgreSQL logs this after a start, a crash and a promotion. */
-const readyText = 'database system is ready to accept';
-/** The official image runs its init scripts with psql, which names the file and the line of an error. */
-const initErrorPattern = /^psql:\/docker-entrypoint-initdb\.d\/(.+?: (?:ERROR|error): .*)/;
-/** An error in CREATE ROLE or INSERT may quote a password that no variable has. */
-const quotedValue = /(?<=at or near )"E?'.*|(?<=\w: )".*/;
 
 export class LogSource {
-  readonly name: string;
-  readonly side: Options['side'];
-  readonly redact: (text: string) => string;
   details: ContainerDetails;
   skewMs = 0;
-  /** When the server last became ready, by our clock. */
-  readyAt = 0;
-  /** The error with which an init script of the server ended. Redacted. */
-  initError: string | null = null;
+  /** The last lines, oldest first. */
+  readonly lines: TimedLine[] = [];
   /** Why the last read failed. */
   failure: string | null = null;
 
@@ -47,16 +38,14 @@ export class LogSource {
   readonly #stop = new AbortController();
   #tail: LogTail | null = null;
   #reading: Promise<void> | null = null;
+  #keptCharacters = 0;
   #isFollowing = false;
   /** The exit up to which the log has been read. */
   #readExitAt: number | null | undefined = Number.NaN;
 
   constructor(options: Options) {
     this.#options = options;
-    this.name = options.name;
-    this.side = options.side;
     this.details = options.details;
-    this.redact = createLogRedactor(options.details.env);
   }
 
   /** Catches up with the log. Never rejects. */
@@ -66,6 +55,14 @@ export class LogSource {
       this.#reading = null;
     });
     return this.#reading;
+  }
+
+  /** Catches up, and returns the last lines, with PostgreSQL's JSON records as plain lines. @throws StackError */
+  async readRecent(): Promise<RecentLog> {
+    await this.read();
+    if (this.failure !== null) throw new StackError('closed', this.failure);
+    const lines = this.lines.map(({ at, text }) => ({ at, text: toPlainPostgresLine(text) }));
+    return { lines, now: this.#options.now() + this.skewMs, skewMs: this.skewMs };
   }
 
   /** Keeps up with the log while the container runs, and reads the rest after each exit. Never rejects. */
@@ -100,26 +97,21 @@ export class LogSource {
   }
 
   async #openTail(): Promise<LogTail> {
-    const { platform, now } = this.#options;
+    const { platform, now, peerLostAt } = this.#options;
     const { id, finishedAt } = this.details.container;
     const skew = await (platform.hosts?.of(id) ?? platform).skew();
     this.skewMs = skew.ms;
-    const since = Math.max(0, (finishedAt ?? now() + skew.ms) - errorWindowMs);
-    return new LogTail(platform, id, since, (lines, isCutOff) => this.#scan(lines, isCutOff));
+    const since = Math.max(0, (finishedAt ?? peerLostAt ?? now() + skew.ms) - logWindowMs);
+    return new LogTail(platform, id, since, (lines, isCutOff) => this.#keep(lines, isCutOff));
   }
 
-  #scan(lines: readonly TimedLine[], isCutOff: boolean): void {
-    if (this.side === 'server') this.#noteServerEvents(lines);
-    const occurrences = this.side === 'server' ? findServerErrors(lines) : findClientErrors(lines, this.details.env);
-    const coveredMs = (lines.at(-1)?.at ?? 0) - (lines[0]?.at ?? 0);
-    if (occurrences.length > 0) this.#options.onErrors(this, occurrences, isCutOff && coveredMs < shortReadMs);
-  }
-
-  #noteServerEvents(lines: readonly TimedLine[]): void {
-    for (const { at, text } of lines) {
-      if (text.includes(readyText)) this.readyAt = at - this.skewMs;
-      const initError = initErrorPattern.exec(text)?.[1]?.replace(quotedValue, '"…"');
-      if (initError !== undefined) this.initError = clip(this.redact(sanitizeLine(initError)), 240);
+  #keep(lines: readonly TimedLine[], isCutOff: boolean): void {
+    for (const line of lines) {
+      this.lines.push(line);
+      this.#keptCharacters += line.text.length;
     }
+    while (this.lines.length > maxKeptLines || this.#keptCharacters > maxKeptCharacters)
+      this.#keptCharacters -= this.lines.shift()?.text.length ?? 0;
+    if (lines.length > 0) this.#options.onLines?.(lines, isCutOff);
   }
 }

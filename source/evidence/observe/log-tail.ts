@@ -3,13 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { createFrameReader } from '../../logs/frames.ts';
 import { type Platform, requireCapability } from '../../platform/platform.ts';
-import type { TimedLine } from '../judge/recurring-lines.ts';
+
+export type TimedLine = { readonly at: number; readonly text: string };
 
 /** What one request may deliver in one period. A follower that exceeds it is replaced by one sample each period. */
 const budget = { lines: 500, bytes: 2 * 2 ** 20, periodMs: 2_000 };
-const firstReadLines = 1_000;
+/** The first read asks for this many lines, too. */
+export const maxKeptLines = 1_000;
 const maxLineLength = 4_000;
-const readTimeoutMs = 2_000;
+/** A crash loop slows the engine. */
+const readTimeoutMs = 3_000;
 /** The lines of one message arrive separately, and are passed on together. */
 const batchMs = 200;
 
@@ -34,7 +37,7 @@ export class LogTail {
 
   /** Reads the last lines that were logged since the previous read. @throws StackError */
   async read(signal: AbortSignal): Promise<void> {
-    const tail = this.#isFirstRead ? firstReadLines : budget.lines;
+    const tail = this.#isFirstRead ? maxKeptLines : budget.lines;
     const lines: TimedLine[] = [];
     const deadline = AbortSignal.timeout(readTimeoutMs);
     try {

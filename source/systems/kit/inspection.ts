@@ -14,6 +14,7 @@ import type { LinkAttempt, LinkCheck, MemberLink } from './links.ts';
 import type { Prerequisites } from './prerequisites/types.ts';
 import type { ReadFailureCollector } from './read-failures.ts';
 import type { CrashCause } from './restart-causes.ts';
+import type { CommandCounts, StatementWork } from './work.ts';
 
 /** How a system is inspected: checks that are too expensive for every poll. None of them changes anything. */
 export type SystemInspection = {
@@ -37,6 +38,10 @@ export type SystemInspection = {
   /** Connects with an application's settings to a proxy that is no member. @throws StackError */
   probeProxy?(access: MemberAccess, settings: ClientSettings): Promise<ProbeOutcome>;
   checkLink?(attempt: LinkAttempt): Promise<LinkCheck>;
+  /** Tells whether a statement that keeps failing ever succeeds, and why not. */
+  readonly loadStatementWork?: () => Promise<StatementWork>;
+  /** @throws StackError */
+  countCommands?(access: MemberAccess): Promise<CommandCounts>;
   /** Lists the addresses to which its members send their clients on. Pure. */
   listReferrals?(snapshot: Snapshot): readonly string[];
   /** Lists the connections that its members have to other members. Pure. */

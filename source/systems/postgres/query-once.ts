@@ -4,6 +4,7 @@ import { formatMemberWithAddress } from '../kit/connection.ts';
 import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
 import type { PostgresClient } from './client.ts';
+import type { PeerAccess } from './login/monitoring-client.ts';
 import { querySections, type Sections } from './probes/sections.ts';
 
 /** Uses a new connection with the published login, as a client does, and closes it afterwards. @throws StackError */
@@ -15,7 +16,7 @@ export const withPostgresClient = <T>(
 
 /** Uses a new connection with the login that sees the most, and closes it afterwards. @throws StackError */
 export async function withMonitoringClient<T>(
-  access: Pick<MemberAccess, 'member' | 'postgres' | 'peerEndpoint'>,
+  access: Pick<MemberAccess, 'member' | 'postgres'> & PeerAccess,
   timeoutMs: number,
   use: (client: PostgresClient) => Promise<T>,
 ): Promise<T> {

@@ -64,13 +64,18 @@ const stateCells: Readonly<Record<Link['state'], TextSpan>> = {
   'not-checked': span('not checked', 'faint'),
 };
 
+function drawState(row: ClientRow): TextSpan {
+  if (row.link?.isClientStopped && row.state === 'idle') return span('stopped', 'faint');
+  return isLost(row) ? span('✖ lost', 'bad') : stateCells[row.state];
+}
+
 const describeRow = ({ link, sessions }: ClientRow): string => link?.problem?.text ?? (sessions || link?.detail || '');
 
 const columns: readonly Column<ClientRow>[] = [
   contentWidthColumn('CLIENT', 9, 24, ({ client }) => client),
   contentWidthColumn('SERVER', 8, 22, ({ server }) => `→ ${server}`),
   leftAlignedColumn('state', 'LINK', 11, 7, {
-    cell: (row) => (isLost(row) ? span('✖ lost', 'bad') : stateCells[row.state]),
+    cell: drawState,
     sort: ({ state }) => state,
   }),
   contentWidthColumn('LOGIN', 3, 22, ({ login }) => login),

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { readClientSettings } from '../../../source/config/clients/variables.ts';
+import { hasJustCrashedWith } from '../../../source/evidence/classify/collector.ts';
 import type { ErrorGroup } from '../../../source/evidence/classify/error-list.ts';
-import { addErrors } from '../../../source/evidence/judge/clients.ts';
+import { judgeClients } from '../../../source/evidence/judge/clients.ts';
 import { isOneClientsPassword } from '../../../source/evidence/judge/links.ts';
 import { judgeApplication } from '../../../source/evidence/links/applications.ts';
 import type { LinkStack, Server } from '../../../source/evidence/links/stack.ts';
-import { hasJustCrashedWith } from '../../../source/evidence/observe/collector.ts';
 import type { ErrorRow } from '../../../source/model/errors.ts';
 import type { EntryPointRow, Evidence } from '../../../source/model/evidence.ts';
 import type { Link } from '../../../source/model/link.ts';
@@ -29,10 +29,10 @@ test("a pooler's recent failure to log in explains its entry point", () => {
   const evidence = { reasons: [] } as unknown as Evidence;
   const context = { snapshot, report: assessSnapshot(snapshot), evidence, findInitError: () => null };
   const error = toError({ kind: 'login', member: 'pool', text: 'server login failed: wrong password type' });
-  expect(addErrors([error], context).explanations).toMatchObject([
+  expect(judgeClients([error], context).explanations).toMatchObject([
     { code: 'pgbouncer.entry-point-failed', member: 'pool' },
   ]);
-  expect(addErrors([{ ...error, lastAt: snapshot.at - 120_000 }], context).explanations).toBeUndefined();
+  expect(judgeClients([{ ...error, lastAt: snapshot.at - 120_000 }], context).explanations).toBeUndefined();
 });
 
 test("a shared login's rejected password is one link's failure only while another client works", () => {
@@ -76,7 +76,7 @@ test.for([
   const state = { snapshot: { ...snapshot, containers }, report: assessSnapshot(snapshot) };
   const log = { container: 'web', at: snapshot.at - 2_000 };
   const error = toError({ kind: 'constraint', protocol: 'postgres', member: 'db', text: 'duplicate key', log });
-  const { reasons } = addErrors([error], { ...state, evidence, findInitError: () => null });
+  const { reasons } = judgeClients([error], { ...state, evidence, findInitError: () => null });
   expect(reasons.map(({ code }) => code)).toEqual(codes);
 });
 

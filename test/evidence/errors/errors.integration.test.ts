@@ -3,6 +3,7 @@ import { problemsOf } from '../../../source/model/finding.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { openTerminal } from '../../helpers/pty.ts';
+import { applicationCases, toService } from '../corpus/applications.ts';
 import { applicationService, postgresService, repeatQuery, standbyService } from './application.ts';
 
 const project = 'paws-test-errors';
@@ -11,6 +12,7 @@ const services = {
   standby: standbyService,
   migrate: applicationService("pool.query('create table orders (id int unique)').then(() => pool.end())"),
   web: { ...applicationService(repeatQuery('insert into orders (id) values (1)')), profiles: ['later'] },
+  silent: toService(applicationCases['new-required-column']),
   cache: {
     image: 'paws-top/redis',
     command: 'redis-server --port 0 --unixsocket /tmp/redis.sock',
@@ -54,5 +56,23 @@ test('an error that keeps recurring degrades the screen and status, until its fi
   });
 
   await runSql(findGrant(report));
+  await terminal.waitFor((screen) => /\bOK\b/.test(screen) && !screen.includes('DEGRADED'), 30_000);
+});
+
+test('an application that logs nothing degrades the verdict while its inserts fail, and the fix works', async () => {
+  await stack.compose('kill', 'web');
+  await stack.compose('rm', '--force', 'web');
+  await runSql(
+    'alter table orders add note text, add tenant int not null default 1; alter table orders alter tenant drop default',
+  );
+  await stack.compose('up', '--detach', 'silent');
+  const terminal = openTerminal({ args: ['--project', project] });
+  onTestFinished(terminal.quit);
+  await terminal.waitFor(/silent: null value in column/, 60_000);
+
+  const findAlter = ({ verdict }: Report): string => /ALTER TABLE [^;]*/.exec(JSON.stringify(verdict))?.[0] ?? '';
+  const report = await stack.waitForReport((latest) => findAlter(latest) !== '');
+  expect(problemsOf(report.verdict)).toMatchObject([{ code: 'containers.client-errors', member: 'silent' }]);
+  await runSql(findAlter(report));
   await terminal.waitFor((screen) => /\bOK\b/.test(screen) && !screen.includes('DEGRADED'), 30_000);
 });

@@ -44,7 +44,7 @@ test.for([
   ['MigrationLocked: Migration table is already locked', 'migration', null],
   ['Error: All sentinels are unreachable. Last error: ERR No such master with that name', 'database', null],
   ['Error: Connection is closed.', 'disconnected', null],
-  ['PG::DivisionByZero: ERROR:  division by zero', 'statement', null],
+  ['PG::DivisionByZero: ERROR:  division by zero', 'unknown', null],
   ['HikariPool-1 - Connection is not available, request timed out after 30000ms.', 'pool', null],
   ['\x1b[31mReplyError: MOVED 3999 10.0.0.3:6379\x1b[0m', 'wrong-server', null],
   ["redis.exceptions.ReadOnlyError: You can't write against a read only replica.", 'read-only', null],

@@ -1,8 +1,8 @@
 // The messages are those in the programs of PostgreSQL 15, PgBouncer 1.18 and Redis 7.0.
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
+import { ClassifiedLog } from '../../../source/evidence/classify/classified-log.ts';
 import { findClientErrors, findServerErrors } from '../../../source/evidence/classify/occurrences.ts';
-import { LogSource } from '../../../source/evidence/observe/log-source.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { classifyError, classifyErrorCounter } from '../../../source/systems/kit/client-errors/classify.ts';
 import { rememberOwnStatement } from '../../../source/systems/kit/own-statements.ts';
@@ -77,7 +77,7 @@ test.for([
   ['LOADING', 'unavailable'],
   ['BUSY', 'unavailable'],
   ['BUSYGROUP', 'statement'],
-  ['ERR', 'statement'],
+  ['ERR', 'unknown'],
 ] as const)('Redis counts %s', ([code, kind]) => {
   expect(classifyErrorCounter(code).kind).toBe(kind);
 });
@@ -100,7 +100,7 @@ test.for([
     skew: async () => ({ ms: 0 }),
     logs: async () => ({ stream: Readable.from([Buffer.from(line)]), framed: false }),
   } as unknown as Platform;
-  const source = new LogSource({
+  const log = new ClassifiedLog({
     platform,
     details: details('db'),
     name: 'db',
@@ -108,6 +108,6 @@ test.for([
     now: Date.now,
     onErrors() {},
   });
-  await source.read();
-  expect(source).toMatchObject({ failure: null, initError: expected });
+  await log.source.read();
+  expect(log).toMatchObject({ source: { failure: null }, initError: expected });
 });

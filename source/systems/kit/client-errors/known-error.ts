@@ -15,6 +15,10 @@ export type KnownClientError = {
   readonly kind: ErrorKind;
   /** The matched text identifies the error, so that its line in the server's log and in the client's become one row. */
   readonly pattern: RegExp;
+  /** PostgreSQL does not log the code by default. Given where the judgement of the outcome depends on it. */
+  readonly sqlState?: string;
+  /** Other programs use the same words, so the line must also name the database or its driver. */
+  readonly isAmbiguous?: true;
   /** Absent if the error alone does not show what to do. */
   readonly fix?: (context: FixContext) => string;
 };

@@ -11,18 +11,18 @@ export const networkErrors: readonly KnownClientError[] = [
   {
     kind: 'name',
     pattern:
-      /ENOTFOUND|EAI_AGAIN|could not translate host name|failed to resolve host|Name or service not known|Name does not resolve|failure in name resolution|no such host|server misbehaving|UnknownHostException|getaddrinfo (?:for \S+ )?failed/,
+      /ENOTFOUND|EAI_AGAIN|could not translate host name|failed to resolve host|Name or service not known|Name does not resolve|failure in name resolution|no such host|server misbehaving|UnknownHostException|getaddrinfo (?:for \S+ )?failed|:nxdomain|No address associated with hostname|failed to lookup address|nodename nor servname|SocketException \((?:11|0+1, 11)\): Resource temporarily unavailable|issue connecting with your hostname/,
   },
   {
     kind: 'refused',
     pattern:
-      /ECONNREFUSED|[Cc]onnection (?:to \S+ )?refused|Connect call failed|Cannot assign requested address|on socket "[^"]*" failed: No such file|connect ENOENT/,
+      /ECONNREFUSED|[Cc]onnection (?:to \S+ )?refused|Connect call failed|Cannot assign requested address|on socket "[^"]*" failed: No such file|could not connect to server: No such file|:econnrefused|connect ENOENT/,
   },
   { kind: 'refused', pattern: allAddressesRefused },
   {
     kind: 'network',
     pattern:
-      /ETIMEDOUT|E(?:HOST|NET)UNREACH|[Nn]o route to host|[Nn]etwork is unreachable|[Cc]onnect(?:ion)? timed out|timeout expired|i\/o timeout|Can't reach database server|(?:Failed|Unable|not possible) to connect to|Timeout connecting to/,
+      /ETIMEDOUT|E(?:HOST|NET)UNREACH|[Nn]o route to host|[Nn]etwork is unreachable|[Cc]onnect(?:ion)? timed out|timeout expired|i\/o timeout|Can't reach database server|(?:Failed|Unable|not possible) to connect to|Timeout connecting to|\bCONNECT_TIMEOUT(?= \S+:\w)|UnableToConnect on|Operation timed out/,
   },
   {
     kind: 'tls',
@@ -35,7 +35,7 @@ export const networkErrors: readonly KnownClientError[] = [
 const addressPatterns = [
   /server at "([^"]+)"(?: \([^)]*\))?, port (\d+)/,
   /(?:host name|resolve host|on socket) ["']([^"']+)["']/,
-  /(?:ENOTFOUND|EAI_AGAIN|ENOENT|lookup|UnknownHostException:|getaddrinfo for) ([\w./-]*\w)/,
+  /(?:ENOTFOUND|EAI_AGAIN|ENOENT|lookup(?! address)|your hostname:|UnknownHostException:|getaddrinfo for) ([\w./-]*\w)/,
   /\('([^']+)', (\d+)/,
   // The host has a letter, or is an IP address, so that a time of day does not match. Nor does a file with its line.
   /(?<![\w.:-])\[?(::1|\d+(?:\.\d+){3}|[a-zA-Z][\w.-]*)(?<!\.(?:go|py|rb|php|java|cs|[cm]?js|ts))(?:\/<unresolved>)?[\]`]?:`?(\d{4,5})\b/,

@@ -1,12 +1,12 @@
 import type { FixContext, KnownClientError } from './known-error.ts';
 
 /** `user` is a common name of roles and tables, and a reserved word. */
-const quote = (name: string): string =>
+export const quoteName = (name: string): string =>
   /^(?!(?:user|order|group)$)[a-z_][a-z\d_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
 const runAsSuperuser = ({ database }: FixContext, sql: string): string =>
   `As a superuser in database ${database}, run: ${sql};`;
 const grant = (privileges: string) => (context: FixContext) =>
-  runAsSuperuser(context, `GRANT ${privileges} ${quote(context.name)} TO ${quote(context.role)}`);
+  runAsSuperuser(context, `GRANT ${privileges} ${quoteName(context.name)} TO ${quoteName(context.role)}`);
 
 /** The types, functions and operator classes by which applications notice that an extension is missing. */
 const objectsByExtension = {
@@ -25,16 +25,33 @@ const missingExtensions = Object.entries(objectsByExtension).map(
   ([extension, objects]): KnownClientError => ({
     kind: 'missing-object',
     pattern: new RegExp(
-      `(?:type|function|operator class) "?(?:public\\.)?(?:${objects})(?:"|\\([^)]*\\)) does not exist`,
+      `(?:type|function|operator class) "?(?:public\\.)?(?:${objects})(?:"|\\([^)]{0,300}\\)) does not exist`,
     ),
-    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION IF NOT EXISTS ${quote(extension)}`),
+    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION IF NOT EXISTS ${quoteName(extension)}`),
   }),
 );
 
 /** The messages of PostgreSQL 15 and libpq, of PgBouncer 1.18, and of drivers. The first match wins. */
 export const postgresErrors: readonly KnownClientError[] = [
   { kind: 'hba', pattern: /(?:no pg_hba\.conf entry|pg_hba\.conf rejects connection) for host "[^"]*"/ },
-  { kind: 'login', pattern: /\w+ authentication failed for user ["'][^"']*["']|SASL authentication failed/ },
+  { kind: 'login', pattern: /\b(?:password|Peer|Ident) authentication failed for user ["'][^"']*["']/ },
+  {
+    kind: 'login',
+    pattern: /\b\w+ authentication failed for user ["'][^"']*["']|SASL authentication failed/,
+    isAmbiguous: true,
+  },
+  { kind: 'login', pattern: /No password has been provided but|authentication, but no password was provided/ },
+  // Prisma rewrites the server's messages. These are its P1010, P1003, P1013 and P3009.
+  { kind: 'login', pattern: /User (?:`[^`]*` )?was denied access on the database/ },
+  {
+    kind: 'database',
+    pattern: /Database `[^`]*` does not exist|P1003: Database|The provided database string is invalid/,
+  },
+  {
+    kind: 'migration',
+    pattern: /migrate found failed migrations in the target database/,
+    fix: () => 'Complete or undo the failed migration, and record that with prisma migrate resolve.',
+  },
   { kind: 'login', pattern: /role "[^"]*" (?:does not exist|is not permitted to log in)/ },
   { kind: 'login', pattern: /no password supplied|client password must be a string|no PostgreSQL user name/ },
   { kind: 'login', pattern: /Authentication failed against (?:the )?database server/ },
@@ -65,25 +82,30 @@ export const postgresErrors: readonly KnownClientError[] = [
   { kind: 'privilege', pattern: /permission denied for database ([\w$-]+)/, fix: grant('CREATE, TEMP ON DATABASE') },
   {
     kind: 'privilege',
-    pattern: /permission denied for (?:table|relation|view) ([\w$-]+)/,
+    pattern: /permission denied for (?:table|relation|view|materialized view|foreign table) ([\w$-]+)/,
     fix: grant('SELECT, INSERT, UPDATE, DELETE ON'),
   },
   {
     kind: 'privilege',
     pattern: /permission denied to create extension "([^"]+)"/,
-    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION ${quote(context.name)}`),
+    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION ${quoteName(context.name)}`),
   },
   {
     kind: 'privilege',
     pattern: /permission denied to create database/,
-    fix: ({ role }) => `As a superuser, run: ALTER ROLE ${quote(role)} CREATEDB;`,
+    fix: ({ role }) => `As a superuser, run: ALTER ROLE ${quoteName(role)} CREATEDB;`,
   },
   {
     kind: 'privilege',
     pattern: /must be owner of (?:table|relation) ([\w$-]+)/,
-    fix: (context) => runAsSuperuser(context, `ALTER TABLE ${quote(context.name)} OWNER TO ${quote(context.role)}`),
+    fix: (context) =>
+      runAsSuperuser(context, `ALTER TABLE ${quoteName(context.name)} OWNER TO ${quoteName(context.role)}`),
   },
-  { kind: 'privilege', pattern: /permission denied (?:for function|to create role|to set parameter)/ },
+  {
+    kind: 'privilege',
+    pattern:
+      /permission denied (?:for (?:function|procedure|type|language|large object|tablespace)|to create role|to set parameter)/,
+  },
   { kind: 'privilege', pattern: /must be (?:owner of \w+|superuser)|no schema has been selected to create in/ },
 
   ...missingExtensions,
@@ -99,7 +121,13 @@ export const postgresErrors: readonly KnownClientError[] = [
   },
   {
     kind: 'missing-object',
-    pattern: /function [\w."]+\([^)]*\) does not exist|does not exist in the current database/,
+    pattern: /(?:function|procedure) [\w."]+\([^)]{0,300}\) does not exist|does not exist in the current database/,
+  },
+  { kind: 'missing-object', pattern: /no partition of relation "[^"]+" found for row/, sqlState: '23514' },
+  {
+    kind: 'missing-object',
+    pattern: /materialized view "([^"]+)" has not been populated/,
+    fix: (context) => runAsSuperuser(context, `REFRESH MATERIALIZED VIEW ${quoteName(context.name)}`),
   },
 
   {
@@ -109,7 +137,11 @@ export const postgresErrors: readonly KnownClientError[] = [
     fix: ({ database }) =>
       `If no migration is running, run in database ${database}: UPDATE knex_migrations_lock SET is_locked = 0;`,
   },
-  { kind: 'read-only', pattern: /cannot execute [\w ()]{1,40} (?:in a read-only transaction|during recovery)/ },
+  {
+    kind: 'read-only',
+    pattern:
+      /cannot execute [\w ()]{1,40} (?:in a read-only transaction|during recovery)|cannot set transaction read-write mode during recovery|cannot use serializable mode in a hot standby/,
+  },
   {
     kind: 'pooler',
     pattern: /unsupported startup parameter(?: in options)?: (\w+)/,
@@ -135,12 +167,12 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'connections',
     pattern: /too many connections for role "([^"]+)"/,
-    fix: ({ name }) => `Make the pool smaller, or run: ALTER ROLE ${quote(name)} CONNECTION LIMIT -1;`,
+    fix: ({ name }) => `Make the pool smaller, or run: ALTER ROLE ${quoteName(name)} CONNECTION LIMIT -1;`,
   },
   {
     kind: 'connections',
     pattern: /too many connections for database "([^"]+)"/,
-    fix: ({ name }) => `Make the pool smaller, or run: ALTER DATABASE ${quote(name)} CONNECTION LIMIT -1;`,
+    fix: ({ name }) => `Make the pool smaller, or run: ALTER DATABASE ${quoteName(name)} CONNECTION LIMIT -1;`,
   },
   {
     kind: 'connections',
@@ -156,7 +188,7 @@ export const postgresErrors: readonly KnownClientError[] = [
     // From github.com/knex/knex/issues/2141, npgsql/npgsql#1598 and gpustack/gpustack#1327, and their like.
     kind: 'pool',
     pattern:
-      /Timeout acquiring a connection|connection pool (?:has been )?exhausted|QueuePool limit of size|Connection is not available, request timed out|could not obtain a connection from the pool|Timed out fetching a new connection|timeout exceeded when trying to connect|ConnectionAcquireTimeoutError|couldn't get a connection after|pool timed out while waiting/,
+      /Timeout acquiring a connection|connection pool (?:has been )?exhausted|QueuePool limit of size|Connection is not available, request timed out|could not obtain a connection from the pool|Timed out fetching a new connection|timeout exceeded when trying to connect|ConnectionAcquireTimeoutError|couldn't get a connection after|PoolTimedOut|pool timed out while waiting/,
     fix: ({ client }) => `Look for connections that ${client} never returns to its pool, or make that pool larger.`,
   },
   {
@@ -173,7 +205,7 @@ export const postgresErrors: readonly KnownClientError[] = [
   { kind: 'memory', pattern: /(?<=ERROR: {2}|53200: )out of memory/ },
   {
     kind: 'disk',
-    pattern: /could not (?:extend|write to|create) file(?=.*(?:No space left|wrote only))/,
+    pattern: /could not (?:extend|write to|create) file(?=.{0,300}(?:No space left|wrote only))/,
     fix: ({ member }) => `Free space on the data volume of ${member}, or enlarge it. Delete nothing in pg_wal.`,
   },
   { kind: 'disk', pattern: /temporary file size exceeds "?temp_file_limit/ },
@@ -193,11 +225,61 @@ export const postgresErrors: readonly KnownClientError[] = [
       `Pgpool-II keeps its servers detached. Attach them with pcp_attach_node, or run: docker compose up -d --force-recreate ${member}`,
   },
 
-  { kind: 'constraint', pattern: /violates (?:unique|foreign key|check|not-null|exclusion) constraint(?: "[^"]*")?/ },
+  {
+    kind: 'server-fault',
+    pattern: /index "([^"]+)" (?:contains (?:unexpected zero|corrupted) page|is not a btree)/,
+    sqlState: 'XX002',
+    fix: (context) => runAsSuperuser(context, `REINDEX INDEX ${quoteName(context.name)}`),
+  },
+  {
+    kind: 'server-fault',
+    pattern:
+      /invalid page in block|(?:missing|unexpected) chunk number|could not (?:read|write) blocks? \d|could not access status of transaction|could not (?:open|fsync) file "(?:base|global|pg_\w+)\/|compressed \w+ data is corrupt/,
+    fix: ({ member }) =>
+      `Copy the data directory of ${member} before any repair. Check its disk and its files' owner. If a file is damaged, switch to a replica or restore a backup.`,
+  },
+
+  { kind: 'constraint', pattern: /violates unique constraint(?: "[^"]*")?/, sqlState: '23505' },
+  { kind: 'constraint', pattern: /violates exclusion constraint(?: "[^"]*")?/, sqlState: '23P01' },
+  { kind: 'constraint', pattern: /violates (?:foreign key|check|not-null) constraint(?: "[^"]*")?/ },
+  { kind: 'constraint', pattern: /violates row-level security policy/, sqlState: '42501' },
   { kind: 'conflict', pattern: /deadlock detected|could not serialize access|could not obtain lock/ },
+  {
+    kind: 'timeout',
+    pattern: /canceling statement due to conflict with/,
+    fix: ({ member }) =>
+      `Set hot_standby_feedback = on, or raise max_standby_streaming_delay, on ${member}, and reload.`,
+  },
   { kind: 'timeout', pattern: /canceling statement due to \w+ \w+/ },
+  { kind: 'disconnected', pattern: /terminating connection due to idle-in-transaction/, sqlState: '25P03' },
   { kind: 'disconnected', pattern: /terminating connection due to [\w-]+|server closed the connection unexpectedly/ },
-  { kind: 'disconnected', pattern: /Connection terminated unexpectedly/ },
-  { kind: 'statement', pattern: /syntax error at (?:or near|end of input)|invalid input syntax for type \w+/ },
-  { kind: 'statement', pattern: /value too long for type|current transaction is aborted|operator does not exist/ },
+  {
+    kind: 'disconnected',
+    pattern: /Connection terminated unexpectedly|(?<=InterfaceError[:)] )connection already closed/,
+  },
+  {
+    kind: 'disconnected',
+    pattern: /connection to client lost|unsupported frontend protocol|canceling authentication due/,
+    isAmbiguous: true,
+  },
+  { kind: 'statement', pattern: /syntax error at (?:or near|end of input)/, sqlState: '42601' },
+  { kind: 'statement', pattern: /operator does not exist/, sqlState: '42883' },
+  { kind: 'statement', pattern: /is of type [\w ]{1,40} but expression is of type/, sqlState: '42804' },
+  { kind: 'statement', pattern: /column reference "[^"]+" is ambiguous/, sqlState: '42702' },
+  { kind: 'statement', pattern: /no unique or exclusion constraint matching the ON CONFLICT/, sqlState: '42P10' },
+  {
+    kind: 'statement',
+    pattern: /cached plan must not change result type/,
+    sqlState: '0A000',
+    fix: ({ client }) =>
+      `A table has changed since the statement was prepared. Restart ${client}, or run RECONNECT in its PgBouncer.`,
+  },
+  {
+    kind: 'statement',
+    pattern: /current transaction is aborted/,
+    sqlState: '25P02',
+    fix: ({ client }) =>
+      `Restart ${client}, and make it send ROLLBACK after an error, before it uses the connection again.`,
+  },
+  { kind: 'statement', pattern: /invalid input syntax for type \w+|value too long for type/ },
 ];

@@ -13,7 +13,8 @@ function adviseCommand({ name, member, client }: FixContext): string {
  */
 export const redisErrors: readonly KnownClientError[] = [
   { kind: 'login', pattern: /\b(?:NOAUTH|WRONGPASS)\b|invalid username-password pair|ERR invalid password/ },
-  { kind: 'login', pattern: /(?<=redis\.exceptions\.)AuthenticationError|Authentication required\.$/ },
+  { kind: 'login', pattern: /(?<=redis\.exceptions\.)AuthenticationError/ },
+  { kind: 'login', pattern: /Authentication required\.$/, isAmbiguous: true },
   { kind: 'login', pattern: /(?:AUTH <password> called without any password|Client sent AUTH, but no password)/ },
   {
     kind: 'hba',
@@ -38,7 +39,7 @@ export const redisErrors: readonly KnownClientError[] = [
   { kind: 'privilege', pattern: /\bNOPERM\b/ },
   {
     kind: 'read-only',
-    pattern: /can't write against a read only (?:replica|slave)|^READONLY$/,
+    pattern: /can't write against a read only (?:replica|slave)|requires writable|^READONLY$/,
     fix: ({ client }) =>
       `Connect ${client} to the master instead of a replica, through the Sentinels if there are any.`,
   },
@@ -75,6 +76,10 @@ export const redisErrors: readonly KnownClientError[] = [
     fix: ({ client }) => `Give ${client} the master name of the Sentinels' "sentinel monitor" line.`,
   },
   { kind: 'unavailable', pattern: /All sentinels are unreachable|No master found for|is busy running a script/ },
+  {
+    kind: 'unavailable',
+    pattern: /MaxRetriesPerRequestError|Reached the max retries per request|Redis server (?:\S+ )?went away/,
+  },
   { kind: 'unavailable', pattern: /^(?:LOADING|BUSY)$/ },
   // Libraries try HELLO and CLIENT when they connect, and do without them.
   {
@@ -83,5 +88,22 @@ export const redisErrors: readonly KnownClientError[] = [
     fix: adviseCommand,
   },
   { kind: 'disconnected', pattern: /(?<=[Ee]rror: )(?:Connection is closed\.|Socket closed unexpectedly)/ },
-  { kind: 'statement', pattern: /\b(?:WRONGTYPE|CROSSSLOT|NOSCRIPT|EXECABORT|BUSYGROUP|NOGROUP)\b/ },
+  {
+    kind: 'statement',
+    pattern: /\bWRONGTYPE\b/,
+    fix: ({ client }) =>
+      `The key holds another type than ${client} expects. Check it with TYPE, and move it aside with RENAME.`,
+  },
+  {
+    kind: 'statement',
+    pattern: /\bNOSCRIPT\b/,
+    fix: ({ client }) =>
+      `A restart or a failover empties the script cache. Restart ${client}, so that it runs SCRIPT LOAD again.`,
+  },
+  {
+    kind: 'statement',
+    pattern: /\bNOGROUP\b/,
+    fix: ({ member }) => `Create the consumer group on ${member}: XGROUP CREATE STREAM GROUP 0 MKSTREAM`,
+  },
+  { kind: 'statement', pattern: /\b(?:CROSSSLOT|EXECABORT|BUSYGROUP)\b/ },
 ];

@@ -153,6 +153,7 @@ export const createPostgresInspection = (inspected: InspectedSystem) =>
     },
     clientProtocol: 'postgres',
     checkLink: checkPostgresLink,
+    loadStatementWork: async () => (await import('../work/work.ts')).statementWork,
     probeProxy: probePostgresProxy,
     readSettings: readPostgresSettings,
     knownErrors: knownPostgresErrors,

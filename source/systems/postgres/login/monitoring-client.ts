@@ -4,6 +4,8 @@ import type { Endpoint } from '../../../platform/platform.ts';
 import { openPostgresClient, type PostgresClient } from '../client.ts';
 
 type Login = Parameters<typeof openPostgresClient>[1];
+/** A caller that names a database must set a safe search_path for its queries. */
+export type PeerAccess = Pick<MemberAccess, 'peerEndpoint'> & { readonly peerDatabase?: string };
 
 /** A session with the ordinary login is replaced after this long, because the peer login's failure may have been temporary. */
 const retryPeerAfterMs = 30_000;
@@ -12,13 +14,13 @@ const retryPeerAfterMs = 30_000;
 export function openMonitoringClient(
   endpoint: Endpoint,
   login: Login,
-  { peerEndpoint }: Pick<MemberAccess, 'peerEndpoint'>,
+  { peerEndpoint, peerDatabase = 'postgres' }: PeerAccess,
   onShutdown?: () => void,
 ): PostgresClient {
   if (peerEndpoint === undefined) return openPostgresClient(endpoint, login, onShutdown);
 
   // In an application's database, its owner could shadow a function and have it run by the superuser (CVE-2018-1058).
-  const peerLogin = { credentials: { username: 'postgres', password: null }, database: 'postgres' };
+  const peerLogin = { credentials: { username: 'postgres', password: null }, database: peerDatabase };
   let client = openPostgresClient(peerEndpoint, { ...peerLogin, server: endpoint }, onShutdown);
   let chosen: Promise<PostgresClient> | null = null;
   let expiresAt = Number.POSITIVE_INFINITY;

@@ -24,6 +24,7 @@ import { parseInfoReply } from '../probes/client.ts';
 import { raiseMaxClients } from '../rows.ts';
 import { findCandidateObstacle } from './candidates.ts';
 import { knownRedisErrors, probeRedisAsClient, withRedisSession } from './client-probe.ts';
+import { countRedisCommands } from './command-counts.ts';
 import { checkRedisLink, listPeerLinks } from './link.ts';
 import { readRedisPrerequisites } from './prerequisites.ts';
 import { findRepeatedResyncs, judgeTransfer, repeatedResyncs } from './resynchronisation.ts';
@@ -84,6 +85,7 @@ export const redisInspection: SystemInspection = {
   },
   probeAsClient: probeRedisAsClient,
   clientProtocol: 'redis',
+  countCommands: countRedisCommands,
   checkLink: checkRedisLink,
   listLinks: listPeerLinks,
   knownErrors: knownRedisErrors,

@@ -1,5 +1,6 @@
 /** Keeps the one list of errors of a stack, from the logs of its servers and clients and from Redis's counters. */
-import { setTimeout as sleep } from 'node:timers/promises';
+
+import { StackError } from '../../base/errors.ts';
 import { plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ErrorRow } from '../../model/errors.ts';
@@ -7,12 +8,13 @@ import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
-import { classifyErrorCounter, isRoutineError, isSetupError } from '../../systems/kit/client-errors/classify.ts';
+import { classifyErrorCounter, isSetupError } from '../../systems/kit/client-errors/classify.ts';
 import { listLoggingServers, listServers } from '../../systems/kit/client-errors/servers.ts';
 import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
-import { createErrorList, type ErrorGroup, errorWindowMs, isRecurring, toErrorRows } from '../classify/error-list.ts';
-import type { Occurrence } from '../classify/occurrences.ts';
-import { LogSource } from './log-source.ts';
+import { LogSource, logWindowMs, type ReadLog } from '../observe/log-source.ts';
+import { ClassifiedLog } from './classified-log.ts';
+import { createErrorList, type ErrorGroup, isRecurring, toErrorRows } from './error-list.ts';
+import type { Occurrence } from './occurrences.ts';
 
 const maxSources = 24;
 /** An error explains an exit if it was logged at most this long before. */
@@ -21,8 +23,6 @@ const exitWindowMs = 3_000;
 const stableMs = 10_000;
 /** The same for a client that starts slowly. The verdict must clear within 30 s of a fix. */
 const maxStableMs = 25_000;
-/** How long a single inspection waits to see whether an error recurs, and how often it looks. */
-const confirmation = { timeoutMs: 3_500, intervalMs: 300 };
 /** Tables may be missing for this long while a migration runs. */
 const migrationMs = 120_000;
 
@@ -31,17 +31,20 @@ const observerPattern =
   /(?:postgres|pg|pgbouncer|redis)[_-]exporter|prometheus|grafana|fluent-?(?:d|bit)|filebeat|logspout/i;
 
 export class ErrorCollector {
+  /** When a server last recovered, or another one began to lead. */
+  recoveredAt = 0;
   readonly #now: () => number;
   /** Null if logs are read only on request. */
   readonly #onNewErrors: (() => void) | null;
   readonly #list = createErrorList();
   /** By container name. */
-  readonly #sources = new Map<string, LogSource>();
+  readonly #logs = new Map<string, ClassifiedLog>();
+  /** The logs that are read only on request, by container ID. */
+  readonly #otherSources = new Map<string, LogSource>();
   #counters = new Map<string, Readonly<Record<string, number>>>();
   #platform: Platform | null = null;
   #snapshot: Snapshot | null = null;
   #skippedCount = 0;
-  #recoveredAt = 0;
 
   constructor(now: () => number, onNewErrors: (() => void) | null) {
     this.#now = now;
@@ -60,58 +63,77 @@ export class ErrorCollector {
 
   /** A server has recovered, or another one leads. What clients met until now says nothing about the present. */
   noteRecovery(): void {
-    this.#recoveredAt = this.#now();
+    this.recoveredAt = this.#now();
   }
 
-  /**
-   * Catches up with all logs. With `confirms`, it waits a moment for the next occurrence of each error that could
-   * change the verdict, because a log does not show that the cause has just been removed. Never rejects.
-   */
-  async collect({ confirms }: { readonly confirms: boolean }): Promise<readonly ErrorRow[]> {
-    const startedAt = this.#now();
-    await Promise.all([...this.#sources.values()].map((source) => source.read()));
-
-    const deadline = performance.now() + confirmation.timeoutMs;
-    while (confirms && performance.now() < deadline) {
-      const unconfirmed = this.#listGroups().filter((group) => group.lastAt < startedAt && this.#mayCount(group));
-      if (unconfirmed.length === 0) break;
-      await sleep(confirmation.intervalMs);
-      await Promise.all(unconfirmed.map(({ origin }) => this.#sources.get(origin.container)?.read()));
-    }
-    return this.listRows();
+  /** Catches up with the logs of the servers and clients. Never rejects. */
+  async read(): Promise<void> {
+    await Promise.all([...this.#logs.values()].map(({ source }) => source.read()));
   }
 
-  listRows(): readonly ErrorRow[] {
+  /** Returns the last lines of any container of the stack. No line is fetched twice. */
+  readonly readLog: ReadLog = async (details) => {
+    const { id, name } = details.container;
+    const classified = this.#logs.get(name)?.source;
+    if (classified?.details.container.id === id) return classified.readRecent();
+    if (this.#platform === null) throw new StackError('closed', 'the engine is not connected');
+
+    const source = this.#otherSources.get(id) ?? new LogSource(this.#describeSource(this.#platform, details));
+    this.#otherSources.set(id, source);
+    return source.readRecent();
+  };
+
+  listClientLogs(): readonly ClassifiedLog[] {
+    return [...this.#logs.values()].filter(({ side }) => side === 'client');
+  }
+
+  listRecurring(): readonly ErrorGroup[] {
+    return this.#listGroups().filter((group) => this.#isRecurring(group));
+  }
+
+  listRows(judge: Parameters<typeof toErrorRows>[3]): readonly ErrorRow[] {
     const isOngoing = (group: ErrorGroup): boolean => this.#isRecurring(group) || this.#isFatalNow(group);
-    return toErrorRows(this.#listGroups(), isOngoing, this.#now());
+    return toErrorRows(this.#listGroups(), isOngoing, this.#now(), judge);
+  }
+
+  /** Returns the time since which all servers have been ready, and none has recovered. */
+  findCalmSince(skewMs: number): number {
+    return Math.max(this.recoveredAt, this.#findReadyAt(null, skewMs));
   }
 
   listUnchecked(): readonly string[] {
-    const failed = [...this.#sources.values()].filter(({ failure }) => failure !== null);
-    const messages = failed.map(({ name, failure }) => sanitizeLine(`the errors in the log of ${name}: ${failure}`));
+    const failed = [...this.#logs.values()].filter(({ source }) => source.failure !== null);
+    const messages = failed.map(({ name, source }) =>
+      sanitizeLine(`the errors in the log of ${name}: ${source.failure}`),
+    );
     if (this.#skippedCount > 0)
       messages.push(`the errors in ${plural(this.#skippedCount, 'more log')}: too many to read`);
     return messages;
   }
 
   findInitError(member: string | null): string | null {
-    return [...this.#sources.values()].find(({ name }) => name === member)?.initError ?? null;
+    return [...this.#logs.values()].find(({ name }) => name === member)?.initError ?? null;
   }
 
   stop(): void {
-    for (const source of this.#sources.values()) source.stop();
-    this.#sources.clear();
+    for (const { source } of this.#logs.values()) source.stop();
+    for (const source of this.#otherSources.values()) source.stop();
+    this.#otherSources.clear();
+    this.#logs.clear();
     this.#list.retain(() => false);
   }
 
   #updateSources(snapshot: Snapshot, platform: Platform, allDetails: readonly ContainerDetails[]): void {
+    for (const id of this.#otherSources.keys())
+      if (!snapshot.containers.some((container) => container.id === id)) this.#otherSources.delete(id);
+
     const logs = listLogs(snapshot);
     const wanted = logs.slice(0, maxSources);
     this.#skippedCount = logs.length - wanted.length;
-    for (const [container, source] of this.#sources) {
-      if (wanted.some(({ id, name }) => id === source.details.container.id && name === source.name)) continue;
-      source.stop();
-      this.#sources.delete(container);
+    for (const [container, log] of this.#logs) {
+      if (wanted.some(({ id, name }) => id === log.details.container.id && name === log.name)) continue;
+      log.source.stop();
+      this.#logs.delete(container);
       // Its successor may have another configuration.
       this.#list.retain(({ origin }) => origin.container !== container);
     }
@@ -120,17 +142,24 @@ export class ErrorCollector {
       const details = allDetails.find(({ container }) => container.id === id);
       if (details === undefined || details.partial) continue;
 
-      const source =
-        this.#sources.get(details.container.name) ??
-        new LogSource({ platform, details, name, side, now: this.#now, onErrors: this.#addErrors });
-      source.details = details;
-      this.#sources.set(details.container.name, source);
-      if (this.#onNewErrors !== null) void source.follow();
+      const log =
+        this.#logs.get(details.container.name) ??
+        new ClassifiedLog({ ...this.#describeSource(platform, details), name, side, onErrors: this.#addErrors });
+      log.source.details = details;
+      this.#logs.set(details.container.name, log);
+      if (this.#onNewErrors !== null) void log.source.follow();
     }
   }
 
-  readonly #addErrors = (source: LogSource, occurrences: readonly Occurrence[], hasUnreadPast: boolean): void => {
-    const { side, name, skewMs, redact, details } = source;
+  #describeSource(platform: Platform, details: ContainerDetails) {
+    const stopped = (this.#snapshot?.containers ?? []).filter(({ role, state }) => role && state !== 'running');
+    const peerLostAt = Math.max(0, ...stopped.map(({ finishedAt }) => finishedAt ?? 0)) || undefined;
+    return { platform, details, now: this.#now, peerLostAt };
+  }
+
+  readonly #addErrors = (log: ClassifiedLog, occurrences: readonly Occurrence[], hasUnreadPast: boolean): void => {
+    const { side, name, redact, details } = log;
+    const { skewMs } = log.source;
     const servers = this.#snapshot === null ? [] : listServers(this.#snapshot, null);
     for (const occurrence of occurrences) {
       const member = side === 'server' ? name : (findMemberByAddress(servers, occurrence.address)?.name ?? null);
@@ -143,8 +172,8 @@ export class ErrorCollector {
 
   #nameClient(address: string | undefined): string | null {
     if (address === undefined) return null;
-    const hasAddress = ({ details }: LogSource) => details.networks.some((network) => network.address === address);
-    return [...this.#sources.values()].find(hasAddress)?.name ?? sanitizeLine(address);
+    const hasAddress = ({ details }: ClassifiedLog) => details.networks.some((network) => network.address === address);
+    return [...this.#logs.values()].find(hasAddress)?.name ?? sanitizeLine(address);
   }
 
   /** The counters have no times, so only their growth between two polls is listed. */
@@ -173,39 +202,35 @@ export class ErrorCollector {
   }
 
   #listGroups(): readonly ErrorGroup[] {
-    return this.#list.retain((group) => this.#now() - group.lastAt < errorWindowMs || this.#isFatal(group));
+    return this.#list.retain((group) => this.#now() - group.lastAt < logWindowMs || this.#isFatal(group));
   }
 
   /** Returns the time before which an error may be due to a server that was starting, failing or being replaced. */
   #findSettledAt({ origin, last }: ErrorGroup): number {
-    const servers = new Set(
-      this.#snapshot && listServers(this.#snapshot, last.protocol).map(({ container }) => container),
-    );
+    return Math.max(isSetupError(last.kind) ? 0 : this.recoveredAt, this.#findReadyAt(last.protocol, origin.skewMs));
+  }
+
+  #findReadyAt(protocol: ErrorRow['protocol'], skewMs: number): number {
+    const servers = new Set(this.#snapshot && listServers(this.#snapshot, protocol).map(({ container }) => container));
     const times = (this.#snapshot?.containers ?? [])
       .filter(({ name }) => servers.has(name))
-      .flatMap(({ name, startedAt }) => [(startedAt ?? 0) - origin.skewMs, this.#sources.get(name)?.readyAt ?? 0]);
-    return Math.max(isSetupError(last.kind) ? 0 : this.#recoveredAt, ...times);
+      .flatMap(({ name, startedAt }) => [(startedAt ?? 0) - skewMs, this.#logs.get(name)?.readyAt ?? 0]);
+    return Math.max(0, ...times);
   }
 
   #isRecurring(group: ErrorGroup): boolean {
     const { origin, last } = group;
     if (last.kind === 'missing-object' && this.#isMigrating()) return false;
 
-    const container = this.#sources.get(origin.container)?.details.container;
+    const container = this.#logs.get(origin.container)?.details.container;
     if (container !== undefined && container.state !== 'running') return false;
     // A client that the user has restarted begins anew, unlike one that the engine keeps restarting.
     const startedAt = container?.restarts === 0 ? (container.startedAt ?? 0) - origin.skewMs : 0;
     return isRecurring(group, Math.max(startedAt, this.#findSettledAt(group)), this.#now());
   }
 
-  #mayCount(group: ErrorGroup): boolean {
-    const { origin, last } = group;
-    const isAboutClient = origin.side !== 'counter' && (origin.client !== null || last.statement !== null);
-    return isAboutClient && !isRoutineError(last.kind) && this.#isRecurring(group);
-  }
-
   #isMigrating(): boolean {
-    return [...this.#sources.values()].some(({ name, skewMs, details: { container } }) => {
+    return [...this.#logs.values()].some(({ name, source: { skewMs }, details: { container } }) => {
       const isYoung = this.#now() + skewMs - (container.startedAt ?? 0) < migrationMs;
       const isFirstRun = container.state === 'running' && container.restarts === 0;
       return isYoung && isFirstRun && /migrat|flyway|liquibase|alembic|\b(?:init|setup|seed)\b/i.test(name);
@@ -215,7 +240,7 @@ export class ErrorCollector {
   /** Whether a client has exited with this error, and has not run for long since. */
   #isFatal(group: ErrorGroup): boolean {
     const { origin, last } = group;
-    const details = this.#sources.get(origin.container)?.details;
+    const details = this.#logs.get(origin.container)?.details;
     if (origin.side !== 'client' || details === undefined) return false;
 
     const { container } = details;
@@ -225,7 +250,7 @@ export class ErrorCollector {
 
   #isFatalNow(group: ErrorGroup): boolean {
     if (!this.#isFatal(group)) return false;
-    const isRunning = this.#sources.get(group.origin.container)?.details.container.state === 'running';
+    const isRunning = this.#logs.get(group.origin.container)?.details.container.state === 'running';
     return (isSetupError(group.last.kind) && !isRunning) || group.lastAt > this.#findSettledAt(group);
   }
 }
@@ -259,7 +284,7 @@ export function hasExitedWith(
 }
 
 /** Lists the logs that may have errors of clients, the servers' first. */
-function listLogs(snapshot: Snapshot): readonly Readonly<{ id: string; name: string; side: LogSource['side'] }>[] {
+function listLogs(snapshot: Snapshot): readonly Readonly<{ id: string; name: string; side: ClassifiedLog['side'] }>[] {
   if (listServers(snapshot, null).length === 0) return [];
 
   const servers = listLoggingServers(snapshot);

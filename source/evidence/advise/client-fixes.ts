@@ -1,0 +1,83 @@
+/** Quotes a client's error, and says what repairs it. An error without a known cause gets no fix. */
+import { sanitizeLine } from '../../base/format.ts';
+import type { ErrorRow } from '../../model/errors.ts';
+import type { Evidence, Explanation } from '../../model/evidence.ts';
+import type { Link } from '../../model/link.ts';
+import type { StackState } from '../../model/view.ts';
+import { formatContainerLabel } from '../../stack/container-rules.ts';
+import { classifyError } from '../../systems/kit/client-errors/classify.ts';
+import { listServingSystems } from '../../systems/kit/client-errors/servers.ts';
+
+/** The state has the results of polling only. */
+export type ClientContext = StackState & {
+  readonly evidence: Evidence;
+  readonly findInitError: (member: string | null) => string | null;
+};
+
+/** Allows for several of PgBouncer's pauses between failed logins. */
+const poolerRetryMs = 60_000;
+
+/** Lists the links over which the error may have come. */
+export function listLinks({ client, member, protocol }: ErrorRow, { evidence }: ClientContext): readonly Link[] {
+  const systems = listServingSystems(protocol);
+  return (evidence.links ?? [])
+    .filter(({ system }) => system === null || systems.includes(system))
+    .filter((link) => (client === null ? link.member === member && link.kind !== 'peer' : link.client === client));
+}
+
+/** A pooler that cannot log in to its server lets our probe wait, so only the errors of its clients tell why. */
+export function explainPoolers(errors: readonly ErrorRow[], context: ClientContext): readonly Explanation[] {
+  const code = 'pgbouncer.entry-point-failed';
+  const explanations: Explanation[] = [];
+  for (const error of errors) {
+    const isRecent = context.snapshot.at - error.lastAt < poolerRetryMs;
+    if (error.kind !== 'login' || !isRecent || !/server login (?:failed|has been failing)/.test(error.text)) continue;
+
+    const member = error.member ?? findOnly(listLinks(error, context).map((link) => link.member));
+    const fix = findFix(error, context);
+    if (member !== null && fix !== null) explanations.push({ code, member, quote: quoteError(error, context), fix });
+  }
+  return explanations;
+}
+
+export function explainExit(client: string, error: ErrorRow, context: ClientContext): Explanation {
+  const explanation = { code: 'containers.not-running', member: client, quote: quoteError(error, context) } as const;
+  const fix = findFix(error, context);
+  if (fix !== null) return { ...explanation, fix: `${fix}\nThen start ${client} and the services that wait for it.` };
+
+  // The error is over only because the server has become ready since.
+  const wasEarly = ['refused', 'unavailable'].includes(error.kind) && !error.isOngoing && error.member !== null;
+  if (!wasEarly) return explanation;
+  const wait = `give ${error.member} a healthcheck, and ${client} depends_on with condition: service_healthy`;
+  return { ...explanation, fix: `${error.member} was not ready yet. Start ${client} again. To make it wait, ${wait}.` };
+}
+
+export function quoteError({ text, log, member }: ErrorRow, { snapshot }: ClientContext): string {
+  if (log === null) return `${member} answers: ${text}`;
+  const container = snapshot.containers.find(({ name }) => name === log.container);
+  return container === undefined ? text : `${formatContainerLabel(container)} logs: ${text}`;
+}
+
+/** Returns the value that all have in common. */
+export const findOnly = (values: readonly (string | null)[]): string | null =>
+  new Set(values).size === 1 ? (values[0] ?? null) : null;
+
+export function findFix(error: ErrorRow, context: ClientContext): string | null {
+  const links = listLinks(error, context);
+  const member = error.member ?? findOnly(links.map((link) => link.member));
+  const initError = error.kind === 'missing-object' ? context.findInitError(member) : null;
+  if (initError !== null)
+    return `An init script failed: ${initError}\nCorrect it, and run the rest with psql: ${member} runs init scripts only on an empty volume.`;
+
+  if (error.outcome?.cause !== undefined) return error.outcome.cause.fix;
+
+  const known = classifyError(error.text);
+  if (known?.fix === undefined) return null;
+
+  const isRedisDefault =
+    error.protocol !== 'postgres' && links.length > 0 && links.every(({ login }) => login === null);
+  const login = isRedisDefault ? 'default' : findOnly(links.map((link) => link.login).filter(Boolean));
+  const [role = 'ROLE', database = 'NAME'] = login?.split(/@(?=[^@]*$)/) ?? [];
+  const names = { role, database, member: member ?? 'SERVICE', client: error.client ?? 'the client' };
+  return sanitizeLine(known.fix({ ...names, name: known.match[1] ?? '' }));
+}

@@ -1,0 +1,90 @@
+/** Turns the log of a server or a client into errors, answers and events. Each line is classified once. */
+import { clip, sanitizeLine } from '../../base/format.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { LogSource } from '../observe/log-source.ts';
+import type { TimedLine } from '../observe/log-tail.ts';
+import { findClientErrors, findServerErrors, type Occurrence } from './occurrences.ts';
+import { countResponses, type ResponseSecond } from './responses.ts';
+
+type Options = Omit<ConstructorParameters<typeof LogSource>[0], 'onLines'> & {
+  /** The member's name, or the client's display name. */
+  readonly name: string;
+  readonly side: 'server' | 'client';
+  /** Also called without occurrences, if a client has failed a request or says that it waits. */
+  readonly onErrors: (log: ClassifiedLog, occurrences: readonly Occurrence[], hasUnreadPast: boolean) => void;
+};
+
+/** A read that is cut off within this time cannot show for how long an error has recurred. */
+const shortReadMs = 6_000;
+/** PostgreSQL logs this after a start, a crash and a promotion. */
+const readyText = 'database system is ready to accept';
+/** The official image runs its init scripts with psql, which names the file and the line of an error. */
+const initErrorPattern = /^psql:\/docker-entrypoint-initdb\.d\/(.+?: (?:ERROR|error): .*)/;
+/** An error in CREATE ROLE or INSERT may quote a password that no variable has. */
+const quotedValue = /(?<=at or near )"E?'.*|(?<=\w: )".*/;
+
+/** A pause of a given length is a part of a program's rounds. */
+const waitPattern =
+  /\b(?:a?wait(?:ing|s)?(?! (?:for )?[\d.]+ ?(?:m?s|sec|min))|unavailable|retrying|not (?:yet )?(?:ready|available|up)|no response)\b/i;
+/** What an idle worker or a spare instance waits for. */
+const intendedWaitPattern =
+  /\b(?:jobs?|tasks?|messages|queue|work|events?|notifications?|requests|changes|new|next|leader(?:ship)?|lease|standby|spare)\b/i;
+const keptWaits = 200;
+
+export class ClassifiedLog {
+  readonly name: string;
+  readonly side: Options['side'];
+  readonly source: LogSource;
+  readonly redact: (text: string) => string;
+  readonly responses: ResponseSecond[] = [];
+  /** The last lines in which a client says that it waits, at most one a second. */
+  readonly waits: TimedLine[] = [];
+  /** When the server last became ready, by our clock. */
+  readyAt = 0;
+  /** The error with which an init script of the server ended. Redacted. */
+  initError: string | null = null;
+  readonly #onErrors: Options['onErrors'];
+
+  constructor(options: Options) {
+    this.name = options.name;
+    this.side = options.side;
+    this.redact = createLogRedactor(options.details.env);
+    this.source = new LogSource({ ...options, onLines: (lines, isCutOff) => this.#classify(lines, isCutOff) });
+    this.#onErrors = options.onErrors;
+  }
+
+  get details(): ContainerDetails {
+    return this.source.details;
+  }
+
+  #classify(lines: readonly TimedLine[], isCutOff: boolean): void {
+    const lastWait = this.waits.at(-1);
+    if (this.side === 'server') this.#noteServerEvents(lines);
+    else this.#noteClientEvents(lines);
+
+    const occurrences = this.side === 'server' ? findServerErrors(lines) : findClientErrors(lines, this.details.env);
+    const coveredMs = (lines.at(-1)?.at ?? 0) - (lines[0]?.at ?? 0);
+    const hasSymptom = this.waits.at(-1) !== lastWait || this.responses.slice(-2).some(({ failed }) => failed > 0);
+    if (occurrences.length > 0 || hasSymptom) this.#onErrors(this, occurrences, isCutOff && coveredMs < shortReadMs);
+  }
+
+  #noteServerEvents(lines: readonly TimedLine[]): void {
+    for (const { at, text } of lines) {
+      if (text.includes(readyText)) this.readyAt = at - this.source.skewMs;
+      const initError = initErrorPattern.exec(text)?.[1]?.replace(quotedValue, '"…"');
+      if (initError !== undefined) this.initError = clip(this.redact(sanitizeLine(initError)), 240);
+    }
+  }
+
+  #noteClientEvents(lines: readonly TimedLine[]): void {
+    countResponses(this.responses, lines, this.source.skewMs);
+    for (const line of lines) {
+      if (line.at - (this.waits.at(-1)?.at ?? 0) < 900) continue;
+      // An indented line is a part of a stack trace, which may quote `await`.
+      if (waitPattern.test(line.text) && !/^\s/.test(line.text) && !intendedWaitPattern.test(line.text))
+        this.waits.push(line);
+    }
+    this.waits.splice(0, this.waits.length - keptWaits);
+  }
+}

@@ -1,0 +1,31 @@
+/** Decides whether something still recurs: an error, a line of a log, or a failed request. */
+
+/** A rarer error of a client stays out of the verdict, which must clear within 30 s of a fix. */
+export const maxPauseMs = 25_000;
+/** It recurs if it was seen in this many different seconds, over at least `minSpanMs`. */
+export const minSeconds = 3;
+export const minSpanMs = 5_000;
+const recentPauseCount = 8;
+
+/** The latest occurrences that no long pause separates. */
+type Run = Readonly<{ firstAt: number; lastAt: number; seconds: number; usualPauseMs: number }>;
+
+/** `times` are in ascending order. Of those in one second, the first counts. */
+export function measureRun(times: readonly number[], longestPauseMs = maxPauseMs): Run {
+  const toSecond = (at = Number.NaN): number => Math.floor(at / 1_000);
+  const distinct = times.filter((at, index) => toSecond(at) !== toSecond(times[index - 1]));
+  const pauses = distinct.slice(1).map((at, index) => at - (distinct[index] ?? at));
+  const start = pauses.findLastIndex((pauseMs) => pauseMs > longestPauseMs) + 1;
+  // The longest pause is ignored, because it may separate two incidents that are both over.
+  const [, usualPauseMs = 1_000] = pauses
+    .slice(start)
+    .slice(-recentPauseCount)
+    .sort((a, b) => b - a);
+  return { firstAt: distinct[start] ?? 0, lastAt: times.at(-1) ?? 0, seconds: distinct.length - start, usualPauseMs };
+}
+
+export const isLongRun = ({ seconds, firstAt, lastAt }: Run): boolean =>
+  seconds >= minSeconds && lastAt - firstAt >= minSpanMs;
+
+export const isOverdue = ({ lastAt, usualPauseMs }: Run, now: number): boolean =>
+  now - lastAt > Math.min(maxPauseMs, 2 * usualPauseMs + 1_000);

@@ -1,0 +1,117 @@
+/** Parses an error in the log of PostgreSQL, as text, CSV or JSON, or in that of PgBouncer. */
+import { parsePostgresRecord } from '../../base/log-formats/postgres-json.ts';
+import type { TimedLine } from '../observe/log-tail.ts';
+
+/** Not redacted. What the log's format or prefix leaves out is undefined. */
+export type ServerRecord = {
+  readonly text: string;
+  readonly statement: string | null;
+  /** Undefined for PgBouncer. */
+  readonly severity?: string | undefined;
+  readonly sqlState?: string | undefined;
+  /** The function or the parameter in which the error arose. */
+  readonly context?: string | undefined;
+  readonly pid?: string | undefined;
+  /** The address from which the server saw the client. */
+  readonly clientAddress?: string | undefined;
+};
+
+const maxPartLength = 4_000;
+const maxMessageLines = 100;
+
+/** PostgreSQL puts two spaces after the label. With log_error_verbosity = verbose, the SQLSTATE follows. */
+const labelPattern =
+  /(ERROR|FATAL|PANIC|STATEMENT|LOG|WARNING|DETAIL|HINT|CONTEXT|QUERY|LOCATION): {2}(?:([\dA-Z]{5}): )?/;
+/** `%e` in log_line_prefix. Other numbers of five digits are a process, a port or a transaction, so few shapes count. */
+const prefixStatePattern =
+  /(?:^|[ :=])((?:0[8A]|2[1-68]|3[DF]|4[04]|5[3-578]|F0|P0|XX)[0P][0-3][\dA-Z]|2350\d|23514|42[5-9P]\d\d|53[1-4]00)[ :,]/;
+/** PgBouncer logs `C-0x55d1: shop/app@10.0.0.4:5012 pooler error: …` (src/proto.c, send_pooler_error). */
+const poolerPattern = / C-\w+: (?!pgbouncer\/)\S{0,200}@\[?([^\s@]{1,60}?)\]?:\d+ pooler error: (.*)/;
+const csvStartPattern = /^\d{4}-\d\d-\d\d [\d:.]+ [\w+-]+,/;
+
+const isError = (severity = ''): boolean => ['ERROR', 'FATAL', 'PANIC'].includes(severity);
+const findIpAddress = (text = ''): string | undefined => /\b\d{1,3}(?:\.\d{1,3}){3}\b/.exec(text)?.[0];
+
+/** Returns null unless an error begins at this line. */
+export function parseServerRecord(lines: readonly TimedLine[], index: number): ServerRecord | null {
+  const line = lines[index]?.text ?? '';
+  // These continue a statement, or are from a client in the server's container, such as an init script or Patroni.
+  if (!/ERROR|FATAL|PANIC|pooler error/.test(line) || /^(?:\s|psql:|psycopg)/.test(line)) return null;
+
+  const [, address, text] = poolerPattern.exec(line) ?? [];
+  // A client on a Unix socket is `unix(PID)`, which would make a group of each process.
+  if (text !== undefined)
+    return { text, statement: null, clientAddress: address?.startsWith('unix') ? undefined : address };
+
+  const following = lines.slice(index + 1, index + maxMessageLines);
+  const record = parseJson(line) ?? parseCsv(line, following) ?? parseText(line, following);
+  return isError(record?.severity) ? record : null;
+}
+
+function parseJson(line: string): ServerRecord | null {
+  const record = parsePostgresRecord(line);
+  if (record === null) return null;
+
+  const { message, severity, sqlState, remoteHost } = record;
+  const { statement = null, context, pid } = Object.fromEntries(record.fields);
+  return { text: message, statement, severity, sqlState, context, pid, clientAddress: findIpAddress(remoteHost) };
+}
+
+/** The columns are those of the manual's "Using CSV-Format Log Output". */
+function parseCsv(line: string, following: readonly TimedLine[]): ServerRecord | null {
+  if (!csvStartPattern.test(line)) return null;
+
+  let record = line;
+  for (const { text } of following) {
+    if (csvStartPattern.test(text) || record.length > maxPartLength) break;
+    record += `\n${text}`;
+  }
+  const matches = record.matchAll(/(?:"((?:[^"]|"")*)"|([^,"]*)),/gy);
+  const columns = [...matches].map(([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain);
+  if (columns[13] === undefined) return null;
+  return {
+    pid: columns[3],
+    clientAddress: findIpAddress(columns[4]),
+    severity: columns[11],
+    sqlState: columns[12],
+    text: columns[13],
+    context: columns[18],
+    statement: columns[19] || null,
+  };
+}
+
+function parseText(line: string, following: readonly TimedLine[]): ServerRecord | null {
+  const label = labelPattern.exec(line);
+  if (label === null) return null;
+
+  const prefix = line.slice(0, label.index);
+  const parts = readParts(following);
+  return {
+    text: line.slice(label.index + label[0].length),
+    statement: parts.get('STATEMENT') ?? null,
+    severity: label[1],
+    sqlState: label[2] ?? prefixStatePattern.exec(prefix)?.[1],
+    context: parts.get('CONTEXT'),
+    pid: /\[(\d{1,9})[\]-]/.exec(prefix)?.[1],
+    clientAddress: findIpAddress(prefix),
+  };
+}
+
+/** Reads the rest of a message, by label. The statement is its last part. A part's further lines begin with a tab. */
+function readParts(following: readonly TimedLine[]): ReadonlyMap<string, string> {
+  const parts = new Map<string, string>();
+  let name = '';
+  for (const { text } of following) {
+    const part = parts.get(name) ?? '';
+    if (text === '' || text.startsWith('\t')) {
+      if (part.length < maxPartLength) parts.set(name, `${part}\n${text}`);
+      continue;
+    }
+
+    const label = labelPattern.exec(text);
+    if (name === 'STATEMENT' || /ERROR|FATAL|PANIC|LOG|WARNING/.test(label?.[1] ?? '')) break;
+    name = label?.[1] ?? '';
+    if (label !== null) parts.set(name, text.slice(label.index + label[0].length));
+  }
+  return parts;
+}

@@ -1,0 +1,206 @@
+/**
+ * Decides whether the work that meets a recurring error gets done. The first of these that applies decides:
+ *
+ *   the session is a person's console             typed
+ *   a client answers with 5xx at the same times   failing
+ *   the catalog proves a fault                    failing
+ *   a client answers with 4xx at the same times   handled
+ *   the error is an answer, such as "it exists"   handled, unless nothing else is written or answered
+ *   a program's statement is invalid              failing
+ *   the table sees a success                      handled
+ *   it has seen none for long enough              failing
+ */
+import { formatDuration, plural, sanitizeLine } from '../../base/format.ts';
+import type { ErrorOutcome } from '../../model/errors.ts';
+import { isAnswerState, isInvalidStatementState } from '../../systems/kit/client-errors/sql-states.ts';
+import type { ErrorGroup } from '../classify/error-list.ts';
+import { minSeconds } from '../classify/recurrence.ts';
+import { describeFailedResponses, type ResponseSecond, sumResponses } from '../classify/responses.ts';
+import type { StatementSeries } from '../observe/work.ts';
+
+export type OutcomeInput = {
+  readonly group: ErrorGroup;
+  /** The client that has logged the error, or whose address the server has. */
+  readonly client: string | null;
+  readonly clients: readonly Readonly<{ name: string; responses: readonly ResponseSecond[] }>[];
+  readonly samples: StatementSeries['samples'];
+};
+type Sample = OutcomeInput['samples'][number];
+
+/** The outcome while further samples may decide it. */
+const undecided: ErrorOutcome = { result: 'unknown', text: 'it is too early to tell whether the work gets done' };
+
+/** An idle session reports its counts up to 10 s late (src/backend/utils/activity/pgstat.c, PGSTAT_IDLE_INTERVAL). */
+const stalls = {
+  frequent: { ms: 6_000, failures: 5 },
+  rare: { ms: 11_000, failures: 2 },
+  afterSuccess: { ms: 30_000, failures: 10 },
+};
+/** An answer belongs to an error within this time. */
+const sameRequestMs = 1_200;
+const comparedSeconds = 10;
+/** No person repeats one mistake this often. */
+const minRepetitions = 10;
+
+const consolePattern = /^(?:psql|pgcli|pgAdmin|DBeaver|DataGrip|IntelliJ|TablePlus|Postico|Adminer|Navicat|Beekeeper)/i;
+/** Parameters and fully quoted names come from a driver. */
+const generatedSqlPattern = /\$\d|"\."/;
+
+/** Whether that many failures without a success rule out chance. Work that has just succeeded beside them needs more. */
+export function hasStalled(spanMs: number, failures: number, hasSucceeded: boolean): boolean {
+  const limits = hasSucceeded ? [stalls.afterSuccess] : [stalls.frequent, stalls.rare];
+  return limits.some((limit) => spanMs >= limit.ms && failures >= limit.failures);
+}
+
+export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
+  const { group, samples } = input;
+  const outcome = decide(input);
+  const cause = samples.at(-1)?.cause;
+  const toLine = (text: string): string => group.origin.redact(sanitizeLine(text));
+  return {
+    result: outcome.result,
+    text: toLine(outcome.text),
+    client: outcome.client ?? input.client ?? undefined,
+    cause: cause && { text: toLine(cause.text), fix: toLine(cause.fix) },
+  };
+}
+
+export const isUndecided = (input: OutcomeInput): boolean => decide(input) === undecided;
+
+function decide(input: OutcomeInput): ErrorOutcome {
+  const { group, samples } = input;
+  const { session, cause } = samples.at(-1) ?? {};
+  if (session && consolePattern.test(session.application))
+    return { result: 'typed', text: `it comes from ${session.application}` };
+
+  const failed = findCoincidingAnswers(input, 'failed');
+  if (failed)
+    return { result: 'failing', client: failed.name, text: `it ${describeFailedResponses(failed.responses)}` };
+  if (cause?.isProof) return { result: 'failing', text: `the statement has failed ${plural(group.count, 'time')}` };
+
+  const rejected = findCoincidingAnswers(input, 'rejected');
+  if (rejected) return { result: 'handled', client: rejected.name, text: 'it rejects these requests with 4xx' };
+  return judgeAnswer(input) ?? judgeInvalidStatement(input) ?? judgeCounters(input);
+}
+
+const countFailures = ({ seconds }: ErrorGroup, from: Sample, to: Sample): number =>
+  seconds.filter(({ at }) => at > from.at && at <= to.at).reduce((sum, { count }) => sum + count, 0);
+
+/** A client may insert first, and take a duplicate to mean that the row exists. It then goes on with its work. */
+function judgeAnswer({ group, clients, samples }: OutcomeInput): ErrorOutcome | null {
+  const { sqlState, text } = group.last;
+  const statement = group.last.statement ?? '';
+  // NOWAIT asks whether another client has the lock.
+  if (!isAnswerState(sqlState) && !text.endsWith('" already exists') && !/\bnowait\b/i.test(statement)) return null;
+
+  const handled = {
+    result: 'handled',
+    text: 'clients provoke this error to learn that something exists or is locked',
+  } as const;
+  const mayHaveNewRows = sqlState === '23505' && (group.hasVaried || statement.includes('$1'));
+  const isServing = clients.some(({ responses }) =>
+    responses.some(({ at, failed }) => at > group.lastAt - stalls.rare.ms && failed === 0),
+  );
+  const first = samples[0];
+  const last = samples.at(-1);
+  if (!mayHaveNewRows || isServing || !first?.counters || !last?.counters) return handled;
+  if (first.counters.changedInDatabase !== last.counters.changedInDatabase) return handled;
+
+  const spanMs = last.at - first.at;
+  if (spanMs < stalls.rare.ms || countFailures(group, first, last) < stalls.frequent.failures) return undecided;
+  return {
+    result: 'failing',
+    text: `nothing has been written to database ${last.database} in ${formatDuration(spanMs)}`,
+  };
+}
+
+function judgeInvalidStatement({ group, client, samples }: OutcomeInput): ErrorOutcome | null {
+  const { sqlState, statement, context, isBeforeExecution } = group.last;
+  if (statement === null) return null;
+
+  // An error that points into a statement without strings cannot be about a value.
+  const pointsAtText = isBeforeExecution && !context && !statement.includes("'");
+  // PostgreSQL also reports a user's invalid search term as a syntax error.
+  const hasInvalidState = isInvalidStatementState(sqlState) && !/tsquery/.test(group.last.text);
+  if (!pointsAtText && !hasInvalidState) return null;
+
+  const isGenerated = generatedSqlPattern.test(statement);
+  if (isGenerated || (client !== null && !statement.endsWith(';')))
+    return { result: 'failing', text: 'the server rejects the statement whatever its values' };
+
+  const mayBeTyped = statement.endsWith(';') || samples.at(-1)?.table == null || group.count < minRepetitions;
+  return mayBeTyped ? { result: 'unknown', text: 'a person may have typed the statement' } : null;
+}
+
+/** Finds a client that gives such an answer whenever the error occurs, with its answers of that time. */
+function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 'failed' | 'rejected') {
+  const errors = group.seconds.slice(-comparedSeconds);
+  const errorCount = errors.reduce((sum, { count }) => sum + count, 0);
+  const since = (errors[0]?.at ?? 0) - sameRequestMs;
+  const isKnown = clients.some(({ name }) => name === client);
+  return clients
+    .filter(({ name }) => !isKnown || name === client)
+    .map(({ name, responses }) => ({ name, responses: responses.filter(({ at }) => at >= since) }))
+    .find(({ responses }) => {
+      const answers = responses.filter((second) => second[field] > 0);
+      const matched = errors.filter((error) => answers.some(({ at }) => Math.abs(at - error.at) <= sameRequestMs));
+      // A client may try three times before it gives up.
+      return (
+        matched.length >= Math.max(minSeconds, 0.7 * errors.length) && 3 * sumResponses(answers, field) >= errorCount
+      );
+    });
+}
+
+function judgeCounters({ group, samples: all }: OutcomeInput): ErrorOutcome {
+  const last = all.at(-1);
+  if (last?.counters == null || !losesWork(group))
+    return { result: 'unknown', text: 'nothing shows whether the work gets done' };
+
+  const samples = all.filter(({ database, table }) => database === last.database && table === last.table);
+  const lastBeforeSuccess = samples.findLastIndex((from) =>
+    hasSuccess(from, last, countFailures(group, from, last), group),
+  );
+  const start = samples[lastBeforeSuccess + 1] ?? last;
+  const operation = last.operation === 'other' ? 'statement' : last.operation.toUpperCase();
+  const work = last.table === null ? `${operation} in database ${last.database}` : `${operation} on ${last.table}`;
+
+  const spanMs = last.at - start.at;
+  const failures = countFailures(group, start, last);
+  if (hasStalled(spanMs, failures, lastBeforeSuccess >= 0))
+    return {
+      result: 'failing',
+      text: `no ${work} has succeeded in ${formatDuration(spanMs)}, and ${failures} have failed`,
+    };
+  if (lastBeforeSuccess < 0) return undecided;
+  // Another statement's success says little about a function, or about a query on the same table.
+  return {
+    result: last.table === null || last.operation === 'select' ? 'unknown' : 'handled',
+    text: `some other ${work} succeeds`,
+  };
+}
+
+/** A connection that ends between statements loses nothing, unless it is in a transaction. */
+const losesWork = ({ last }: ErrorGroup): boolean => last.statement !== null || last.sqlState === '25P03';
+
+function hasSuccess(
+  { counters: before }: Sample,
+  { counters: after, operation, table }: Sample,
+  failures: number,
+  { last }: ErrorGroup,
+): boolean {
+  if (before === null || after === null) return false;
+
+  // ANALYZE resets this counter, but it is started by changes too.
+  const hasCommitted = after.changed !== before.changed;
+  const hasUpdated = hasCommitted && after.updates > before.updates;
+  const isUpsert = /\bdo\s+update\b/i.test(last.statement ?? '');
+  if (operation === 'insert') return (hasCommitted && after.inserted !== before.inserted) || (isUpsert && hasUpdated);
+  if (operation === 'update') return hasUpdated;
+  if (operation === 'delete') return hasCommitted && after.deletes > before.deletes;
+  if (last.statement === null || /^commit/i.test(last.statement)) return hasCommitted;
+  if (hasCommitted && (operation === 'other' || table === null)) return true;
+
+  // A failed query has scanned the table too, a slow one with two parallel workers. The margin is for late counts.
+  const scansOfFailure = last.kind === 'timeout' ? 3 : Number(!last.isBeforeExecution);
+  return after.scans - before.scans > scansOfFailure * (1.25 * failures + 2);
+}

@@ -1,0 +1,104 @@
+/** Judges a client that shows no database error: it fails its requests, or waits and never starts. */
+import { clip, formatDuration, sanitizeLine } from '../../base/format.ts';
+import { findLastError } from '../../logs/last-error.ts';
+import type { Finding } from '../../model/finding.ts';
+import { createReason } from '../../model/member-reasons.ts';
+import type { ClassifiedLog } from '../classify/classified-log.ts';
+import { withoutValues } from '../classify/error-list.ts';
+import { toLineTemplate } from '../classify/log-entries.ts';
+import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
+import { describeFailedResponses, sumResponses } from '../classify/responses.ts';
+
+/** `since` is when the servers last started or recovered. Both times are by our clock. */
+export type Period = { readonly since: number; readonly now: number };
+
+const minFailedShare = 0.4;
+const comparedMs = 30_000;
+/** An application answers 503 while it starts. */
+const startUpMs = 120_000;
+const minWaitMs = 10_000;
+/** A migration that has logged within this time is still at work. */
+const migrationPauseMs = 60_000;
+const dependency = String.raw`(?:postgres|redis|sentinel|pgbouncer|haproxy|database|\bdb\b|\bcache\b|migrat|changelog|schema|[a-z]:\d{4,5}\b)`;
+/** `Waiting for the database` or `Redis is unavailable`, but not `saved in the database, waiting`. */
+const dependencyPattern = new RegExp(
+  `(?:wait|connect).{0,24}${dependency}|${dependency}.{0,40}(?:unavailable|not |no response|lock|pending|retry)`,
+  'i',
+);
+
+const findStartedAt = ({ details, source }: ClassifiedLog): number =>
+  (details.container.startedAt ?? 0) - source.skewMs;
+const quote = ({ name, redact }: ClassifiedLog, text: string): string =>
+  `${name} logs: ${clip(redact(sanitizeLine(text)), 300)}`;
+
+export function judgeRequests(log: ClassifiedLog, { since, now }: Period): Finding | null {
+  const startedAt = findStartedAt(log);
+  const responses = log.responses.filter(({ at }) => at > Math.max(since, startedAt));
+  const failures = responses.filter(
+    ({ at, failed, unavailable }) => failed > (at - startedAt < startUpMs ? unavailable : 0),
+  );
+  const run = measureRun(failures.map(({ at }) => at));
+  if (!isLongRun(run) || isOverdue(run, now)) return null;
+
+  const recent = responses.filter(({ at }) => at >= Math.max(run.firstAt, now - comparedMs));
+  if (sumResponses(recent, 'failed') < minFailedShare * sumResponses(recent, 'total')) return null;
+
+  const { lines, skewMs } = log.source;
+  const around = lines.filter(({ at }) => Math.abs(at - skewMs - run.lastAt) < 1_000).slice(-100);
+  const error = findLastError(around.map(({ text }) => text));
+  const finding = createReason(
+    'containers.requests-failing',
+    'degraded',
+    log.name,
+    `${log.name} ${describeFailedResponses(recent)}`,
+  );
+  return error === null
+    ? finding
+    : { ...finding, evidence: [quote(log, withoutValues({ kind: 'unknown', text: error, statement: null }))] };
+}
+
+/** Returns the wait that a client keeps logging, if it has logged nothing new meanwhile. */
+export function findWait(log: ClassifiedLog, { since, now }: Period): Readonly<{ text: string; forMs: number }> | null {
+  const { lines, skewMs } = log.source;
+  const waits = log.waits.filter(({ at }) => at - skewMs > Math.max(since, findStartedAt(log)));
+  const run = measureRun(waits.map(({ at }) => at));
+  const forMs = run.lastAt - run.firstAt;
+  if (!isLongRun(run) || forMs < minWaitMs || isOverdue(run, now + skewMs)) return null;
+
+  const recent = lines.slice(-100).filter(({ at }) => at >= run.firstAt);
+  const repeats = Map.groupBy(recent, ({ text }) => toLineTemplate(text));
+  const isNew = ([first, second]: typeof recent): boolean =>
+    second === undefined && (first?.at ?? 0) > run.lastAt - minWaitMs / 2;
+  const last = waits.slice(-2).findLast(({ text }) => dependencyPattern.test(text)) ?? waits.at(-1);
+  return last === undefined || [...repeats.values()].some(isNew) ? null : { text: last.text, forMs };
+}
+
+/** Judges a client that listens on no port. `running` are all clients that run. */
+export function judgeWait(log: ClassifiedLog, running: readonly ClassifiedLog[], period: Period): Finding | null {
+  const wait = findWait(log, period);
+  if (wait === null) return null;
+
+  const working = running.filter((other) => other !== log && findWait(other, period) === null);
+  const awaitsLock = /\block\b/i.test(wait.text) && !/migrat|changelog/i.test(wait.text);
+  const hasWorkingTwin = working.some((other) => other.details.container.image === log.details.container.image);
+  if ((awaitsLock && hasWorkingTwin) || working.some((other) => isMigrating(other, period.now))) return null;
+
+  // Any other program may be a worker that pauses between its rounds.
+  const shouldStart =
+    (awaitsLock && working.length === 0) ||
+    dependencyPattern.test(wait.text) ||
+    log.details.ports.some(({ hostPort }) => hostPort !== null);
+  const text = `${log.name} has been waiting for ${formatDuration(wait.forMs)}, and listens on no port`;
+  const fix = /changelog lock/i.test(wait.text)
+    ? 'If no migration is running, release the lock that one has left: UPDATE databasechangeloglock SET locked = false;'
+    : undefined;
+  const finding = createReason('containers.client-waiting', shouldStart ? 'degraded' : 'ok', log.name, text, fix);
+  return { ...finding, evidence: [quote(log, wait.text)] };
+}
+
+function isMigrating(log: ClassifiedLog, now: number): boolean {
+  const { lines, skewMs } = log.source;
+  const isMigration = (text: string): boolean => /migrat|applying|flyway|liquibase|alembic/i.test(text);
+  if (isMigration(log.name) && now - findStartedAt(log) < startUpMs) return true;
+  return lines.slice(-3).some(({ at, text }) => now + skewMs - at < migrationPauseMs && isMigration(text));
+}

@@ -1,0 +1,207 @@
+/** Decides when to observe the clients' work, and passes the observations to the judges. */
+import { StackError } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { ProbedMember } from '../model/by-system.ts';
+import type { ErrorRow } from '../model/errors.ts';
+import type { Finding } from '../model/finding.ts';
+import type { StackState } from '../model/view.ts';
+import type { Platform } from '../platform/platform.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import { isConnectionError, isRoutineError } from '../systems/kit/client-errors/classify.ts';
+import { systemByName } from '../systems/systems.ts';
+import type { ClassifiedLog } from './classify/classified-log.ts';
+import type { ErrorCollector } from './classify/collector.ts';
+import type { ErrorGroup } from './classify/error-list.ts';
+import type { Inspections } from './inspect.ts';
+import { findFailingCommands, mayCommandFail, minCommandFailures } from './judge/commands.ts';
+import { isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts';
+import { findWait, judgeRequests, judgeWait, type Period } from './judge/symptoms.ts';
+import { hasAddress } from './links/stack.ts';
+import { type CommandSeries, readStatementWork, Series, type StatementSeries } from './observe/work.ts';
+
+type Context = StackState & Readonly<{ platform: Platform; access: readonly MemberAccess[]; inspections: Inspections }>;
+
+/** The time between two samples, while the outcome is open and once it is known. */
+const intervalMs = { open: 1_500, known: 10_000 };
+const maxStatements = 6;
+
+export class OutcomeWatch {
+  readonly #collector: ErrorCollector;
+  readonly #now: () => number;
+  #statements = new Map<ErrorGroup, StatementSeries>();
+  /** By member. `total` is the number of its errors when it was last asked. */
+  readonly #commands = new Map<string, { readonly series: CommandSeries; total: number }>();
+  readonly #listeners = new WeakMap<ClassifiedLog, Series<{ readonly isListening: boolean }>>();
+
+  constructor(collector: ErrorCollector, now: () => number) {
+    this.#collector = collector;
+    this.#now = now;
+  }
+
+  /** Takes the samples that are due. */
+  async observe(context: Context): Promise<void> {
+    await Promise.all([
+      this.#observeStatements(context),
+      this.#observeCommands(context),
+      this.#observeListeners(context),
+    ]);
+  }
+
+  /** Whether further samples may change the verdict. */
+  isOpen(): boolean {
+    const hasOpenCommand = [...this.#commands.keys()].some((member) => mayCommandFail(this.#listCounts(member)));
+    const isOpen = hasOpenCommand || [...this.#statements.keys()].some((group) => this.#isStatementOpen(group));
+    return isOpen && !this.listRows().some(({ outcome }) => outcome?.result === 'failing');
+  }
+
+  listRows(): readonly ErrorRow[] {
+    const rows = this.#collector.listRows((group, client) => judgeOutcome(this.#describe(group, client)));
+    const commands = [...this.#commands.keys()].flatMap((member) =>
+      findFailingCommands(member, this.#listCounts(member), this.#now()),
+    );
+    const isCounted = (row: ErrorRow): boolean =>
+      commands.some(({ member, text }) => member === row.member && text === row.text);
+    return [...commands, ...rows.filter((row) => !isCounted(row))];
+  }
+
+  /** Lists the clients that fail their requests, or never start. */
+  listSymptoms(): readonly Finding[] {
+    const running = this.#listRunningClients();
+    const findings = running.map((log) => {
+      const period = this.#findPeriod(log);
+      const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
+      return judgeRequests(log, period) ?? (isClosed ? judgeWait(log, running, period) : null);
+    });
+    return findings.filter((finding) => finding !== null);
+  }
+
+  listUnchecked(): readonly string[] {
+    const failures = new Map<string, string | null | undefined>();
+    for (const [{ origin }, { failure }] of this.#statements)
+      failures.set(`the failing statements on ${origin.member}`, failure);
+    for (const [member, { series }] of this.#commands)
+      failures.set(`the failing commands on ${member}`, series.failure);
+    for (const log of this.#listRunningClients())
+      failures.set(`whether ${log.name} listens`, this.#listeners.get(log)?.failure);
+    return [...failures].filter(([, failure]) => failure != null).map((entry) => sanitizeLine(entry.join(': ')));
+  }
+
+  #listCounts(member: string): CommandSeries['samples'] {
+    const since = this.#collector.recoveredAt;
+    return this.#commands.get(member)?.series.samples.filter(({ at }) => at > since) ?? [];
+  }
+
+  #listRunningClients(): readonly ClassifiedLog[] {
+    return this.#collector.listClientLogs().filter(({ details }) => details.container.state === 'running');
+  }
+
+  #findPeriod({ source }: ClassifiedLog): Period {
+    return { since: this.#collector.findCalmSince(source.skewMs), now: this.#now() };
+  }
+
+  #describe(group: ErrorGroup, loggedBy: string | null): OutcomeInput {
+    const samples = this.#statements.get(group)?.samples ?? [];
+    const clients = this.#listRunningClients();
+    const address = samples.at(-1)?.session?.address ?? null;
+    const client = loggedBy ?? clients.find(({ details }) => hasAddress(details, address))?.name ?? null;
+    return { group, client, clients, samples };
+  }
+
+  #isStatementOpen(group: ErrorGroup): boolean {
+    // A first read that fails is repeated, since a busy server may only have been slow.
+    const series = this.#statements.get(group);
+    if (series?.attempts === 1 && series.failure !== null) return true;
+
+    const { kind } = group.last;
+    return (isRoutineError(kind) || kind === 'read-only') && isUndecided(this.#describe(group, group.origin.client));
+  }
+
+  #isDue({ triedAt }: Series<unknown>, isOpen: boolean): boolean {
+    return this.#now() - triedAt >= (isOpen ? intervalMs.open : intervalMs.known);
+  }
+
+  /** The queries take turns, so that they need only one connection. */
+  async #observeStatements(context: Context): Promise<void> {
+    const groups = this.#collector
+      .listRecurring()
+      .filter(isAboutWork)
+      .sort((a, b) => b.count - a.count)
+      .slice(0, maxStatements);
+    this.#statements = new Map(groups.map((group) => [group, this.#statements.get(group) ?? new Series()]));
+    for (const [group, series] of this.#statements) {
+      const access = findServerToAsk(group, context);
+      const load = access && context.inspections.get(access.member.system)?.loadStatementWork;
+      if (access === undefined || load === undefined || !this.#isDue(series, this.#isStatementOpen(group))) continue;
+
+      const pid = access.member.name === group.origin.member ? group.last.pid : undefined;
+      await series.add(this.#now(), () => readStatementWork(load, access, group.last, pid));
+      // A server that has stopped answering must not hold us up once for each statement.
+      if (series.failure !== null) break;
+    }
+  }
+
+  async #observeCommands({ snapshot, access: allAccess, inspections }: Context): Promise<void> {
+    const members = (snapshot.redis ?? []).filter(({ reading }) => reading.status === 'ok');
+    for (const name of this.#commands.keys())
+      if (!members.some((member) => member.name === name)) this.#commands.delete(name);
+
+    const reads = members.map(async ({ name, reading }) => {
+      const total = Object.values(reading.value?.errorCounts ?? {}).reduce((sum, count) => sum + count, 0);
+      const access = allAccess.find(
+        ({ member }) => member.name === name && inspections.get(member.system)?.countCommands,
+      );
+      const count = access && inspections.get(access.member.system)?.countCommands;
+      if (access === undefined || count === undefined || total < minCommandFailures) return;
+
+      const watched = this.#commands.get(name) ?? { series: new Series(), total: 0 };
+      this.#commands.set(name, watched);
+      const isOpen = mayCommandFail(watched.series.samples);
+      if ((total === watched.total && !isOpen) || !this.#isDue(watched.series, isOpen)) return;
+      watched.total = total;
+      await watched.series.add(this.#now(), () => count(access));
+    });
+    await Promise.all(reads);
+  }
+
+  async #observeListeners({ platform }: Context): Promise<void> {
+    const waiting = this.#listRunningClients().filter((log) => findWait(log, this.#findPeriod(log)) !== null);
+    const reads = waiting.map(async (log) => {
+      const series = this.#listeners.get(log) ?? new Series();
+      this.#listeners.set(log, series);
+      if (!this.#isDue(series, false)) return;
+
+      await series.add(this.#now(), async () => {
+        const ports = await platform.listeningPorts?.({ id: log.details.container.id, pid: log.details.pid });
+        if (ports == null) throw new StackError('precondition', 'the platform does not list its ports');
+        return { isListening: ports.length > 0 };
+      });
+    });
+    await Promise.all(reads);
+  }
+}
+
+/** A server that has run out of connections, or rejects a login, is not asked. */
+function isAboutWork({ origin, last }: ErrorGroup): boolean {
+  if (origin.side !== 'server' || last.severity === undefined || isConnectionError(last.kind)) return false;
+  return last.statement !== null || last.text.endsWith(' timeout');
+}
+
+/** A write that a replica rejects may then succeed on its leader, so that is where to look. */
+function findServerToAsk(
+  { origin, last }: ErrorGroup,
+  { access, report, snapshot }: Context,
+): MemberAccess | undefined {
+  const own = access.find(({ member, postgres }) => member.name === origin.member && postgres !== null);
+  if (own === undefined) return undefined;
+
+  const { system } = own.member;
+  const cluster = clustersIn(report, system).find(({ report }) =>
+    report.members.some(({ name }) => name === origin.member),
+  );
+  const leader = cluster && systemByName(system)?.leader?.(cluster.report);
+  const name = last.kind === 'read-only' ? leader : origin.member;
+  const members: readonly ProbedMember<unknown>[] = snapshot[system] ?? [];
+  const isResponding = members.some((member) => member.name === name && member.reading.status === 'ok');
+  return access.find(({ member }) => isResponding && member.system === system && member.name === name);
+}

@@ -1,0 +1,93 @@
+/** The queries about a failing statement. They need no privileges, and neither read nor lock an application's table. */
+import type { StatementTarget } from '../../kit/work.ts';
+import { toJsonLiteral } from '../probes/sections.ts';
+
+/** Each `sql` is the object's name as a statement needs it: quoted, and with its schema. */
+export type TableFacts = {
+  readonly sql: string;
+  readonly name: string;
+  readonly schema: string;
+  /** `r` for range, `l` for list, `h` for hash; null if it is not partitioned. */
+  readonly partitioning: string | null;
+  readonly columns: readonly Readonly<{ name: string; sql: string; type: string; sequence: string | null }>[];
+  readonly uniqueIndexes: readonly Readonly<{
+    name: string;
+    sql: string;
+    isValid: boolean;
+    columns: readonly string[];
+  }>[];
+  readonly triggers: readonly Readonly<{ sql: string; function: string }>[];
+  readonly policies: readonly string[];
+};
+
+export type Catalog = {
+  /** The tables with the statement's name, in any schema and any case. */
+  readonly tables: readonly TableFacts[];
+  /** `scope` follows ALTER: `ROLE shop`, `DATABASE shop` or `SYSTEM`. The most specific setting is first. */
+  readonly timeouts: readonly Readonly<{ setting: string; role: string | null; scope: string }>[];
+};
+
+/** The owner of a database could otherwise shadow a function, and have a superuser run it (CVE-2018-1058). */
+const preamble = `/* paws-top */ set local statement_timeout = 2000; set local search_path to pg_catalog, pg_temp; set local jit = off;`;
+
+/** By default, the log names only the process. If that has ended, the databases with the most rollbacks are likeliest. */
+export const buildSessionSql = (pid: number): string => `${preamble}
+select (select json_build_object('role', usename, 'application', application_name, 'address', host(client_addr), 'database', datname)
+    from pg_stat_activity where pid = ${pid} and usename is not null and datname is not null) as session,
+  array(select datname::text from pg_database where datallowconn and not datistemplate and datconnlimit <> -2
+      and has_database_privilege(oid, 'connect')
+    order by pg_stat_get_db_xact_rollback(oid) desc, oid desc limit 3) as databases`;
+
+const tableFactsSql = `json_build_object('sql', t.oid::regclass::text, 'name', t.relname, 'schema', t.nspname,
+  'partitioning', (select partstrat from pg_partitioned_table where partrelid = t.oid),
+  'columns', array(select json_build_object('name', attname, 'sql', quote_ident(attname), 'type', format_type(atttypid, atttypmod),
+      'sequence', (select seqrelid::regclass::text from pg_sequence where seqincrement > 0 and seqrelid in (
+        select objid from pg_depend where refclassid = 'pg_class'::regclass and refobjid = t.oid and refobjsubid = attnum and deptype = 'i'
+        union all select refobjid from pg_attrdef d join pg_depend on classid = 'pg_attrdef'::regclass and objid = d.oid
+          where adrelid = t.oid and adnum = attnum) limit 1))
+    from pg_attribute where attrelid = t.oid and attnum > 0 and not attisdropped order by attnum),
+  'uniqueIndexes', array(select json_build_object('name', i.relname, 'sql', i.oid::regclass::text, 'isValid', indisvalid,
+      'columns', case when indexprs is null then array(select attname from pg_attribute where attrelid = t.oid and attnum = any (indkey)) else '{}' end)
+    from pg_index join pg_class i on i.oid = indexrelid where indrelid = t.oid and indisunique),
+  'triggers', array(select json_build_object('sql', quote_ident(tgname), 'function', proname)
+    from pg_trigger join pg_proc p on p.oid = tgfoid where tgrelid = t.oid and not tgisinternal),
+  'policies', array(select polname from pg_policy where polrelid = t.oid))`;
+
+/** 16384 is FirstNormalObjectId. Our test writes are not the application's work. */
+const isUsersTableSql = `relkind = 'r' and oid >= 16384 and oid::regclass::text !~ 'paws_top'`;
+
+/**
+ * n_tup_ins also counts rows that were rolled back, whereas n_live_tup and n_mod_since_analyze follow commits only
+ * (src/backend/utils/activity/pgstat_relation.c, AtEOXact_PgStat_Relations). A query may scan each partition once.
+ */
+const countersSql = `select json_build_object(
+    'inserted', coalesce(sum(pg_stat_get_live_tuples(oid) + pg_stat_get_tuples_deleted(oid)), 0),
+    'changed', coalesce(sum(pg_stat_get_mod_since_analyze(oid)), 0),
+    'changedInDatabase', (select coalesce(sum(pg_stat_get_mod_since_analyze(oid)), 0) from pg_class where ${isUsersTableSql}),
+    'updates', coalesce(sum(pg_stat_get_tuples_updated(oid)), 0),
+    'deletes', coalesce(sum(pg_stat_get_tuples_deleted(oid)), 0),
+    'scans', coalesce(case when exists (select from counted) then max(scans) else sum(scans) end, 0))
+  from (select oid, pg_stat_get_numscans(oid)
+      + (select coalesce(sum(pg_stat_get_numscans(indexrelid)), 0) from pg_index where indrelid = oid) as scans
+    from (select oid from counted union all select oid from pg_class where not exists (select from counted)
+      and ${isUsersTableSql} limit 2001) as tables) as scanned
+  having current_setting('track_counts')::boolean and count(*) <= 2000`;
+
+const timeoutsSql = `select json_build_object('setting', setting, 'role', rolname, 'scope', scope) from (
+    select setting, rolname, setrole, setdatabase, case
+        when setdatabase = 0 then 'ROLE ' || coalesce(quote_ident(rolname), 'ALL')
+        else coalesce('ROLE ' || quote_ident(rolname) || ' IN ', '') || 'DATABASE ' || quote_ident(current_database()) end as scope
+      from pg_db_role_setting left join pg_roles r on r.oid = setrole, unnest(setconfig) as setting
+      where setdatabase in (0, (select oid from pg_database where datname = current_database()))
+    union all select name || '=' || reset_val, null, null, null, 'SYSTEM' from pg_settings) as settings
+  where setting ~ '^(statement|lock|transaction|idle_session|idle_in_transaction_session)_timeout=[^0]'
+  order by setrole desc nulls last, setdatabase desc limit 50`;
+
+/** Counts the table with its partitions. A view or a function has no counters, so all tables stand in for it. */
+export const buildWorkSql = (target: StatementTarget): string => `${preamble}
+with recursive target as (select * from json_to_record(${toJsonLiteral(target)}) as target(schema text, "table" text)),
+  named as (select c.oid, relname, nspname, relname = "table" as is_exact from target, pg_class c join pg_namespace n on n.oid = relnamespace
+    where relkind in ('r', 'p', 'm') and relpersistence <> 't' and lower(relname) = lower("table") and nspname = coalesce(schema, nspname)),
+  counted as (select oid from named where is_exact union select inhrelid from pg_inherits join counted on inhparent = oid)
+select (select min(relname::text) from named where is_exact) as "table", (${countersSql}) as counters,
+  json_build_object('tables', array(select ${tableFactsSql} from named t limit 2), 'timeouts', array(${timeoutsSql})) as catalog`;

@@ -1,0 +1,179 @@
+/** Finds in the catalog why a statement fails. No fix here deletes or overwrites a row. */
+import { formatList } from '../../../base/format.ts';
+import { quoteName } from '../../kit/client-errors/postgres.ts';
+import { isLeftToDefault } from '../../kit/client-errors/statement-target.ts';
+import type { CatalogCause, FailedStatement, WorkReading } from '../../kit/work.ts';
+import type { Catalog, TableFacts } from './catalog.ts';
+
+type Failure = FailedStatement & { readonly database: string };
+type Rule = (failure: Failure, table: TableFacts) => CatalogCause | undefined;
+
+const run = ({ database }: Failure, sql: string): string => `In database ${database}, run: ${sql};`;
+
+const usesDefault = ({ statement }: Failure, { columns }: TableFacts, column: string): boolean =>
+  isLeftToDefault(
+    statement ?? '',
+    column,
+    columns.map(({ name }) => name),
+  );
+
+const findLaggingSequence: Rule = (failure, table) => {
+  const index = table.uniqueIndexes.find(({ name }) => failure.text.endsWith(`"${name}"`));
+  const column = table.columns.find(({ name }) => index?.columns.length === 1 && name === index.columns[0]);
+  if (column?.sequence == null) return undefined;
+
+  // A sequence must never go back, because ids beyond the table's may be in use elsewhere.
+  const sequence = `'${column.sequence.replaceAll("'", "''")}'`;
+  const sql = `SELECT setval(${sequence}, greatest(max(${column.sql}), nextval(${sequence}))) FROM ${table.sql}`;
+  const isProof = usesDefault(failure, table, column.name);
+  const text = `the sequence ${column.sequence} ${isProof ? 'is' : 'may be'} behind the values of ${table.name}.${column.name}`;
+  return { text, fix: run(failure, sql), isProof };
+};
+
+const findExhaustedSequence: Rule = (failure, table) => {
+  const name = /reached maximum value of sequence "([^"]+)"/.exec(failure.text)?.[1];
+  const isOverflow = ({ type, name }: TableFacts['columns'][number]): boolean =>
+    failure.text === `${type} out of range` && usesDefault(failure, table, name);
+  const column = table.columns.find(
+    (column) => column.sequence !== null && (name ? column.sequence.includes(name) : isOverflow(column)),
+  );
+  if (column === undefined) return undefined;
+
+  const raise = `ALTER SEQUENCE ${column.sequence} AS bigint NO MAXVALUE`;
+  const widen = `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE bigint; ${raise}`;
+  return {
+    text: `the sequence of ${table.name}.${column.name} (${column.type}) ${name ? 'is' : 'may be'} used up`,
+    fix: column.type === 'bigint' ? run(failure, raise) : `This rewrites and locks the table. ${run(failure, widen)}`,
+    isProof: name !== undefined,
+  };
+};
+
+const findMissingPartition: Rule = (failure, { name, schema, sql, partitioning }) => {
+  if (partitioning === null || !failure.text.startsWith(`no partition of relation "${name}"`)) return undefined;
+
+  const text = `${name} has no partition for the new rows`;
+  if (partitioning === 'h') return { text, fix: `Create a partition of ${sql} for each remainder that has none.` };
+  const create = `CREATE TABLE ${quoteName(schema)}.${quoteName(`${name}_default`)} PARTITION OF ${sql} DEFAULT`;
+  return { text, fix: `Create that partition, or a default one. ${run(failure, create)}` };
+};
+
+const findRequiredColumn: Rule = (failure, table) => {
+  const column = table.columns.find(({ name }) => failure.text.startsWith(`null value in column "${name}"`));
+  if (column === undefined || !usesDefault(failure, table, column.name)) return undefined;
+
+  const alter = `ALTER TABLE ${table.sql} ALTER ${column.sql}`;
+  const isKey = table.uniqueIndexes.some(({ columns }) => columns.includes(column.name));
+  return {
+    text: `${table.name}.${column.name} is NOT NULL and has no default, and the statement leaves it out`,
+    fix: isKey
+      ? `Give it a sequence or another default: ${alter} SET DEFAULT …`
+      : `Give it a default, or allow nulls. ${run(failure, `${alter} DROP NOT NULL`)}`,
+  };
+};
+
+const findShortColumn: Rule = (failure, table) => {
+  const [column, other] = table.columns.filter(
+    ({ name, type }) => failure.text === `value too long for type ${type}` && !usesDefault(failure, table, name),
+  );
+  if (column === undefined || other !== undefined) return undefined;
+  const fix = `Send shorter values, or widen it. ${run(failure, `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE varchar`)}`;
+  return { text: `${table.name}.${column.name} is ${column.type}`, fix };
+};
+
+const findMissingUniqueIndex: Rule = (failure, table) => {
+  if (!failure.text.includes('matching the ON CONFLICT')) return undefined;
+  const columns = /on conflict ?\(([\w", ]+)\)/i.exec(failure.statement ?? '')?.[1];
+  if (columns === undefined) return undefined;
+
+  const invalid = table.uniqueIndexes.find(
+    (index) => !index.isValid && index.columns.every((name) => columns.includes(name)),
+  );
+  const sql = invalid ? `REINDEX INDEX ${invalid.sql}` : `CREATE UNIQUE INDEX ON ${table.sql} (${columns})`;
+  const text = invalid ? `the index ${invalid.name} is invalid` : `${table.name} has no unique index on (${columns})`;
+  return { text, fix: run(failure, sql), isProof: true };
+};
+
+const findMissingReplicaIdentity: Rule = (failure, { name, sql }) => {
+  if (!failure.text.includes(`"${name}" because it does not have a replica identity`)) return undefined;
+  const fix = `Give it a primary key, or publish whole rows. ${run(failure, `ALTER TABLE ${sql} REPLICA IDENTITY FULL`)}`;
+  return { text: `${name} is published, and has no replica identity`, fix, isProof: true };
+};
+
+/** Only the application's authors know which rows a role may write, so the fix has no ready statement. */
+const findRejectingPolicy: Rule = ({ text }, { name, sql, policies }) => {
+  if (!text.includes('violates row-level security')) return undefined;
+  if (policies.length === 0)
+    return {
+      text: `${name} has row-level security, but no policy`,
+      fix: `Allow the client's rows: CREATE POLICY NAME ON ${sql} TO ROLE USING (CONDITION)`,
+      isProof: true,
+    };
+  return {
+    text: `no policy of ${name} (${formatList(policies)}) allows the row`,
+    fix: `Compare the client's role and settings with pg_policies, and correct them, or use CREATE POLICY or ALTER POLICY.`,
+  };
+};
+
+const findFailingTrigger: Rule = ({ context = '' }, { name, sql, triggers }) => {
+  const trigger = triggers.find((candidate) =>
+    [' ', '.'].some((before) => context.includes(`${before}${candidate.function}()`)),
+  );
+  if (trigger === undefined) return undefined;
+  return {
+    text: `the error comes from the trigger ${trigger.sql} on ${name}`,
+    fix: `Correct the function ${trigger.function}(). If the trigger is obsolete, run: ALTER TABLE ${sql} DISABLE TRIGGER ${trigger.sql};`,
+  };
+};
+
+const findHiddenTable: Rule = (failure, { name, schema, sql }) => {
+  const wanted = /^relation "([^".]+)" does not exist/.exec(failure.text)?.[1];
+  if (wanted?.toLowerCase() !== name.toLowerCase()) return undefined;
+  if (wanted !== name)
+    return { text: `the table's name differs in case: ${sql}`, fix: `Write it as ${sql} in the statement.` };
+  if (schema === 'public') return undefined;
+  return {
+    text: `${name} is in the schema ${schema} of database ${failure.database}`,
+    fix: `Give the client's role USAGE on ${quoteName(schema)}, add that schema to its search_path with ALTER ROLE, and restart the client.`,
+  };
+};
+
+const tableRules: readonly Rule[] = [
+  findLaggingSequence,
+  findExhaustedSequence,
+  findMissingPartition,
+  findRequiredColumn,
+  findShortColumn,
+  findMissingUniqueIndex,
+  findMissingReplicaIdentity,
+  findRejectingPolicy,
+  findHiddenTable,
+  findFailingTrigger,
+];
+
+function findTimeout({ text }: FailedStatement, { catalog, session }: WorkReading<Catalog>): CatalogCause | undefined {
+  const words = /due to ([\w-]+) timeout/.exec(text)?.[1]?.replace('in-transaction', 'in-transaction-session');
+  const name = `${words?.replaceAll('-', '_')}_timeout`;
+  const timeout = catalog.timeouts.find(
+    ({ setting, role }) =>
+      setting.startsWith(`${name}=`) && (role === null || session === null || role === session.role),
+  );
+  if (timeout === undefined) return undefined;
+
+  const { setting, scope } = timeout;
+  const value = setting.slice(name.length + 1).replace(/\d$/, '$&ms');
+  const isSystem = scope === 'SYSTEM';
+  return {
+    text: `${name} is ${value} for ${isSystem ? 'the whole server' : scope}`,
+    fix: isSystem
+      ? `Raise ${name} in the server's configuration, and reload it; pg_settings shows where it is set.`
+      : `Raise it, or run: ALTER ${scope} RESET ${name}; then restart the client.`,
+  };
+}
+
+export function findCatalogCause(failure: FailedStatement, reading: WorkReading<Catalog>): CatalogCause | undefined {
+  const [table, namesake] = reading.catalog.tables;
+  // With a table of that name in several schemas, a fix could change the wrong one.
+  const causes =
+    table && !namesake ? tableRules.map((rule) => rule({ ...failure, database: reading.database }, table)) : [];
+  return findTimeout(failure, reading) ?? causes.find((cause) => cause !== undefined);
+}

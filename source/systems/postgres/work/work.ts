@@ -1,0 +1,45 @@
+/** Reads what PostgreSQL knows about a statement that keeps failing. */
+import { StackError } from '../../../base/errors.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import { probeTimeoutMs } from '../../kit/inspection.ts';
+import type { StatementWork, WorkReading } from '../../kit/work.ts';
+import { withMonitoringClient } from '../query-once.ts';
+import { buildSessionSql, buildWorkSql, type Catalog } from './catalog.ts';
+import { findCatalogCause } from './causes.ts';
+
+type SessionRow = {
+  readonly session: (WorkReading['session'] & { readonly database: string }) | null;
+  readonly databases: readonly string[];
+};
+type WorkRow = Pick<WorkReading<Catalog>, 'table' | 'counters' | 'catalog'>;
+
+async function queryRow<Row>(access: Parameters<typeof withMonitoringClient>[0], sql: string): Promise<Row> {
+  const [row] = await withMonitoringClient(access, probeTimeoutMs, (client) => client.query<Row>(sql));
+  if (row === undefined) throw new StackError('garbage', 'the server returned no row');
+  return row;
+}
+
+const inDatabase = (access: MemberAccess, database: string) => ({
+  ...access,
+  postgres: access.postgres && { ...access.postgres, database },
+  peerDatabase: database,
+});
+
+export const statementWork: StatementWork<Catalog> = {
+  async read(access, target, pid) {
+    const { session, databases } = await queryRow<SessionRow>(
+      access,
+      buildSessionSql(Number.parseInt(pid ?? '', 10) || 0),
+    );
+    let likeliest: WorkReading<Catalog> | undefined;
+    for (const database of session === null ? databases : [session.database]) {
+      const row = await queryRow<WorkRow>(inDatabase(access, database), buildWorkSql(target));
+      const reading = { ...row, session, database };
+      if (target.table === null || row.catalog.tables.length > 0) return reading;
+      likeliest ??= reading;
+    }
+    if (likeliest === undefined) throw new StackError('rejected', 'the role may connect to no database');
+    return likeliest;
+  },
+  findCause: findCatalogCause,
+};

@@ -1,0 +1,30 @@
+/** Redis logs no errors of clients, but from 6.2 on it counts the failures of each command (INFO commandstats). */
+import type { MemberAccess } from '../../../model/access.ts';
+import type { CommandCounts } from '../../kit/work.ts';
+import { parseErrorCounts } from '../probes/error-counts.ts';
+import { withRedisSession } from './client-probe.ts';
+
+/** What libraries, monitors, peers and health checks try, and do without. XGROUP fails if the group exists. */
+const notWork =
+  /^(?:auth|hello|client|ping|info|role|config|command|cluster|sentinel|acl|module|latency|slowlog|memory|debug|readonly|psync|sync|replconf|multi|exec|discard|xgroup|bgsave|bgrewriteaof|\w+\.(?:create|reserve))(?:\||$)/;
+/** `redis-cli incr ping` is a common health check. It passes without a password, and on a replica. */
+const healthCheck = { command: 'incr', errors: ['NOAUTH', 'READONLY'] };
+const linePattern = /^cmdstat_([\w|.-]+):calls=(\d+),.*rejected_calls=(\d+),failed_calls=(\d+)/gm;
+
+/** @throws StackError */
+export async function countRedisCommands(access: MemberAccess): Promise<CommandCounts> {
+  const replies = await withRedisSession(access, (session) =>
+    session.send(['info', 'commandstats'], ['info', 'errorstats']),
+  );
+  const info = replies.join('\n');
+  const { errorCounts: errors = {} } = parseErrorCounts(info, access.endpoint);
+  const commands: Record<string, CommandCounts['commands'][string]> = {};
+  for (const [, name = '', calls, rejected, failedCalls] of info.matchAll(linePattern)) {
+    const mayBeHealthCheck = name === healthCheck.command && healthCheck.errors.some((code) => code in errors);
+    const failed = Number(failedCalls) + (mayBeHealthCheck ? 0 : Number(rejected));
+    // A rejected command is not counted as a call.
+    if (failed > 0 && !notWork.test(name))
+      commands[name.toUpperCase()] = { succeeded: Number(calls) - Number(failedCalls), failed };
+  }
+  return { commands, errors };
+}
