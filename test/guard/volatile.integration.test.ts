@@ -5,7 +5,7 @@ import { runCli } from '../helpers/cli.ts';
 import { etcdCluster } from '../helpers/etcd-services.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 import { docker } from '../helpers/stack.ts';
-import { timingCodes } from '../helpers/time-limits.ts';
+import { listUnexplainedCodes } from '../helpers/time-limits.ts';
 
 const startPostgres = `[ -d "$$PGDATA" ] || { initdb -N -A trust && echo "host all all all trust" >> "$$PGDATA/pg_hba.conf"; }
   exec postgres -c 'listen_addresses=*' -c fsync=off`;
@@ -72,10 +72,7 @@ describe('a stack with all its data in memory', () => {
     );
     expect(output.runs).toMatchObject([{ drill: 'etcd-move-leader', healed: true }]);
     const [{ codes = [], why }]: [DrillReport] = output.runs;
-    expect(
-      codes.filter((one) => !timingCodes.includes(one)),
-      why,
-    ).toEqual([]);
+    expect(listUnexplainedCodes(output.runs[0]), why).toEqual([]);
     expect(code).toBe(codes.length === 0 ? 0 : 1);
 
     await waitUntilOk();

@@ -1,3 +1,5 @@
+import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
+
 /**
  * Asserts a limit that belongs to the behaviour under test: a documented deadline, or proof that a timeout was not
  * awaited. The limit must hold on a busy machine.
@@ -18,8 +20,17 @@ export function checkSpeedGoal(name: string, tookMs: number | null | undefined, 
   expectWithinMs(ms, goalMs);
 }
 
-/** A busy machine can fail any drill with these codes, because a stall of a second counts as downtime. */
-export const timingCodes = ['drill.slow-recovery', 'drill.unexpected-downtime'];
+const timingCodes = ['drill.slow-recovery', 'drill.unexpected-downtime'];
+const maxStallMs = 10_000;
+
+/**
+ * Returns a drill's codes, without those that a busy machine explains: a stall of a second counts as downtime. They
+ * are kept if any downtime exceeds its prediction by more than a stall.
+ */
+export function listUnexplainedCodes({ codes = [], systems }: DrillReport): readonly string[] {
+  const isTooSlow = systems.some(({ outageMs, predicted }) => (outageMs ?? 0) > predicted.maxMs + maxStallMs);
+  return isTooSlow ? codes : codes.filter((code) => !timingCodes.includes(code));
+}
 
 function requireDuration(ms: number | null | undefined): number {
   if (typeof ms !== 'number') throw new Error('no duration was measured: the expected event never happened');

@@ -8,7 +8,7 @@ import { sparklinePointMs } from '../../source/monitor/history-view.ts';
 import { forEachMetricRow, metricRowKinds, trackedMetrics } from '../../source/monitor/tracked-metrics.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { healthySnapshot, silent, withChanges } from '../helpers/snapshots.ts';
-import { checkSpeedGoal } from '../helpers/time-limits.ts';
+import { checkSpeedGoal, expectWithinMs } from '../helpers/time-limits.ts';
 
 const healthy = assessSnapshot(healthySnapshot());
 const first = healthy.containers[0];
@@ -108,8 +108,11 @@ test('a system suspend of any length is a gap and is processed quickly', () => {
     const history = watched(0, 3 * minute + 7 * second);
     const awake = 3 * minute + 7 * second + slept;
     const started = performance.now();
+    const cpuBefore = process.cpuUsage();
     for (let at = awake; at <= awake + 2 * minute; at += second) history.record(withCpu(5), at);
     checkSpeedGoal('resuming after a suspend', performance.now() - started, 200);
+    // CPU time does not depend on the machine's load. Filling in 40 years would take minutes.
+    expectWithinMs(process.cpuUsage(cpuBefore).user / 1_000, 2_000);
     const { points, to } = history.graph(key, '24h');
     expect(points.at(-1)).toBe(5);
     expect(to).toBe(Math.floor((awake + 2 * minute) / minute) * minute);

@@ -10,7 +10,7 @@ import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { buildAlternativeImage } from '../../helpers/other-image.ts';
 import { docker } from '../../helpers/stack.ts';
-import { timingCodes } from '../../helpers/time-limits.ts';
+import { listUnexplainedCodes } from '../../helpers/time-limits.ts';
 
 const [project, image, nodes] = ['repmgr', 'paws-top-test/repmgr', ['node1', 'node2', 'node3']];
 beforeAll(() => buildAlternativeImage(image, join(import.meta.dirname, 'Dockerfile')).then(() => {}));
@@ -88,11 +88,7 @@ test('nothing fences the old primary, so its drills need their own option, and t
   const suite = await runCli(['drill', 'suite', '--project', project, '--yes', '--json'], { timeoutMs: 120_000 });
   const { runs, scorecard } = JSON.parse(suite.stdout);
   expect(runs).toMatchObject([{ drill: 'postgres-standby-kill', healed: true }]);
-  const [{ codes = [], why }] = runs;
-  expect(
-    codes.filter((code: string) => !timingCodes.includes(code)),
-    why,
-  ).toEqual([]);
+  expect(listUnexplainedCodes(runs[0]), runs[0].why).toEqual([]);
   expect(scorecard.skipped).toMatchObject([{ drill: 'postgres-primary-kill' }, { drill: 'postgres-primary-stop' }]);
   expect((await healthy()).postgres?.leader).toBe('node1');
 });

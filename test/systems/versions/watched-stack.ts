@@ -22,7 +22,7 @@ import { ensureNode } from '../../helpers/programs.ts';
 import { cli, openTerminal, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
 import { stopProcess } from '../../helpers/stop-process.ts';
-import { timingCodes } from '../../helpers/time-limits.ts';
+import { listUnexplainedCodes } from '../../helpers/time-limits.ts';
 import { nodeVersions } from './matrix.ts';
 import { createServers, type Servers } from './servers.ts';
 
@@ -105,10 +105,7 @@ export async function watchStack(servers: Servers, members: object, node: string
     async drill(id: string, system: SystemName): Promise<DrillReport> {
       const report = await json<DrillReport>(['drill', id, '--yes-remote']);
       expect(report, report.why).toMatchObject({ verdict: expect.stringMatching(/passed|failed/), healed: true });
-      expect(
-        report.codes?.filter((code) => !timingCodes.includes(code)),
-        report.why,
-      ).toEqual([]);
+      expect(listUnexplainedCodes(report), report.why).toEqual([]);
       const result = report.systems.find((measured) => measured.system === system);
       expect(result).toMatchObject({ writes: { lost: 0, unexpected: 0 }, leaderAfter: expect.any(String) });
       expect(report.configurations).toHaveProperty(system);

@@ -61,7 +61,7 @@ test('does not crash if stdout is closed at startup', async () => {
   expect(stdout).toMatch(/exits [01]\n/);
 });
 
-test('--version and --help work without a stack and start quickly', async () => {
+test('--version and --help work without a stack', async () => {
   const [version, help] = [await runCli(['--version']), await runCli(['--help'])];
   expect(version).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) });
   expect(help.code).toBe(0);

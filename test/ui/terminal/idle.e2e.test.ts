@@ -1,7 +1,7 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { execInService, sql } from '../../helpers/drill.ts';
 import { containerOf, ensureStack, okReport, waitUntilHealthy } from '../../helpers/stack.ts';
-import { checkSpeedGoal } from '../../helpers/time-limits.ts';
+import { checkSpeedGoal, expectWithinMs } from '../../helpers/time-limits.ts';
 import { openScreen } from './live-screen.ts';
 
 beforeAll(ensureStack);
@@ -16,7 +16,7 @@ async function openIdleScreen() {
   return terminal;
 }
 
-test('without the focus the screen slows down unless --interval is given, and still shows a killed leader at once', async () => {
+test('without the focus the screen slows down unless --interval is given, and still shows a killed leader within 3 s', async () => {
   const container = await containerOf((await okReport()).etcd?.leader ?? '');
   const fixed = await openScreen(/● OK/, { args: ['--interval', '1000'] });
   fixed.press(focusOut);
@@ -35,6 +35,7 @@ test('without the focus the screen slows down unless --interval is given, and st
   const killedAt = Date.now();
   const [shownAt] = await Promise.all([terminal.waitFor(/^ (▲ DEGRADED|✖ DOWN)/, 30_000), container.kill()]);
   checkSpeedGoal('a killed leader on an idle screen', shownAt - killedAt, 300);
+  expectWithinMs(shownAt - killedAt, 3_000);
   expect(terminal.screen()).not.toMatch(idle);
 }, 300_000);
 
