@@ -28,10 +28,10 @@ beforeAll(async () => {
   const template = { metadata: { labels }, spec: { containers: [container], volumes } };
   const spec = { serviceName: 'db', selector: { matchLabels: labels }, template };
   await shop.apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'db' }, spec });
-  await expect.poll(async () => (await shop.status()).postgres?.leader, pollOptions).toBe('db-0');
 });
 
 test('a database in an emptyDir is not deleted, although its pod has another volume', async () => {
+  await expect.poll(async () => (await shop.status()).postgres?.leader, pollOptions).toBe('db-0');
   const readUid = () => shop.kubectl('get pod db-0 -o jsonpath={.metadata.uid}');
   const uid = await readUid();
   expect(await shop.drill('postgres-primary-delete')).toMatchObject({
