@@ -224,6 +224,18 @@ test('the first frame loads 229 files at most', () => {
   expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(229);
 });
 
+test('what the screen loads for every stack has no client of Redis, etcd or Docker, and no schema or process library', () => {
+  const ofEverySystem = files.filter((file) => /^systems\/.*\/(operations|topology|drills)\.ts$/.test(file));
+  const shared = [
+    'actions/catalogue.ts',
+    'commands/console-dependencies.ts',
+    'platform/connect.ts',
+    'platform/static/static.ts',
+  ];
+  const { libraries } = loadedWith(...ofEverySystem, ...shared);
+  expect(libraries.filter((line) => / (ioredis|etcd3|dockerode|zod|execa)$/.test(line))).toEqual([]);
+});
+
 test('each client library is imported by the one module that wraps it', () => {
   const wrapped = ['dockerode', 'pg', 'ioredis', 'etcd3', 'execa', 'meow'];
   for (const library of wrapped) {

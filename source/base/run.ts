@@ -1,6 +1,5 @@
 import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
-import { execa } from 'execa';
 import { shellExitCodes } from './errors.ts';
 
 export type SubprocessOptions = {
@@ -29,10 +28,14 @@ export type RunSubprocess = (argv: readonly string[], options?: SubprocessOption
 const graceMs = 600;
 const forceKillMs = 500;
 
+/** The screen creates runners at its start, but seldom runs a program. */
+const loadExeca = () => import('execa');
+
 /** Creates the runner for all subprocesses that are awaited. They get `env` instead of this process's environment. */
 export function createSubprocessRunner(env: NodeJS.ProcessEnv): RunSubprocess {
   return async ([file = '', ...rest], options = {}) => {
     const { signal, onLine, timeoutMs } = options;
+    const { execa } = await loadExeca();
     signal?.throwIfAborted();
     const child = execa(file, rest, {
       env: { ...env, ...options.env },
@@ -80,6 +83,7 @@ export type RunInteractive = (
 /** As with `createSubprocessRunner`, the program gets only `env` and the per-call variables. */
 export function createInteractiveRunner(env: NodeJS.ProcessEnv): RunInteractive {
   return async ([file = '', ...rest], options) => {
+    const { execa } = await loadExeca();
     if (options.signal.aborted) return { exitCode: 128 + constants.signals.SIGTERM };
 
     const result = await execa(file, rest, {

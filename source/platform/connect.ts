@@ -1,7 +1,6 @@
 import { StackError } from '../base/errors.ts';
 import { startAddressPrefix } from '../config/startup.ts';
 import { isKubernetesAddress, parseMembersFileAddress } from './address.ts';
-import { connectEngines } from './docker/connect.ts';
 import type { Platform } from './platform.ts';
 
 type Options = { readonly host: string | null; readonly env: Readonly<Record<string, string | undefined>> };
@@ -24,6 +23,7 @@ export async function connectPlatform({ host, env }: Options): Promise<Platform>
     return openStartAddress(host, env);
   }
 
+  const { connectEngines } = await import('./docker/connect.ts');
   return connectEngines({ host, env }).catch(async (error: unknown) => {
     if (host !== null || !(error instanceof StackError) || error.code !== 'no-engine') throw error;
     const { suggestAddresses } = await import('./static/env-addresses.ts');

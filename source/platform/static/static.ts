@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import { debug } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import { listConfiguredFaultKinds } from '../../config/fault-settings.ts';
-import { type ProjectFile, parseProjectFile } from '../../config/project-file.ts';
+import type { ProjectFile } from '../../config/project-file.ts';
 import { restoreStartAddress } from '../../config/start-address.ts';
 import { startAddressSeparator } from '../../config/startup.ts';
 import { readText } from '../../config/text-file.ts';
@@ -12,6 +12,7 @@ import { noEngineVersion, type Platform } from '../platform.ts';
 
 /** Opens the platform of members listed by address, which has no containers. Its only faults are the file's commands. @throws StackError `usage` */
 export async function openMembersFile(path: string, env: Readonly<NodeJS.ProcessEnv>): Promise<Platform> {
+  const { parseProjectFile } = await import('../../config/project-file.ts');
   const membersFile = parseProjectFile(await readText(path), path, env);
   if (membersFile.hosts !== undefined) {
     const hint = 'name the file .paws-top.yaml and run paws-top in its folder without --config';

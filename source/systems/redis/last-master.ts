@@ -16,7 +16,6 @@ import {
   type RequiredMembers,
   serviceNamesOfMembers,
 } from '../kit/actions/cold-start.ts';
-import { openRedisNodes, readReplicationStatus } from './actions/nodes.ts';
 
 export const redisRestartRequirements: ColdStartRequirements = {
   /**
@@ -149,6 +148,7 @@ async function readRedisMasters(
   access: readonly MemberAccess[],
   { timeoutMs, signal }: Pick<ColdStartContext, 'timeoutMs' | 'signal'>,
 ): Promise<readonly (string | null)[]> {
+  const { openRedisNodes, readReplicationStatus } = await import('./actions/nodes.ts');
   const nodes = openRedisNodes(access);
   try {
     const answers = nodes.redis.map((node) => {

@@ -6,9 +6,6 @@ import {
   type ScaleDownContext,
   type ScaleDownRules,
 } from '../kit/actions/scale-down.ts';
-import { excludeUnresponsiveRedis } from './actions/nodes.ts';
-import { switchOverRedis } from './actions/switchover.ts';
-import { cleanUpRedisSwitchover, createRedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
 import { sentinelTiltMessage } from './sentinel/event-builders.ts';
 import type { RedisRow } from './types.ts';
 
@@ -68,6 +65,9 @@ export async function prepareRedisSwitchover(
   all: readonly MemberAccess[],
   candidate: string,
 ): ReturnType<PlannedSwitchover['begin']> {
+  const { excludeUnresponsiveRedis } = await import('./actions/nodes.ts');
+  const { switchOverRedis } = await import('./actions/switchover.ts');
+  const { cleanUpRedisSwitchover, createRedisSwitchoverUndo } = await import('./actions/switchover-cleanup.ts');
   const access = await excludeUnresponsiveRedis(all);
   const undo = await createRedisSwitchoverUndo(access);
   return {

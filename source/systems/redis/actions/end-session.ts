@@ -2,9 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
-import { parseRedisClientList } from '../clients/sessions.ts';
 import type { RedisCommand } from '../probes/client.ts';
-import { openRedisSession } from '../probes/session.ts';
 
 const timeoutMs = 3_000;
 
@@ -18,6 +16,8 @@ async function sendCommand(
   const access = connections.find(({ member }) => member.system === 'redis' && member.name === name);
   if (access === undefined) throw new StackError('precondition.member-gone', `${target.name} no longer exists`);
 
+  // The menu lists this action on every stack, so the client library loads only here.
+  const { openRedisSession } = await import('../probes/session.ts');
   const session = openRedisSession(access, timeoutMs);
   const [reply] = await session.send(command).finally(session.close);
   return reply;
@@ -41,6 +41,7 @@ export const redisEndSessionAction: Action = {
     if (target === undefined || !/^\d{1,15}$/.test(input)) return refusedPreview('the client ID must be a number');
 
     const reply = await sendCommand(dependencies, target, ['client', 'list']);
+    const { parseRedisClientList } = await import('../clients/sessions.ts');
     const clients = parseRedisClientList(String(reply));
     const client = clients.find(({ id }) => id === input);
     if (client === undefined) {

@@ -5,7 +5,6 @@ import { findMemberAccess, respondingMemberNames } from '../../kit/actions/targe
 import { stringOrEmpty } from '../../kit/fields.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies } from '../../kit/types.ts';
-import { openRedisSession } from '../probes/session.ts';
 
 const queryTimeoutMs = 2_000;
 
@@ -18,6 +17,7 @@ const masterNameOf = ({ report }: StackState): string | null => report.redis?.ma
 /** Returns the Sentinel's CKQUORUM reply. @throws StackError with the Sentinel's message if a failover is not possible */
 async function checkQuorum(dependencies: ActionDependencies, name: string, masterName: string): Promise<string> {
   const access = await findMemberAccess(dependencies, 'sentinel', name);
+  const { openRedisSession } = await import('../probes/session.ts');
   const session = openRedisSession(access, queryTimeoutMs);
   const [reply] = await session.send(['sentinel', 'ckquorum', masterName]).finally(session.close);
   return stringOrEmpty(reply);
