@@ -7,7 +7,7 @@
 import { StackError } from '../base/errors.ts';
 import { formatList } from '../base/format.ts';
 import type { GuardAnswer, Harm } from '../model/guard.ts';
-import { cancelChoice, cancelledMessage } from '../systems/kit/preview.ts';
+import { cancelChoice, cancelledMessage, refusedPreview } from '../systems/kit/preview.ts';
 import type { Action, ActionChoice, ActionContext, ActionPreview } from '../systems/kit/types.ts';
 
 const listHarms = ({ dangers }: GuardAnswer): readonly Harm[] => [...new Set(dangers.map(({ harm }) => harm))].sort();
@@ -37,6 +37,26 @@ export function guardAction(action: Action): Action {
     );
   }
 
+  async function findRefusal(context: ActionContext, choice: string): Promise<string | null> {
+    if (action.danger !== 'destroys') return null;
+
+    const stackChanges = (await changes?.(context, choice)) ?? [];
+    const { dependencies, stackState } = context;
+    const [{ findWipeRefusal }, containers, all] = await Promise.all([
+      import('../guard/wipe.ts'),
+      dependencies.containers(),
+      dependencies.access(),
+    ]);
+    // Another system in the same container keeps its data.
+    const access = all.filter(({ member }) => member.system === action.system);
+    return findWipeRefusal(stackChanges, {
+      platform: dependencies.platform,
+      containers,
+      access,
+      report: stackState.report,
+    });
+  }
+
   return {
     ...action,
     async preview(context) {
@@ -44,6 +64,8 @@ export function guardAction(action: Action): Action {
       if (preview.refused !== null) return preview;
       const choices = preview.choices.filter(({ id }) => id !== cancelChoice.id);
       const ids = choices.map(({ id }) => id);
+      const refusal = await findRefusal(context, ids[0] ?? '');
+      if (refusal !== null) return refusedPreview(refusal);
       return addAnswers(preview, choices, await askGuard(context, ids));
     },
     async run(context) {
@@ -51,7 +73,8 @@ export function guardAction(action: Action): Action {
       const [choice = '', ...allowed] = context.choice.split('+');
       const [answer] = await askGuard(context, [choice]);
       const refused = answer?.dangers.find(({ harm }) => !allowed.includes(`allow-${harm}`));
-      if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
+      const refusal = refused?.text ?? (await findRefusal(context, choice));
+      if (refusal !== null) throw new StackError('precondition.action-refused', refusal);
       return action.run({ ...context, choice });
     },
   };

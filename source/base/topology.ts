@@ -81,6 +81,14 @@ export type Member = {
   readonly keptBy?: readonly string[];
   /** Where the member stores its cluster's state; set only if none of the configured addresses is a monitored member's. */
   readonly store?: StateStore;
+  readonly localSettings?: LocalSettings;
+};
+
+/** The settings that a member is started with, which override those that its system changes by command. No values. */
+export type LocalSettings = {
+  /** A path or a variable; null for the command line. */
+  readonly source: string | null;
+  readonly names: readonly string[];
 };
 
 /** Identifies where a member's data lives: its container, or else the member itself. A container's name has no space. */

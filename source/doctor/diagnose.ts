@@ -2,6 +2,7 @@
 import type { ProbedMember } from '../model/by-system.ts';
 import { conditionOf, describeCode, type Finding, fixOf } from '../model/finding.ts';
 import { groupByCause, kindOf } from '../stack/causes.ts';
+import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/kit/check.ts';
 import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
@@ -126,6 +127,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   const { evidence = [], quotesLog } = finding;
   const verdictEvidence = quotesLog ? [] : reasons.flatMap((other) => other.evidence ?? []);
   const defaultFix = isCustomStack(facts) ? (check.customStackFix ?? check.fix) : check.fix;
+  const fix = stopped?.fix ?? finding.fix ?? defaultFix;
 
   return {
     check: id,
@@ -138,7 +140,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     ...(outage && { effect: outage.text }),
     how: [...new Set([...evidence, ...verdictEvidence])].join('; '),
     why,
-    mend: stopped?.fix ?? finding.fix ?? defaultFix,
+    mend: facts.stackState === null ? fix : locateSettingsInFix(fix, finding, facts.stackState.snapshot),
     source,
   };
 }

@@ -9,6 +9,7 @@ export const problemsOf = ({ reasons }: { readonly reasons: readonly Finding[] }
   reasons.filter(({ level }) => level !== 'ok');
 
 const clientFailureCodes: readonly string[] = [
+  'containers.backlog-unread',
   'containers.link-ambiguous',
   'containers.link-failed',
   'containers.client-errors',

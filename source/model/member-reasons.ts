@@ -1,6 +1,6 @@
 import { formatList, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
-import type { SystemName } from '../base/topology.ts';
+import type { Container, SystemName } from '../base/topology.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
 import { diagnoseMember, isStartingOrPending, type MemberWithAvailability } from './presence.ts';
@@ -68,7 +68,15 @@ export function memberProblemReasons<M extends AnyMember>(
     const text = `${nameWithRole(member.name, options.role(member))} ${description}`;
     const custom = options.override?.(member) ?? null;
     if (custom !== null) {
-      reasons.push(createReason(custom.code ?? code, custom.level, member.name, text + custom.ending, custom.fix));
+      reasons.push(
+        createReason(
+          custom.code ?? code,
+          custom.level,
+          member.name,
+          text + custom.ending,
+          custom.fix ?? adviseIfMissing(member.containerInfo),
+        ),
+      );
       continue;
     }
 
@@ -78,10 +86,25 @@ export function memberProblemReasons<M extends AnyMember>(
     isToleranceShown ||= showsTolerance;
     const ending = showsTolerance ? toleranceSuffix(options.canLose, options.groupName) : '';
     reasons.push(
-      createReason(code, isUnknown ? 'unknown' : 'degraded', member.name, text + ending, adviseOnRejection(member)),
+      createReason(
+        code,
+        isUnknown ? 'unknown' : 'degraded',
+        member.name,
+        text + ending,
+        adviseIfMissing(member.containerInfo) ?? adviseOnRejection(member),
+      ),
     );
   }
   return [...reasons, ...startupReasons(options.system, members, options.isSystemUnknown)];
+}
+
+/** The general fixes say to read the log and to start the container, and a missing one has neither. */
+export function adviseIfMissing(container: Container | null): string | undefined {
+  if (container?.state !== 'missing') return undefined;
+  const { hasController, service } = container;
+  if (hasController) return 'Its orchestrator should create it again. If it does not, read the events: paws-top events';
+  if (service === null) return 'Create its container again.';
+  return `Create it again: docker compose up --detach --no-recreate ${sanitizeLine(service)} (for the included stack: paws-top up)`;
 }
 
 /** A server that rejects our address needs neither the password nor the port that the general fixes name. */

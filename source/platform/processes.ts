@@ -147,3 +147,26 @@ function parseHexAddress(hex: string): string | null {
 /** Returns the peer address of each connection, such as `172.28.2.1:5432`. */
 export const parsePeerAddresses = (text: string): readonly string[] =>
   parseTcpConnections(text).map(({ peer }) => peer);
+
+/** Captures the local port of an open connection, and then `ato`, `quick << 1 | pingpong` and `cwnd` (proc_net_tcp.rst). */
+const acknowledgementFields = /^ *\d+: \w+:(\w{4}) \S+ 0[18](?: +\S+){9} +(\d+) +(\d+) +(\d+)/gm;
+const initialCongestionWindow = 10;
+
+/**
+ * Counts the incoming connections that have received data and show no sign of a reply. Linux sets `ato` with the first
+ * data, and `pingpong` with a prompt reply (tcp_event_data_recv, tcp_event_data_sent). A slow reply may leave no sign.
+ */
+export function countUnansweredConnections(text: string): number {
+  const listening = parseListeningPorts(text, { includesLoopback: true });
+  return [...text.matchAll(acknowledgementFields)].filter(([, port = '', ato, quickAndPingpong, window]) => {
+    const hasReplied = Number(quickAndPingpong) % 2 === 1 || Number(window) > initialCongestionWindow;
+    return listening.includes(Number.parseInt(port, 16)) && Number(ato) > 0 && !hasReplied;
+  }).length;
+}
+
+/** Counts the TCP sockets in the network namespace of a local process. It costs far less than reading their table. */
+export async function countTcpSockets(pid: number): Promise<number> {
+  const read = (file: string) => readFile(`/proc/${pid}/net/${file}`, 'utf8').catch(ignoreError('count sockets', ''));
+  const texts = await Promise.all(['sockstat', 'sockstat6'].map(read));
+  return texts.reduce((sum, text) => sum + Number(/^TCP6?: inuse (\d+)/m.exec(text)?.[1] ?? 0), 0);
+}

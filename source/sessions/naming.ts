@@ -5,6 +5,7 @@ import {
   accessForPeer,
   containerNamesByAddress,
   isLocalSession,
+  isOwnTunnel,
   listLocalAddresses,
   programNamesBySession,
 } from '../monitor/clients/names.ts';
@@ -69,7 +70,7 @@ export function createClientNamer(memberAccess: MemberAccess) {
       );
       return [
         ...remoteHosts.map((host) => byAddress.get(host) ?? host),
-        ...localSockets.map(({ program }) => program.name),
+        ...localSockets.filter((socket) => !isOwnTunnel(socket, access)).map(({ program }) => program.name),
       ];
     },
   };

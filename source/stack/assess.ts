@@ -15,6 +15,7 @@ import { linkFindings } from './causes.ts';
 import { assessContainers } from './container-rules.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
+import { withLocatedSettings } from './setting-advice.ts';
 import { strandedClientReasons } from './stranded.ts';
 import { acceptFindings, isSnapshotStale, overallVerdict } from './verdict.ts';
 
@@ -62,7 +63,9 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...strandedClientReasons(snapshot),
     ...unhealedReasons(snapshot),
   ]);
-  const linked = linkFindings(verdict.reasons, snapshot, result);
+  const linked = linkFindings(verdict.reasons, snapshot, result).map((finding) =>
+    withLocatedSettings(finding, snapshot),
+  );
   return addHostRows({ ...result, verdict: { ...verdict, reasons: linked } }, snapshot);
 }
 
@@ -179,6 +182,7 @@ const tagReasonsWithCluster = (cluster: string, assessment: SystemAssessment | n
   (assessment?.reasons ?? []).map((reason) => ({
     ...reason,
     cluster,
+    ...(reason.cause?.code.startsWith(`${reason.system}.`) && { cause: { cluster, ...reason.cause } }),
     text: reason.member === undefined ? `${sanitizeLine(cluster)}: ${reason.text}` : reason.text,
   }));
 

@@ -1,7 +1,7 @@
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
-import { createReason } from '../model/member-reasons.ts';
+import { adviseIfMissing, createReason } from '../model/member-reasons.ts';
 import { describeContainerProblem, rowErrorFields } from '../model/presence.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
@@ -69,7 +69,12 @@ function findProblemReasons(containers: readonly SnapshotContainer[]): readonly 
 
     const code: FindingCode = first.state === 'running' ? `containers.${first.health}` : 'containers.not-running';
     const labels = group.map(formatContainerLabel);
-    if (labels.length <= 3) return labels.map((label) => createReason(code, 'degraded', label, `${label} ${problem}`));
+    if (labels.length <= 3) {
+      return group.map((container) => {
+        const label = formatContainerLabel(container);
+        return createReason(code, 'degraded', label, `${label} ${problem}`, adviseIfMissing(container));
+      });
+    }
 
     const text = `each of ${labels.length} containers (${formatList(labels)}) ${problem}`;
     return { ...createReason(code, 'degraded', null, text), members: labels };

@@ -6,7 +6,13 @@ import { describeStackSize } from './clusters.ts';
 import { containerDifferences } from './container-differences.ts';
 import { connectionEvent, hostDifferences } from './hosts.ts';
 import { type LastKnownReports, systemDifferences, updateLastKnownReports } from './system-differences.ts';
-import { eventLevelByVerdict, type KnownLevels, updateKnownLevels, verdictDifferences } from './verdict-differences.ts';
+import {
+  eventLevelByVerdict,
+  type KnownLevels,
+  restatedVerdicts,
+  updateKnownLevels,
+  verdictDifferences,
+} from './verdict-differences.ts';
 
 /** The previous report, plus the last known values for anything that it could not determine. */
 export type DiffBaseline = {
@@ -31,7 +37,7 @@ export function eventsBetween(
 }
 
 function differencesBetween({ report: previous, systems, levels }: DiffBaseline, next: Report): ChangeEvent[] {
-  const verdicts = verdictDifferences(previous, next, levels);
+  const verdicts = [...restatedVerdicts(previous, next), ...verdictDifferences(previous, next, levels)];
   const connectionEvents =
     previous.engine.state === next.engine.state
       ? hostDifferences(previous, next)

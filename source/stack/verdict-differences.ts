@@ -58,6 +58,28 @@ export function verdictDifferences(previous: Report, next: Report, previousLevel
   return [...events, stackChange(previous, next, changedComponents)];
 }
 
+/**
+ * States a system's unchanged verdict when it loses a member. The event log drops a verdict that it already has, so this
+ * remains only for a system that was not ok from the start, and opens the incident that it lacks.
+ */
+export function restatedVerdicts(previous: Report, next: Report): readonly ChangeEvent[] {
+  const losses = next.verdict.reasons.filter(
+    ({ system, member, code }) =>
+      isLoss(code) &&
+      !previous.verdict.reasons.some((old) => old.system === system && old.member === member && isLoss(old.code)),
+  );
+  const events: ChangeEvent[] = [];
+  for (const { system, member = null, text } of losses) {
+    const level = computeLevels(next)[system];
+    if (level === undefined || level !== computeLevels(previous)[system]) continue;
+    const event = componentChange(previous, next, system, level, level);
+    events.push({ ...event, subject: member, text: `${system} remains ${level}: ${text}` });
+  }
+  return events;
+}
+
+const isLoss = (code: string): boolean => /\.(?:member|leader)-down$/.test(code);
+
 /** Whether the engine is unreachable and is the only reason given, so the displayed data is stale. */
 const isStaleReport = ({ verdict, engine }: Report): boolean =>
   engine.state === 'reconnecting' && verdict.reasons.every(({ system }) => system === 'engine');

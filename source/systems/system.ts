@@ -27,6 +27,7 @@ import type { ListPeerReports, SystemPane } from './kit/pane.ts';
 import type { ReadFailureCollector } from './kit/read-failures.ts';
 import type { RelaySupport } from './kit/relay/types.ts';
 import type { ClientQueries } from './kit/sessions.ts';
+import type { SettingPlace } from './kit/setting-places.ts';
 import type { StatusTableSpec } from './kit/status.ts';
 import type { DescribeTopology } from './kit/topology.ts';
 import type { SystemUndo } from './kit/types.ts';
@@ -107,6 +108,8 @@ type Assessable<S extends SystemTypes> = {
   replicationSets?(snapshot: Snapshot): readonly (readonly string[])[];
   /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
   assess(snapshot: Snapshot, dependencies: DependencyAssessments, wholeStack: Snapshot): SystemAssessment<S> | null;
+  /** Says where a member's settings must be changed, as far as that is known. Pure. */
+  locateSettings?(snapshot: Snapshot, member: string | undefined): readonly SettingPlace[];
   /** How many members can fail at once without an outage; null if a provider handles that. Omit it if it does not apply. */
   canLose?(report: S['report']): number | null;
   /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */

@@ -134,7 +134,7 @@ test("a standby that pg_hba.conf rejects, in CloudNativePG's JSON log", async ()
   const ofClient = record('password authentication failed for user "shop"');
   const { found } = await explain(notStreaming, { b: stamp(4_000, record(message)) + stamp(3_500, ofClient) });
   expect(found).toMatchObject([
-    { quote: expect.stringMatching(/pg_hba.conf rejects.*encryption$/), fix: expect.stringContaining('pg_hba.conf') },
+    { quote: expect.stringMatching(/pg_hba.conf rejects.*encryption$/), fix: expect.stringContaining('pg_hba') },
   ]);
 });
 

@@ -12,7 +12,10 @@ export function findRepeatedAttempts(
   for (const rule of rules.flatMap(({ attempt }) => attempt ?? [])) {
     const { end, name, fix } = rule;
     const lastEnd = end === undefined ? -1 : lines.findLastIndex(({ text }) => end.test(text));
-    const starts = findStarts(lines.slice(lastEnd + 1), rule);
+    const serverOf = (line: TimedLine | undefined) => rule.server?.exec(line?.text ?? '')?.[0];
+    const server = serverOf(lines.findLast(({ text }) => rule.pattern.test(text)));
+    const serverLines = lines.slice(lastEnd + 1).filter((line) => serverOf(line) === server);
+    const starts = findStarts(serverLines, rule);
 
     // A new source, as after a failover, is a reason to start over.
     const currentSource = starts.at(-1)?.source;

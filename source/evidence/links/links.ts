@@ -6,7 +6,7 @@ import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Link } from '../../model/link.ts';
-import { accessForPeer, listLocalAddresses } from '../../monitor/clients/names.ts';
+import { accessForPeer, isOwnTunnel, listLocalAddresses } from '../../monitor/clients/names.ts';
 import { createLocalProgramFinder } from '../../monitor/clients/programs.ts';
 import { forgetRejections } from '../../systems/find/login-backoff.ts';
 import { expensiveCheckIntervalMs } from '../../systems/kit/inspection.ts';
@@ -142,7 +142,7 @@ export class LinkInspection {
     const sockets = await this.#findProgramSockets((peer) => findServer(peer) !== undefined);
     const links: Link[] = [];
     for (const [name, own] of Map.groupBy(
-      sockets.filter(({ established }) => established),
+      sockets.filter((socket) => socket.established && !isOwnTunnel(socket, access)),
       ({ program }) => program.name,
     )) {
       for (const [server, { length }] of Map.groupBy(own, ({ peer }) => findServer(peer)))

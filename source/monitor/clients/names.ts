@@ -44,6 +44,10 @@ export function accessForPeer(
   return accessList.find((access) => access.member === member);
 }
 
+/** If an SSH engine is on this machine, the far end of our tunnel is a local program that connects to the members. */
+export const isOwnTunnel = ({ program }: ProgramSocket, accessList: readonly MemberAccess[]): boolean =>
+  /^sshd?\b/.test(program.name) && accessList.some(({ endpoint }) => endpoint?.via === 'ssh');
+
 const loopbackPattern = /^(127\.|::1$)/;
 
 /** Whether the session originates inside the member's own container or host. */

@@ -60,11 +60,10 @@ export class MemberPollers {
 
   /** Applies a discovery result: adds new members, reconnects changed ones and closes removed ones. */
   update(discovered: readonly MemberAccess[]): void {
-    const discoveredIds = new Set<string>();
+    const discoveredIds = new Set(discovered.map(({ member }) => idOf(member)));
     for (const access of discovered) {
       const id = idOf(access.member);
-      discoveredIds.add(id);
-      const previous = this.#entries.get(id) ?? this.#findRenamed(access.member);
+      const previous = this.#entries.get(id) ?? this.#findRenamed(access.member, discoveredIds);
       if (previous?.accessJson === JSON.stringify(access)) continue;
 
       if (previous !== undefined) {
@@ -147,6 +146,7 @@ export class MemberPollers {
         container: member.container,
         aliases: member.aliases,
         ...(member.cluster === undefined ? {} : { cluster: member.cluster }),
+        ...(member.localSettings && { localSettings: member.localSettings }),
         ...(member.keptBy === undefined ? {} : { keptBy: member.keptBy }),
         ...(member.store === undefined ? {} : { store: member.store }),
         via: entry?.access.endpoint?.via ?? null,
@@ -222,10 +222,11 @@ export class MemberPollers {
   }
 
   /** Finds a renamed member's entry, so that `redis` keeps its readings when scaling its service makes it `redis-1`. */
-  #findRenamed({ system, container }: Member): Entry | undefined {
+  #findRenamed({ system, container }: Member, discoveredIds: ReadonlySet<string>): Entry | undefined {
     if (container === '') return undefined;
     return [...this.#entries.values()].find(
-      ({ access: { member } }) => member.system === system && member.container === container,
+      ({ access: { member } }) =>
+        member.system === system && member.container === container && !discoveredIds.has(idOf(member)),
     );
   }
 

@@ -53,7 +53,7 @@ export async function loadComposeProject(options: {
   const { texts, envFiles, defaults } = await readComposeFiles(files, options.env);
 
   const variables: Record<string, string | undefined> = { ...defaults, ...options.env };
-  const nameFromVariables = isShipped ? null : variables.COMPOSE_PROJECT_NAME;
+  const nameFromVariables = isShipped ? null : variables.COMPOSE_PROJECT_NAME || null;
   const explicitName = options.project ?? nameFromVariables ?? null;
   if (explicitName !== null) {
     variables.COMPOSE_PROJECT_NAME = explicitName;
@@ -73,7 +73,7 @@ export async function loadComposeProject(options: {
     : await resolveWithCompose(run, { ...files, envFiles, name: explicitName });
   if (file === null) throw new StackError('usage.invalid-compose-file', `${path} is not a valid compose file`);
 
-  const name = explicitName ?? normalizeName(file.name ?? basename(folder));
+  const name = explicitName ?? normalizeName(file.name || basename(folder));
   return { name, path, overrides, folder, envFiles, isShipped, file, variables, addresses };
 }
 

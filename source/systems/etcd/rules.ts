@@ -68,7 +68,10 @@ export function assessEtcd(
     ...disagreementReasons(nodes, peers),
     ...unknownVoters.map(({ name, memberId }) => {
       const text = `etcd lists ${name || memberId} as a voter, but no container in this stack matches it`;
-      return createReason('etcd.unknown-voter', 'degraded', null, text);
+      // Removing a member is a write (etcd.io, "Runtime reconfiguration").
+      const fix =
+        state === 'lost' ? 'Start it, or the other stopped voters. It can be removed only with a quorum.' : undefined;
+      return createReason('etcd.unknown-voter', 'degraded', null, text, fix);
     }),
     ...conditionReasons(nodes, rows, peers),
   ];

@@ -1,4 +1,4 @@
-import type { SystemName } from '../../base/topology.ts';
+import type { LocalSettings, SystemName } from '../../base/topology.ts';
 import type { ConfiguredConnectionSettings, ListedMember, ProjectFile } from '../../config/project-file.ts';
 import type { StartAddress } from '../../config/start-address.ts';
 import type { ClientCertificate, Credentials, MemberAccess } from '../../model/access.ts';
@@ -54,6 +54,9 @@ export type DiscoveryRules = {
   names(config: MemberConfig): readonly (string | null)[];
   /** Returns the configured cluster name, and where the cluster's state is stored. */
   cluster?(config: MemberConfig): { readonly name: string | null; readonly store?: ConfiguredStore };
+  localSettings?(config: MemberConfig): LocalSettings;
+  /** For a server that may run several times in one container: the port that its arguments or process title name. */
+  instancePort?(args: readonly string[]): number | null;
   readonly port: number;
   /** Paths of client certificates that the member and its PostgreSQL would accept; null if none is required. */
   certificates?(config: MemberConfig): Readonly<Record<'own' | 'postgres', CertificateFiles | null>>;
@@ -158,6 +161,8 @@ export type ListenConfig = {
   /** A port from a setting that the server may not have read. The ports on which it listens take precedence. */
   readonly likelyPort?: number | null;
   readonly tls: boolean;
+  /** The port is bound to the container's loopback on purpose, because only monitoring uses it. */
+  readonly isLoopback?: true;
   /** A TLS port in addition to a plaintext `port`; used when sslmode requires TLS. */
   readonly tlsPort?: number;
   /** May include a password that the member does not require; a probe that learns this should continue without it. */

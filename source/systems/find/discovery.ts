@@ -13,6 +13,7 @@ import {
 import type { ConfiguredConnectionSettings, ProjectFile, SslSettings } from '../../config/project-file.ts';
 import type { Credentials, DiscoveredStack, MemberAccess, TlsSetting } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { openInnerEndpoint } from '../../platform/inner-endpoints.ts';
 import type { Endpoint, Platform } from '../../platform/platform.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
@@ -29,6 +30,7 @@ import { logChangedLogins, logContainerSettings, logContainers } from './describ
 import { type ListenConfig, type MemberConfig, noCredentials, withOwnPostgres } from './discovery-types.ts';
 import { inheritCredentials } from './inherit-credentials.ts';
 import { findInnerEndpoint } from './inner-listener.ts';
+import { listInstancePorts } from './instances.ts';
 import { type MemberTlsPolicies, resolveMemberTlsPolicies } from './member-policies.ts';
 import { applyPortChecks, checkPublishedPorts } from './port-checks.ts';
 import { applyListenOverrides, findListenOverrides, findServiceConfig } from './project-config.ts';
@@ -76,15 +78,18 @@ export async function discoverTopology(
   let isUnsettled = false;
   const networkOf = createSharedNetworkResolver(allContainers);
 
+  const definitions = group.containers.flatMap(listSystemsInContainer).flatMap(({ details, role, main }) => {
+    // Scaled services keep their container names, because member names appear in JSON output and metric labels.
+    const isScaled = replicaOf(details.container).replica !== undefined;
+    const baseName = isScaled ? details.container.name : displayName(details.container);
+    const member =
+      role === main
+        ? defineMainMember(role, baseName, details, projectFile)
+        : defineColocatedMember(role, baseName, projectFile);
+    return splitIntoInstances(member, details).map((definition) => ({ details, definition }));
+  });
   await Promise.all(
-    group.containers.flatMap(listSystemsInContainer).map(async ({ details, role, main }) => {
-      // Scaled services keep their container names, because member names appear in JSON output and metric labels.
-      const isScaled = replicaOf(details.container).replica !== undefined;
-      const baseName = isScaled ? details.container.name : displayName(details.container);
-      const definition =
-        role === main
-          ? defineMainMember(role, baseName, details, projectFile)
-          : defineColocatedMember(role, baseName, projectFile);
+    definitions.map(async ({ details, definition }) => {
       const resolved = await resolveAccess(platform, networkOf(details), definition);
       if (resolved === null) return;
 
@@ -158,7 +163,7 @@ function listSystemsInContainer({ details, role: main }: ContainerGroup['contain
 const unknownPlacement: MemberPlacement = { port: null, shared: false, cluster: undefined };
 const noAccess = { endpoint: null, credentials: noCredentials, postgres: null, tls: false };
 
-const memberKey = ({ system, container }: Member) => `${system} ${container}`;
+const memberKey = ({ system, container, name }: Member) => `${system} ${container} ${name}`;
 
 function bySystemAndName(a: Member, b: Member): number {
   if (a.system === b.system) return compareByName(a, b);
@@ -172,7 +177,22 @@ type MemberDefinition = {
   readonly overrides: ReturnType<typeof findListenOverrides>;
   readonly settings: ConfiguredConnectionSettings | undefined;
   readonly defaults: SslSettings | undefined;
+  /** Other servers of its system run in its container, and may reach it over the loopback. */
+  readonly sharesLoopback?: true;
 };
+
+/** Several servers of one system in a container are named by their ports. A port in the project file selects one. */
+function splitIntoInstances(member: MemberDefinition, details: ContainerDetails): readonly MemberDefinition[] {
+  const { system, name, overrides } = member;
+  const ports = overrides.own?.port === undefined ? listInstancePorts(system, details) : [];
+  if (ports.length === 0) return [member];
+  return ports.map((port) => ({
+    ...member,
+    name: `${name}:${port}`,
+    overrides: { ...overrides, own: { credentials: {}, ...overrides.own, port } },
+    sharesLoopback: true,
+  }));
+}
 
 /** A container may run several systems. The main one gets its name, and its settings from the project file. */
 function defineMainMember(
@@ -204,7 +224,7 @@ async function resolveAccess(
   { details, shared }: NetworkedContainer,
   member: MemberDefinition,
 ): Promise<ResolvedAccess | null> {
-  const { system, name, overrides, settings, defaults } = member;
+  const { system, name, overrides, settings, defaults, sharesLoopback = shared } = member;
   const { discovery }: System = systems[system];
   // If a file cannot be read right now, keep the member, although its password may then be unknown.
   const fallback = configWithoutFiles(details, discovery);
@@ -236,7 +256,13 @@ async function resolveAccess(
     platform,
     { details, shared },
     {
-      member: { name, system, container: details.container.name, aliases },
+      member: {
+        name,
+        system,
+        container: details.container.name,
+        aliases,
+        ...findLocalSettings(discovery, config),
+      },
       settings,
       config,
       listenConfig,
@@ -244,7 +270,11 @@ async function resolveAccess(
       policies,
     },
   );
-  const place = { port: listenConfig?.port ?? null, shared, cluster: discovery.cluster?.(config) };
+  const place = {
+    port: listenConfig?.port ?? null,
+    shared: sharesLoopback,
+    cluster: discovery.cluster?.(config),
+  };
   const completed = discovery.isPostgresServer ? withOwnPostgres(access, settings?.database) : access;
 
   const expectsCustomPort = (listenConfig?.likelyPort ?? discovery.port) !== discovery.port;
@@ -261,6 +291,11 @@ async function resolveAccess(
     place,
     isUnreadRemote: isUnread && !local && !details.origin.isShipped,
   };
+}
+
+function findLocalSettings(discovery: System['discovery'], config: MemberConfig): Pick<Member, 'localSettings'> {
+  const localSettings = discovery.localSettings?.(config);
+  return localSettings?.names.length ? { localSettings } : {};
 }
 
 type AccessParts = {
@@ -286,6 +321,9 @@ async function buildAccess(
   const { details } = networked;
 
   async function findEndpoint(ownPort: number): Promise<Endpoint | null> {
+    if (listenConfig?.isLoopback && details.container.network !== 'host' && settings?.port === undefined)
+      return (await openInnerEndpoint(platform, details, ownPort)) ?? platform.endpoint(details, ownPort, protocol);
+
     const inner = await findInnerEndpoint(platform, networked, ownPort, discovery.socket?.(config, ownPort));
     return inner === undefined ? platform.endpoint(details, ownPort, protocol) : inner;
   }

@@ -1,6 +1,6 @@
 /** Which stack does a user mean who gave no --project? */
 import { existsSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
@@ -13,7 +13,14 @@ import { labelConfiguredMembers, readProjectFileIn } from './project-config.ts';
 type Intent = { readonly project: string; readonly source: string };
 type Containers = readonly ContainerDetails[];
 
-const composeFileNames = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
+/** In Compose's order (compose-go, cli/options.go). */
+const composeFileNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
+const overrideFileNames = [
+  'compose.override.yml',
+  'compose.override.yaml',
+  'docker-compose.override.yml',
+  'docker-compose.override.yaml',
+];
 
 /**
  * Returns the project that COMPOSE_PROJECT_NAME names, or else that of the nearest folder that has one. Returns null if
@@ -86,11 +93,23 @@ async function readComposeName(folder: string, env: NodeJS.ProcessEnv): Promise<
   const variables = hasEnvFile ? await readEnvFile(envFile, env) : {};
   if (variables.COMPOSE_PROJECT_NAME) return variables.COMPOSE_PROJECT_NAME;
 
-  const composeFile = findComposeFileIn(folder);
-  if (composeFile === undefined) return null;
+  const [path, ...overrides] = listComposeFiles(folder, { ...variables, ...env });
+  if (path === undefined) return null;
+  const composeFile = { path, overrides, folder: dirname(path), envFiles: hasEnvFile ? [envFile] : null };
   const { loadComposeProject } = await import('../../platform/compose/compose.ts');
   const { name } = await loadComposeProject({ project: null, composeFile, env });
   return name;
+}
+
+/** Lists the files that Compose would merge in this folder. The last `name` among them counts. */
+function listComposeFiles(folder: string, variables: NodeJS.ProcessEnv): readonly string[] {
+  const { COMPOSE_FILE: list, COMPOSE_PATH_SEPARATOR: separator } = variables;
+  if (list) return list.split(separator || delimiter).map((path) => resolve(folder, path));
+
+  const main = findComposeFileIn(folder);
+  if (main === undefined) return [];
+  const override = overrideFileNames.map((name) => join(folder, name)).find(existsSync);
+  return override === undefined ? [main] : [main, override];
 }
 
 const findComposeFileIn = (folder: string): string | undefined =>

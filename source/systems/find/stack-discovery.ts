@@ -25,6 +25,7 @@ import { chooseStack, plainStackName } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { logMembers } from './describe.ts';
 import { discoverTopology, type ExpectedServices } from './discovery.ts';
+import { listInstancePorts, mayStartSeveral } from './instances.ts';
 import { findIntendedProject } from './intended-project.ts';
 import {
   addListedMembers,
@@ -257,7 +258,7 @@ export function attachProcessLists(
     monitoredProject === null || project === null || project === monitoredProject;
   return Promise.all(
     all.map(async (details) => {
-      if (!isInScope(details) || conclusiveContainerRole(details) !== undefined) return details;
+      if (!isInScope(details) || !needsProcessList(details)) return details;
       // If the container has stopped in the meantime, its engine event reports that.
       const processes = await processCache.read(platform, details).catch(fallbackOnStackError([]));
       return { ...details, processes };
@@ -269,6 +270,11 @@ export function attachProcessLists(
 export const mayStillStartMembers = (all: readonly ContainerDetails[]): boolean =>
   all.some((details) => isUnidentified(details) && Date.now() - (details.container.startedAt ?? 0) < lateStartWindowMs);
 
-/** Whether the container is running but neither its command nor its processes identify it. */
+function needsProcessList(details: ContainerDetails): boolean {
+  const role = conclusiveContainerRole(details);
+  return role === undefined || mayStartSeveral(role, details) || listInstancePorts(role, details).length > 0;
+}
+
+/** Whether the container is running, and its command and processes leave open which members it has. */
 const isUnidentified = (details: ContainerDetails): boolean =>
-  details.container.state === 'running' && conclusiveContainerRole(details) === undefined;
+  details.container.state === 'running' && needsProcessList(details);

@@ -4,7 +4,7 @@ import type { ReadContainerFile, ServerTlsFiles } from '../find/discovery-types.
 import type { ProxyRoute } from '../kit/connection-strings.ts';
 import type { CertificateFile } from '../kit/prerequisites/types.ts';
 import { maxTimeToMarkUpMs, parseDurationMs, roleSelectedByHealthCheck } from './health-checks.ts';
-import { type HaproxyListener, listenersLeadingTo } from './listeners.ts';
+import { type HaproxyListener, isCheckOnly, listAlternatives, listenersLeadingTo } from './listeners.ts';
 import {
   directiveArguments,
   type HaproxyConfigLine,
@@ -25,6 +25,7 @@ export type HaproxyConfiguration = {
 export type StatsListenConfig = {
   readonly port: number;
   readonly tls: boolean;
+  readonly isLoopback?: true;
   /** The `crt` and `ca-file` of the `bind` line; present only if it names a CA. */
   readonly files?: ServerTlsFiles;
   /** The path of the stats page, such as `/haproxy?stats`. */
@@ -38,6 +39,8 @@ export type BackendConfiguration = ProxyRoute & {
   readonly markUpMs: number;
   /** A plain connection to the port may be refused by design, so it says nothing about clients. */
   readonly isRestricted?: true;
+  readonly isCheckOnly?: true;
+  readonly alternatives?: readonly string[];
   /** HAProxy resolves the servers' names again while it runs. */
   readonly hasResolvers?: true;
   /** The servers that the configuration itself puts into maintenance. */
@@ -90,7 +93,10 @@ function findStatsPage(sections: readonly HaproxySection[]): StatsListenConfig |
   return null;
 }
 
-function parseStatsPage({ lines, ownLines }: HaproxySection, { port, options }: HaproxyListener): StatsListenConfig {
+function parseStatsPage(
+  { lines, ownLines }: HaproxySection,
+  { port, options, isLoopback }: HaproxyListener,
+): StatsListenConfig {
   // A proxy's own `stats` lines replace those of its defaults as a whole (src/cfgparse-listen.c).
   const source = directiveArguments(ownLines, 'stats').length > 0 ? ownLines : lines;
   const login = directiveArguments(source, 'stats', 'auth')[0]?.[0] ?? '';
@@ -100,6 +106,7 @@ function parseStatsPage({ lines, ownLines }: HaproxySection, { port, options }: 
   return {
     port,
     tls: options.includes('ssl'),
+    ...(isLoopback && { isLoopback }),
     ...(clientCa === undefined ? {} : { files: { cert: lastOptionValue(options, 'crt') ?? null, clientCa } }),
     uri: directiveArguments(source, 'stats', 'uri').at(-1)?.[0] ?? '/haproxy?stats',
     username,
@@ -115,6 +122,7 @@ function parseBackend(section: HaproxySection, all: readonly HaproxySection[]): 
 
   const disabled = servers.filter(({ options }) => options.lastIndexOf('disabled') > options.lastIndexOf('enabled'));
   const [listener] = listenersLeadingTo(section, all);
+  const alternatives = listAlternatives(section, all);
   return {
     role: roleSelectedByHealthCheck(section.lines),
     servers: Object.fromEntries(servers.map(({ name, address }) => [name, address])),
@@ -122,6 +130,8 @@ function parseBackend(section: HaproxySection, all: readonly HaproxySection[]): 
     ...parseIdleTimeout(section),
     port: listener?.port ?? null,
     ...(listener?.isRestricted ? { isRestricted: true } : {}),
+    ...(isCheckOnly(section, all) && { isCheckOnly: true }),
+    ...(alternatives.length > 0 && { alternatives }),
     ...(servers.some(({ options }) => options.includes('resolvers')) && { hasResolvers: true }),
     ...(disabled.length === 0 ? {} : { disabled: disabled.map(({ name }) => name) }),
   };

@@ -26,9 +26,9 @@ export const haproxyDiscovery: DiscoveryRules = {
   listenConfig({ file }) {
     const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;
     if (stats === null) return null;
-    const { port, tls, uri, username, password } = stats;
+    const { port, tls, uri, username, password, isLoopback } = stats;
     const credentials = password === null ? noCredentials : { username, password };
-    return { port, tls, path: uri, credentials, configured: routes };
+    return { port, tls, path: uri, credentials, configured: routes, ...(isLoopback && { isLoopback }) };
   },
 };
 

@@ -17,7 +17,7 @@ import { type Login, loadPostgresClientProbe, loadPostgresLogins } from '../post
 import { findRoutingObstacles } from './candidates.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
 import { findStaleAddresses, listProxyLinks } from './links.ts';
-import { type HaproxyBackend, type HaproxyStatus, listActiveServers } from './stats.ts';
+import { type HaproxyBackend, type HaproxyStatus, isBackendInUse, listActiveServers } from './stats.ts';
 
 const { knownPostgresErrors, probeAsClient } = await loadPostgresClientProbe();
 const { findApplicationLogins, distinctLogins, formatLogin, maxLogins, listPostgresPorts } = await loadPostgresLogins();
@@ -37,7 +37,9 @@ export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspec
     const stale = staleByProxy.flat();
     return {
       entryPoints: proxies.flatMap(({ proxy, status }) =>
-        status.routes.flatMap((route) => listEntryPoints(proxy, route, context)),
+        status.routes
+          .filter((route) => isBackendInUse(route, status.routes))
+          .flatMap((route) => listEntryPoints(proxy, route, context)),
       ),
       gauges: proxies.flatMap(({ proxy, status }) => buildGauges(proxy.access.member.name, status)),
       findings: [...stale, ...obstacles.filter((obstacle) => !stale.some((other) => isSameFinding(other, obstacle)))],

@@ -21,13 +21,48 @@ export function listenersLeadingTo(target: HaproxySection, all: readonly Haproxy
     for (const listener of parseBinds(section)) {
       const routing = classifyRouting(section, listener.port, target);
       if (routing === 'always') certain.push(listener);
-      if (routing === 'sometimes') possible.push({ ...listener, isRestricted: true });
+      if (routing === 'sometimes')
+        possible.push({ ...listener, isRestricted: listener.isRestricted || !choosesByAvailability(section) });
     }
   }
 
   // Sort loopback addresses last, because they are not reachable from outside the container.
   const loopbackLast = (a: HaproxyListener, b: HaproxyListener): number => Number(a.isLoopback) - Number(b.isLoopback);
   return [...certain.toSorted(loopbackLast), ...possible.toSorted(loopbackLast)];
+}
+
+/** Whether no connection can reach a backend. Such a backend only runs checks, for `nbsrv()` or `track` to read. */
+export function isCheckOnly(target: HaproxySection, all: readonly HaproxySection[]): boolean {
+  if (directiveArguments(target.ownLines, 'bind').length > 0) return false;
+  // A name with `%` is computed for each connection.
+  return !all.flatMap(listBackendNames).some((name) => name === target.name || name.includes('%'));
+}
+
+/** Names the backends that take a backend's connections while it has no server, on each of its ports. */
+export function listAlternatives(target: HaproxySection, all: readonly HaproxySection[]): readonly string[] {
+  const frontends = all.filter((section) => listBackendNames(section).includes(target.name));
+  if (!frontends.every(choosesByAvailability)) return [];
+
+  const [first = [], ...others] = frontends.map(listBackendNames);
+  return first.filter((name) => name !== target.name && others.every((names) => names.includes(name)));
+}
+
+function listBackendNames({ kind, name, lines }: HaproxySection): readonly string[] {
+  if (kind === 'backend') return [];
+  const rules = [...directiveArguments(lines, 'use_backend'), ...directiveArguments(lines, 'default_backend')];
+  const names = rules.map(([backend = '']) => backend);
+  return kind === 'listen' ? [...names, name] : names;
+}
+
+/** Whether a frontend's rules depend only on which servers are up, and so treat every client alike (manual, 7.3.2). */
+function choosesByAvailability({ lines }: HaproxySection): boolean {
+  const terms = directiveArguments(lines, 'use_backend').flatMap((rule) => rule.slice(2));
+  const expanded = terms.flatMap((term) => {
+    const tests = directiveArguments(lines, 'acl', term.replace(/^!/, ''));
+    return tests.length > 0 ? tests.flat() : [term];
+  });
+  const fetches = expanded.filter((term) => !/^(?:[!{}|]+|or|eq|ge|gt|le|lt|-m|int|bool|[\d:]+)$/.test(term));
+  return fetches.length > 0 && fetches.every((term) => /^(?:nbsrv|srv_is_up)\b/.test(term));
 }
 
 /** Determines whether connections to a port that `section` binds reach the `target` section. */

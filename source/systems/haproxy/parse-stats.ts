@@ -49,6 +49,8 @@ export function parseHaproxyStats(
           ...(configured?.disabled?.includes(server('svname')) ? { isSpare: true as const } : {}),
         })),
         inAfterMs: configured?.markUpMs ?? null,
+        ...(configured?.isCheckOnly && { isCheckOnly: true as const }),
+        ...(configured?.alternatives && { alternatives: configured.alternatives }),
       };
     }),
     frontends: ofType(rowTypes.frontend)

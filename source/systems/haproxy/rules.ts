@@ -16,6 +16,7 @@ import {
   type HaproxyBackend,
   type HaproxyServer,
   type HaproxyStatus,
+  isBackendInUse,
   listActiveServers,
 } from './stats.ts';
 
@@ -93,7 +94,9 @@ export function assessHaproxy(
   });
   const reasons = [
     ...memberProblemReasons(nodes, { system: 'haproxy', role: () => null, isSystemUnknown: false, canLose: null }),
-    ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => routeReasons(name, route))),
+    ...nodes.flatMap(({ name, routes }) =>
+      routes.filter((route) => isBackendInUse(route, routes)).flatMap((route) => routeReasons(name, route)),
+    ),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => disabledServerReasons(name, route))),
   ];
   const members = nodes.map((node) => buildRow(node, snapshot.at));

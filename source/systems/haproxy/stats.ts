@@ -27,6 +27,10 @@ export type HaproxyBackend = {
   readonly servers: readonly HaproxyServer[];
   /** Maximum time until a server that passes its checks gets traffic; null if the configuration is unknown. */
   readonly inAfterMs: number | null;
+  /** No connection is routed to it. */
+  readonly isCheckOnly?: true;
+  /** The backends that its ports lead to instead, depending on which servers are up. */
+  readonly alternatives?: readonly string[];
 };
 
 export type HaproxyStatus = {
@@ -43,6 +47,16 @@ export function listActiveServers({ servers }: HaproxyBackend): readonly Haproxy
   const up = servers.filter(canReceiveTraffic);
   const regular = up.filter(({ backup }) => !backup);
   return regular.length > 0 ? regular : up.slice(0, 1);
+}
+
+/** Whether clients depend on a backend now. They do not if it is empty while another serves its ports in the same role. */
+export function isBackendInUse(backend: HaproxyBackend, all: readonly HaproxyBackend[]): boolean {
+  const { isCheckOnly, alternatives = [], wants, servers } = backend;
+  if (isCheckOnly) return false;
+  if (servers.some(canReceiveTraffic)) return true;
+
+  const serving = all.filter((other) => alternatives.includes(other.name) && other.servers.some(canReceiveTraffic));
+  return !serving.some((other) => wants === null || other.wants === wants);
 }
 
 /** A server state that an operator can set, named after the stats page's form action (HAProxy src/stats-html.c). */

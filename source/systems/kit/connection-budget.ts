@@ -27,6 +27,20 @@ const shares = {
 } as const;
 type ShareName = keyof typeof shares;
 
+/**
+ * A monitor has no undo that would end its pause, so a probe's pause has a maximum. The longer one applies once so many
+ * connections wait that more might use up those of a server.
+ */
+const maxProbePauseMs = { usual: 30_000, crowded: 300_000 };
+const crowdedConnections = 32;
+
+function computePauseMs(name: ShareName, waiting: number): number {
+  const { limit, firstPauseMs } = shares[name];
+  const doubledMs = firstPauseMs * 2 ** (waiting - limit);
+  if (name !== 'probes') return doubledMs;
+  return Math.min(doubledMs, waiting < crowdedConnections ? maxProbePauseMs.usual : maxProbePauseMs.crowded);
+}
+
 const shareByPurpose: Readonly<Record<ConnectionPurpose, ShareName>> = {
   probe: 'probes',
   heartbeat: 'writes',
@@ -144,13 +158,13 @@ class Share {
   }
 
   #hasRoom({ login }: ConnectionSlot, addresses: readonly string[]): boolean {
-    const { limit, firstPauseMs } = shares[this.#name];
+    const { limit } = shares[this.#name];
     if (this.#slots.size < limit || this.skipsPause) return true;
 
     const waiting = [...this.#slots].filter((slot) => slot.isWaitingAt(addresses));
     // One blocked database must not hide the others, nor the console of a paused pooler.
     if (waiting.length < limit || waiting.every((slot) => slot.login !== login)) return true;
-    return performance.now() - this.#lastAdmittedAt >= firstPauseMs * 2 ** (waiting.length - limit);
+    return performance.now() - this.#lastAdmittedAt >= computePauseMs(this.#name, waiting.length);
   }
 
   #admit(slot: ConnectionSlot, waiter: Waiter): void {

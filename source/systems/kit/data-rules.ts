@@ -2,6 +2,7 @@ import type { MemberAccess } from '../../model/access.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { ExaminedMember } from './connection.ts';
 
 /** What the guard needs to know about a system that stores data. `Report` is that of one cluster. */
 export type DataRules<Report = never> = {
@@ -11,6 +12,8 @@ export type DataRules<Report = never> = {
   ask?(access: MemberAccess): Promise<DataLocation | null>;
   /** Whether a member that starts without its data copies it from its peers. */
   refills(report: Report, keepsFiles: boolean): 'yes' | 'no' | 'unknown';
+  /** Asks the servers why a member could not copy its data from `source` now; null if nothing shows that. @throws StackError */
+  findCopyObstacle?(member: ExaminedMember, source: MemberAccess): Promise<string | null>;
   /** The members that the others copy from. The default is the system's leader. */
   sources?(report: Report): readonly string[];
   /** The members that are known to copy from a source. The default is all other members. */

@@ -134,9 +134,16 @@ export type LogRules = {
   readonly recurringCauses?: readonly CrashCause[];
   /**
    * Lines that each stand for one attempt at work that is needed once; `end` is its success. Its source is the first group
-   * of `pattern`, or else that of the last line that matched `source`.
+   * of `pattern`, or else that of the last line that matched `source`. `server` tells apart the servers that share a log.
    */
-  readonly attempt?: Readonly<{ pattern: RegExp; source?: RegExp; end?: RegExp; name: string; fix: string }>;
+  readonly attempt?: Readonly<{
+    pattern: RegExp;
+    source?: RegExp;
+    server?: RegExp;
+    end?: RegExp;
+    name: string;
+    fix: string;
+  }>;
   /** Lines that show a failover obstacle of another system's member, whose name is the pattern's first group. */
   readonly obstacle?: Readonly<{ pattern: RegExp; system: SystemName; text: string; fix: string }>;
 };

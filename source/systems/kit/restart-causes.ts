@@ -112,7 +112,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /system ID (?:mismatch|has changed)/i,
     cause: "this member's data belongs to a different PostgreSQL cluster from the one registered in etcd",
-    fix: 'If all members log this, keep their data and run patronictl remove CLUSTER. If another member leads with the right data, empty this one’s data directory, which destroys its copy; it is then cloned again.',
+    fix: 'If all members log this, keep their data and run patronictl remove CLUSTER. If another member leads with the right data, move this one’s data directory aside, and keep it until the member has been cloned again.',
     source: 'patroni/ha.py, "system ID mismatch"',
   },
   {

@@ -19,5 +19,6 @@ export const patroniDataRules: DataRules<PatroniReport> = {
   },
   // In maintenance mode it does neither.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),
+  findCopyObstacle: async (member, leader) => (await import('./copy-check.ts')).findCopyObstacle(member, leader),
   emptyLeaderStepsDown: true,
 };

@@ -7,6 +7,7 @@ import {
   noCredentials,
 } from '../find/discovery-types.ts';
 import { parseAddressPort, parsePlainPort } from '../find/ports.ts';
+import { listLocalSettings } from './setting-places.ts';
 
 /** Discovers Patroni, including in Spilo images, whose variable names come from configure_spilo.py. */
 export const patroniDiscovery: DiscoveryRules = {
@@ -32,6 +33,7 @@ export const patroniDiscovery: DiscoveryRules = {
     const store = configuredDcs({ env, file });
     return { name, ...(store && { store }) };
   },
+  localSettings: listLocalSettings,
   port: 8008,
   protocol: 'http',
   start: {

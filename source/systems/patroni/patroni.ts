@@ -27,6 +27,7 @@ import { splitPatroniClusters } from './clusters.ts';
 import { patroniDiscovery } from './discovery.ts';
 import { patroniPane, patroniPeerReports } from './pane.ts';
 import { assessPatroni, findLeaseWait } from './rules.ts';
+import { locatePatroniSettings } from './setting-places.ts';
 import type { PatroniFacts, PatroniProbeResult, PatroniReport, PatroniRow } from './types.ts';
 
 const postgresMetric = <Field extends string>(
@@ -75,6 +76,7 @@ export const patroni: System<Patroni> = {
   dependsOn: ['etcd'],
   clusters: splitPatroniClusters,
   // `shared` is the state of etcd's quorum.
+  locateSettings: locatePatroniSettings,
   assess: (snapshot, { etcd }) => assessPatroni(snapshot, etcd?.shared ?? null),
   canLose: ({ canLose }) => canLose,
   leader: ({ leader }) => leader,

@@ -58,6 +58,8 @@ export type PatroniSettings = {
   readonly standbySource?: string | null;
   /** A script in the dynamic configuration can veto a promotion. */
   readonly hasPrePromote?: true;
+  /** The dynamic configuration has `postgresql.pg_hba`. */
+  readonly hasHbaRules?: true;
   /** Permanent replication slots that Patroni maintains for non-members; absent if there are none. */
   readonly slots?: readonly string[];
 };

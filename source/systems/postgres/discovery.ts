@@ -41,6 +41,7 @@ export const postgresDiscovery: DiscoveryRules = {
   readConfigFile: readPrimaryHost,
   namedHosts: findNamedHosts,
   names: () => [],
+  localSettings: ({ args }) => ({ source: null, names: listSettingOptions(args) }),
   port: 5_432,
   listenConfig: ({ args, env }) => ({
     port: findPortOption(args),
@@ -93,6 +94,13 @@ function findSocket({ args }: MemberConfig, port: number): UnixSocket {
 function findMonitorHost({ args, env }: Pick<MemberConfig, 'args' | 'env'>): { readonly configured?: object } {
   const monitor = URL.parse(optionValue(args, 'monitor') ?? env.PG_AUTOCTL_MONITOR ?? '')?.hostname;
   return monitor ? { configured: { monitor } } : {};
+}
+
+/** Names the settings in `-c name=value` and `--name=value`. `-N` stands for max_connections (manual, "postgres"). */
+function listSettingOptions(args: readonly string[]): readonly string[] {
+  const options = args.join(' ').replace(/(^| )-N ?(?=\d)/, '$1--max_connections=');
+  const matches = [...options.matchAll(/(?:^| )(?:-c ?|--)([a-z][\w.-]*)=/gi)];
+  return matches.map(([, name = '']) => name.toLowerCase().replaceAll('-', '_'));
 }
 
 /** Reads the last of `-p 5433`, `-c port=5433` and `--port=5433`. */

@@ -13,6 +13,7 @@ export {
 export type { PostgresFacts } from './doctor/facts.ts';
 export type { Login } from './inspection/logins.ts';
 export { postgresPrimariesIn, postgresServersIn, postgresSystemNames } from './servers.ts';
+export { alterSystem } from './setting-places.ts';
 export { assessCommits, parseSyncStandbyNames } from './sync-commits.ts';
 export type { ManagerStatus, PostgresManager, PostgresProbeResult } from './types.ts';
 
@@ -32,3 +33,4 @@ export const loadLibpq = () => import('./libpq.ts');
 
 export { postgresUndoSteps, postgresWriteSupport } from './writes.ts';
 export const loadPostgresData = () => import('./data.ts');
+export const loadBaseBackupCheck = () => import('./inspection/base-backup.ts');

@@ -9,6 +9,7 @@ import { postgresDiscovery } from './discovery.ts';
 import type { PostgresFacts } from './doctor/facts.ts';
 import { postgresPane } from './pane.ts';
 import { assessPostgres } from './rules.ts';
+import { locatePostgresSettings } from './setting-places.ts';
 import type { PostgresManager, PostgresReport, PostgresRow, PostgresServerStatus } from './types.ts';
 import { postgresUndoSteps, postgresWriteSupport } from './writes.ts';
 
@@ -68,6 +69,7 @@ export function createPostgresSystem(
     mayBeUnrelated: true,
     clusters: splitPostgresClusters,
     replicationSets: findPostgresReplicationSets,
+    locateSettings: locatePostgresSettings,
     assess: (snapshot, _, stack) => assessPostgres(snapshot, stack),
     canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),
     leader: ({ leader }) => leader,

@@ -157,7 +157,7 @@ export function findUnchecked(node: PostgresNode, nodes: readonly PostgresNode[]
       const clients = `${plural(hidden.length, 'replication client')} (${formatList(hidden)})`;
       add('standbys-hidden', `has ${clients}, but this login cannot find standbys; run: ${grant}`);
     }
-    add('not-checked', `is not checked for standbys, waiting commits and locks; run: ${grant}`);
+    add('not-checked', `is not checked for standbys, or for other roles' commits and locks; run: ${grant}`);
   } else if (manager?.unchecked && (manager.isUnread ? !inRecovery : inRecovery)) {
     add('not-checked', `is not checked for failover by ${manager.name}: ${manager.unchecked}`);
   }

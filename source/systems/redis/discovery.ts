@@ -20,6 +20,13 @@ function isContainerPrivate({ args: [title = ''], listening = [] }: MemberConfig
   return port !== undefined && listening.length > 0 && !listening.includes(Number(port));
 }
 
+/** A server on the loopback is private to its container. */
+function instancePort(args: readonly string[]): number | null {
+  const [, host = optionValue(args, 'bind'), port = optionValue(args, 'port')] =
+    /^([^-\s]\S*):(\d+)$/.exec(args[0] ?? '') ?? [];
+  return host?.startsWith('127.') ? null : parsePlainPort(port) || null;
+}
+
 export const redisDiscovery: DiscoveryRules = {
   matchesCommand: ({ program, args }) => serverProgram.test(program) && !isSentinel(args),
   imageKeywords: ['redis', 'valkey', 'keydb'],
@@ -44,6 +51,8 @@ export const redisDiscovery: DiscoveryRules = {
     // If a port is announced, the address is that of the host machine, and only the port tells its servers apart.
     return [host === null || port === null ? host : joinHostPort(host, port)];
   },
+  localSettings: ({ args }) => ({ source: null, names: listSettingOptions(args) }),
+  instancePort,
   port: 6379,
   start: { schemes: ['redis', 'rediss'], load: async () => (await import('./start.ts')).findRedisCluster },
   ...tlsFilesFor('REDIS', 'VALKEY'),
@@ -68,6 +77,12 @@ export const redisDiscovery: DiscoveryRules = {
     return [{ system: 'redis', addresses: [toHostPort(master)], credentials: { username, password } }];
   },
 };
+
+/** A password may look like an option, so the word after one that takes a password is skipped. */
+const listSettingOptions = (args: readonly string[]): readonly string[] =>
+  args
+    .filter((arg, index) => /^--[a-z][a-z-]*$/.test(arg) && !/^--.*(?:pass|auth)$/.test(args[index - 1] ?? ''))
+    .map((arg) => arg.slice(2).replace('slave', 'replica'));
 
 /** Reads a setting that has several possible names. The command line takes precedence over the config file. */
 function readSetting({ args, file }: MemberConfig, ...names: readonly string[]): string | null {
@@ -176,6 +191,7 @@ export const sentinelDiscovery: DiscoveryRules = {
       ],
     }),
   names: ({ env }) => [env.REDIS_SENTINEL_ANNOUNCE_IP ?? null],
+  instancePort,
   port: 26379,
   ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
   listenConfig: (config) =>

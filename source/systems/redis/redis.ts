@@ -1,6 +1,7 @@
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import { locateCommandLineSettings } from '../kit/setting-places.ts';
 import type { System } from '../system.ts';
 import { diffRedisReports, interpretRedisFact } from './changes.ts';
 import { splitRedisByMaster } from './clusters.ts';
@@ -57,6 +58,10 @@ export const redis: System<Redis> = {
   dependsOn: ['sentinel'],
   clusters: splitRedisByMaster,
   replicationSets: findRedisReplicationSets,
+  locateSettings: (snapshot, member) =>
+    locateCommandLineSettings(snapshot.redis ?? [], member, {
+      hint: 'CONFIG SET changes it only until the next start.',
+    }),
   assess: (snapshot, { sentinel }) => assessRedis(snapshot, sentinel?.shared ?? null),
   canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),
   leader: ({ master }) => master,

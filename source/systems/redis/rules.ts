@@ -299,6 +299,13 @@ const electionMs = 13_000;
 const promoteFirstFix =
   'Wait for a failover or promote a replica before you start it: without persistence it returns empty, and its replicas copy that.';
 
+/** SENTINEL FAILOVER needs no votes (redis.io, "Sentinel commands"). */
+function advisePromotion(sentinels: SentinelConsensus | null): string {
+  if (sentinels?.survivor === undefined) return promoteFirstFix;
+  const command = sanitizeLine(`SENTINEL FAILOVER ${sentinels.masterName}`);
+  return `Run ${command} on ${sentinels.survivor} until it answers OK. Start the old master only after that failover: it may return empty, and its replicas would copy that.`;
+}
+
 /**
  * Explains why a failed master has not been replaced. Until it is replaced, the verdict for Redis is "down". The result
  * overrides the usual finding about the node, and `ending` is appended to its text. Null keeps the usual finding.
@@ -311,7 +318,7 @@ function masterDownReason(
 ) {
   const hasEnded = node.presence === 'gone' && node.containerInfo?.state !== 'paused';
   const mayBeCopied = nodes.some((other) => other !== node && other.presence !== 'gone');
-  const advice = hasEnded && mayBeCopied ? { fix: promoteFirstFix } : {};
+  const advice = hasEnded && mayBeCopied ? { fix: advisePromotion(sentinels) } : {};
   const down = (detail: string) =>
     ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}`, ...advice }) as const;
 

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { formatList, plural } from '../../base/format.ts';
+import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
 import { majorityOf } from '../../base/tolerance.ts';
@@ -75,6 +75,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
     ...uncheckedReasons(all),
   );
   if (isServing) findings.push(...unreplicatedShardReasons(shards));
+  if (responding.length === nodes.length) findings.push(...stalePeerReasons(view, nodes));
 
   // A node that rejects all clients counts as an outage if no other node takes its writes, and else as degraded.
   const isNeeded = (node: RedisNode): boolean => masters.includes(node) || nonClusterNodes.includes(node);
@@ -97,6 +98,23 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
     }),
   };
   return { report, reasons };
+}
+
+/** Reports the failed nodes that none of the members accounts for. All of `nodes` must have answered. */
+function stalePeerReasons(view: RedisClusterView, nodes: readonly RedisNode[]): readonly Finding[] {
+  if (nodes.some(({ container }) => container === '')) return [];
+
+  const gone = view.nodes.filter(({ id, failed }) => failed && findNodeById(nodes, id) == null);
+  return gone.map(({ id, address, slots }) => {
+    // Only the servers that share a container have their port in these aliases.
+    const neighbour = nodes.find(({ aliases }) =>
+      aliases.some((alias) => alias.startsWith(`${hostOfAddress(address)}:`)),
+    );
+    const text = sanitizeLine(`the cluster lists a failed node at ${address}, where none of its servers runs`);
+    const forget = slots > 0 ? '' : ` If it is gone for good, run on every node: CLUSTER FORGET ${sanitizeLine(id)}`;
+    const fix = `Start that server with its data${neighbour === undefined ? '' : ` in ${neighbour.container}`}.${forget}`;
+    return createReason('redis.stale-peers', neighbour === undefined ? 'ok' : 'degraded', null, text, fix);
+  });
 }
 
 /** Reports the shards that have replicas, none of which works. */

@@ -26,7 +26,7 @@ const actionsByCode: Readonly<Record<string, readonly string[]>> = {
   'etcd.not-a-member': ['etcd.rejoin'],
   'etcd.alarm': ['etcd.disarm'],
   'patroni.maintenance': ['patroni.resume'],
-  'patroni.old-timeline': ['patroni.reinitialise'],
+  'sentinel.stale-peers': ['sentinel.reset'],
   'haproxy.all-servers-disabled': ['haproxy.ready'],
   'haproxy.server-drained': ['haproxy.ready'],
   'haproxy.server-in-maintenance': ['haproxy.ready'],

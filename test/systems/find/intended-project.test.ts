@@ -40,6 +40,7 @@ function select({ projects, files = {}, cwd = 'shop', env = {} }: Situation): Pr
 const two = ['big big', 'small shop'];
 const twins = ['a shop', 'b shop'];
 const services = 'services: { db: { image: redis } }';
+const named = (name: string): string => `name: ${name}\n${services}`;
 const namesBig = { 'shop/.paws-top.yaml': 'project: big' };
 
 test.each<[string, Situation, string | null]>([
@@ -60,6 +61,29 @@ test.each<[string, Situation, string | null]>([
   ['the same name without a Compose file', { projects: ['shop old/shop'] }, null],
   ['two projects, and name:', { projects: twins, files: { 'shop/compose.yml': `name: b\n${services}` } }, 'b'],
   ['two projects, and .env', { projects: twins, files: { 'shop/.env': 'COMPOSE_PROJECT_NAME=b' } }, 'b'],
+  [
+    'both spellings of the file',
+    { projects: twins, files: { 'shop/docker-compose.yml': named('b'), 'shop/docker-compose.yaml': named('a') } },
+    'b',
+  ],
+  [
+    'a name in the override',
+    { projects: twins, files: { 'shop/compose.yaml': named('a'), 'shop/compose.override.yaml': 'name: b' } },
+    'b',
+  ],
+  [
+    'COMPOSE_FILE',
+    {
+      projects: twins,
+      files: { 'shop/.env': 'COMPOSE_FILE=x.yml:y.yml', 'shop/x.yml': named('a'), 'shop/y.yml': 'name: b' },
+    },
+    'b',
+  ],
+  [
+    'an empty variable',
+    { projects: twins, files: { 'shop/compose.yaml': named('b') }, env: { COMPOSE_PROJECT_NAME: '' } },
+    'b',
+  ],
   ['two projects, one stopped', { projects: ['a shop stopped', 'b shop'] }, 'b'],
   ['a folder named .env', { projects: twins, files: { 'shop/.env/pyvenv.cfg': '' } }, 'a'],
   ['an invalid Compose file', { projects: ['big big'], files: { 'shop/compose.yaml': '{' } }, null],

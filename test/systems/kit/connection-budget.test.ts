@@ -99,3 +99,14 @@ test('a refused attempt passes its place on to the next', async () => {
   await first.connected;
   expect(second.isAdmitted()).toBe(false);
 });
+
+test('a probe is still allowed every 30 s after ten minutes without an answer', async () => {
+  const { logIn } = await exhaustProbes();
+  for (let now = 30_000; now <= 600_000; now += 30_000) {
+    vi.spyOn(performance, 'now').mockReturnValue(now);
+    const { slot, connected, isAdmitted } = logIn();
+    expect(isAdmitted()).toBe(true);
+    await connected;
+    slot.close();
+  }
+});

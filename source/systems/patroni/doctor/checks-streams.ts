@@ -2,7 +2,7 @@ import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { loadPostgresDoctor } from '../../postgres/index.ts';
 import type { PatroniRow } from '../types.ts';
 
-const { createStreamCheck, streamCauses } = await loadPostgresDoctor();
+const { createStreamCheck, plainStreamFixes, streamCauses } = await loadPostgresDoctor();
 
 /** Returns the Patroni replicas that respond but are not streaming from their leader. */
 export const nonStreamingReplicas = (stackState: DoctorFacts['stackState']): readonly PatroniRow[] =>
@@ -13,10 +13,12 @@ export const nonStreamingReplicas = (stackState: DoctorFacts['stackState']): rea
 
 const fixes = {
   password:
-    'Reset the password to the one that the containers use, in psql on the leader (key `E`). Do not use "Reinitialise": it would delete the data and then fail to log in too.\n\\getenv it PATRONI_REPLICATION_PASSWORD \\\\ alter role "$1" password :\'it\';',
-  hba: 'Add a replication entry to postgresql.pg_hba with patronictl edit-config. "Reinitialise" does not help: it needs that entry too.',
-  removedWal: 'Rebuild the replica with the action "Reinitialise", or with patronictl reinit CLUSTER MEMBER.',
-  diverged: 'Patroni rewinds the replica if use_pg_rewind is on. Otherwise rebuild it with the action "Reinitialise".',
+    'Reset the password to the one that the containers use, in psql on the leader (key `E`). If it is in their YAML file, use \\password ROLE. If it is in their environment:\n\\getenv it PATRONI_REPLICATION_PASSWORD \\\\ alter role "$1" password :\'it\';',
+  hba: plainStreamFixes.hba,
+  removedWal:
+    'Rebuild the replica with the action "Reinitialise". Unlike patronictl reinit, it first checks that the leader can be copied.',
+  diverged:
+    'Patroni rewinds the replica if use_pg_rewind is on. Otherwise dump what only the replica has, then rebuild it with the action "Reinitialise".',
   settings: 'Restart the replica with the action "Restart pending", or with patronictl restart CLUSTER --pending.',
 };
 

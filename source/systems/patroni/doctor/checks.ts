@@ -104,8 +104,8 @@ export const patroniChecks: readonly DoctorCheck[] = [
     id: 'patroni.timeline',
     area: 'patroni',
     what: 'all members are on one timeline',
-    why: 'A replica that has diverged from the leader receives no more writes and cannot take over.',
-    fix: 'Rebuild the replica with the action "Reinitialise", or with patronictl reinit CLUSTER MEMBER.',
+    why: 'A replica that stays on another timeline receives no more writes and cannot take over.',
+    fix: 'A replica follows by itself once it can stream and replay. Its log says why it cannot: paws-top logs SERVICE.',
     source:
       'https://patroni.readthedocs.io/en/latest/rest_api.html (timeline); postgresql.org/docs/current/app-pgrewind.html',
     find: findDivergedTimelines,
@@ -266,11 +266,14 @@ function findDivergedTimelines(facts: DoctorFacts): readonly Finding[] {
     return !isCatchingUp;
   }
 
+  const streamProblems = patroniStreamCheck.find(facts);
   return patroni.filter(hasDiverged).map(({ member, timeline }) => {
     const state = results.find((result) => result.member === member)?.status.state;
     const stateNote = state === undefined ? '' : ` (state: ${state})`;
     const text = `the replica is on timeline ${timeline}${stateNote}, but the leader ${leader.member} is on ${leaderTimeline}`;
-    return createFinding('patroni.old-timeline', 'bad', member, text, 'GET /patroni: timeline');
+    const finding = createFinding('patroni.old-timeline', 'bad', member, text, 'GET /patroni: timeline');
+    const cause = streamProblems.find((problem) => problem.member === member);
+    return cause === undefined ? finding : { ...finding, cause: { code: cause.code, member } };
   });
 }
 

@@ -34,6 +34,7 @@ export function parsePatroniSettings(body: unknown, version: string | null = nul
     primaryStartTimeoutMs: 1_000 * (numberOrNull(body.primary_start_timeout ?? body.master_start_timeout) ?? 300),
     failsafe: isOn(body.failsafe_mode),
     ...(recordOrEmpty(body.postgresql).pre_promote ? { hasPrePromote: true as const } : {}),
+    ...(recordOrEmpty(body.postgresql).pg_hba ? { hasHbaRules: true as const } : {}),
     ...(slots.length === 0 ? {} : { slots }),
   };
 }

@@ -4,7 +4,7 @@ import type { PostgresSystemName } from '../servers.ts';
 /** The doctor's facts and checks for every system of PostgreSQL servers. */
 export { readPostgresFacts } from './facts.ts';
 export { createSlotCheck } from './slots.ts';
-export { createStreamCheck, streamCauses } from './streams.ts';
+export { createStreamCheck, plainStreamFixes, streamCauses } from './streams.ts';
 
 export const createArchiveCheck = (system: PostgresSystemName): DoctorCheck => ({
   id: `${system}.archive`,

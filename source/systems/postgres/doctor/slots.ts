@@ -58,7 +58,7 @@ function findSlotProblems(
   const drop =
     howToDrop?.(name) ??
     `If the slot is no longer needed, drop it on the leader:\nselect pg_drop_replication_slot('${name}')`;
-  const fix = owner === null ? drop : `Start ${owner}; reinitialise it if it does not stream.`;
+  const fix = owner === null ? drop : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
   if (walStatus === 'lost' || walStatus === 'unreserved') {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;
     const resyncFix = owner === null ? `Its consumer must start over from a new snapshot. ${fix}` : fix;

@@ -61,16 +61,23 @@ export const streamCauses = (fixes: StreamFixes): readonly CrashCause[] => [
   },
 ];
 
-const rebuild = 'Rebuild the standby: stop it, empty its data directory, and run pg_basebackup --write-recovery-conf.';
+const rebuild =
+  'Rebuild the standby: run pg_basebackup --write-recovery-conf into a new directory, and replace its data directory only if that succeeds.';
 
 /** For servers that Patroni does not manage. */
 export const plainStreamFixes: StreamFixes = {
   password: "Correct the password in the standby's primary_conninfo or password file, or change it on the primary.",
-  hba: 'Add a replication entry to pg_hba.conf on the primary, and reload.',
+  hba: 'Allow replication from $1 in pg_hba, above any rule that rejects it, and reload.',
   removedWal: `${rebuild} A replication slot (--slot) or wal_keep_size prevents this.`,
   diverged: `Stop the standby and run pg_rewind, which discards those writes. ${rebuild.replace('Rebuild', 'Or rebuild')}`,
   settings: "Raise the setting to the primary's value, and restart the standby.",
 };
+
+/** What a standby logged before it lost its way to the primary is no reason to rebuild it now. */
+function sinceLastFailedConnection(lines: readonly string[]): readonly string[] {
+  const index = lines.findLastIndex((line) => line.includes('could not connect to the primary server'));
+  return lines.slice(Math.max(0, index));
+}
 
 /** The check reports only standbys with a known cause, because the verdict already covers the others. */
 export const createStreamCheck = (
@@ -87,7 +94,7 @@ export const createStreamCheck = (
   find: ({ stackState, lastLogLines }) =>
     brokenStandbys(stackState).flatMap((row) =>
       diagnoseReplicationFromLog(`${system}.not-streaming`, row, 'the replica cannot stream', {
-        lastLogLines,
+        lastLogLines: { [row.container]: sinceLastFailedConnection(lastLogLines[row.container] ?? []) },
         causes: streamCauses(fixes),
       }),
     ),

@@ -47,6 +47,6 @@ export const findCandidateObstacle = (
       system,
       member,
       `would reject a client after a promotion: ${rejection}`,
-      "Give it the leader's pg_hba.conf rules (with Patroni, in postgresql.pg_hba), and reload.",
+      "Give it the leader's pg_hba.conf rules, and reload.",
     );
   });

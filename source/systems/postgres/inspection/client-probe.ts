@@ -145,7 +145,7 @@ export const knownPostgresErrors: readonly KnownError[] = [
   {
     pattern: /pg_hba\.conf/,
     cause: "the application's address is not allowed",
-    fix: 'Unless that is intended, add a rule to pg_hba.conf (with Patroni, to postgresql.pg_hba), and reload.',
+    fix: 'Unless that is intended, add a rule to pg_hba.conf, and reload.',
   },
   {
     pattern: /not permitted to log in|permission denied for database|not currently accepting connections/,

@@ -42,6 +42,7 @@ import { readServerPrerequisites } from './prerequisites.ts';
 import { probePostgresProxy } from './proxy-probe.ts';
 import { readPostgresSettings } from './settings.ts';
 import { matchesStoredPassword } from './stored-password.ts';
+import { findUnusedPools } from './unused-pools.ts';
 
 /** PostgreSQL stops assigning transaction IDs shortly before this age (manual, "Preventing Transaction ID Wraparound"). */
 const maxTransactionIdAge = 2 ** 31 - 3_000_000;
@@ -127,6 +128,7 @@ export const createPostgresInspection = (inspected: InspectedSystem) =>
 
         const names = cluster.members.map(({ name }) => name);
         inspections.push(inspectLeader(inspected, leader, names, context));
+        inspections.push(findUnusedPools(leader, context).then((findings) => ({ findings })));
       }
 
       const leaders = await Promise.all(inspections);

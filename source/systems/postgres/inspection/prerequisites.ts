@@ -79,7 +79,7 @@ async function readTime(client: PostgresClient): Promise<number | null> {
   return numberOrNull(row?.at);
 }
 
-function parseConninfo(text: string): LibpqSettings {
+export function parseConninfo(text: string): LibpqSettings {
   try {
     return toLibpqSettings(parseConnectionString(text));
   } catch (error) {

@@ -64,8 +64,27 @@ export async function findReplicationLoginObstacle(
   client: PostgresClient,
   target: ExaminedMember,
   conninfo: LibpqSettings,
-  { mayReadHba, mayReadVerifiers }: Privileges,
+  privileges: Privileges,
 ): Promise<Finding | null> {
+  const problem = await findReplicationLoginProblem(client, target, conninfo, privileges);
+  if (problem === null) return null;
+
+  const { system, name } = target.access.member;
+  const text = `could not log in to replicate after a failover or restart: ${problem.why}`;
+  return createObstacle(system, name, text, problem.fix);
+}
+
+type LoginProblem = { readonly why: string; readonly fix: string };
+
+const toProblem = (why: string, fix: string): LoginProblem => ({ why, fix });
+
+/** Judges the login of the standby `target` by the catalogs of the server that `client` is connected to. */
+export async function findReplicationLoginProblem(
+  client: PostgresClient,
+  target: ExaminedMember,
+  conninfo: LibpqSettings,
+  { mayReadHba, mayReadVerifiers }: Privileges,
+): Promise<LoginProblem | null> {
   const { user } = conninfo;
   if (!user) return null;
 
@@ -77,24 +96,21 @@ export async function findReplicationLoginObstacle(
   });
   if (refusals.role !== undefined) return null;
 
-  const { system, name } = target.access.member;
-  const toObstacle = (why: string, fix: string): Finding =>
-    createObstacle(system, name, `could not log in to replicate after a failover or restart: ${why}`, fix);
   const quoted = stringOrEmpty(row.quoted);
-  if (quoted === '') return toObstacle(`the role ${user} does not exist`, 'Create it with LOGIN and REPLICATION.');
+  if (quoted === '') return toProblem(`the role ${user} does not exist`, 'Create it with LOGIN and REPLICATION.');
   if (row.can_log_in !== true || row.can_replicate !== true)
-    return toObstacle(`the role ${user} lacks LOGIN or REPLICATION`, `Run: ALTER ROLE ${quoted} LOGIN REPLICATION`);
+    return toProblem(`the role ${user} lacks LOGIN or REPLICATION`, `Run: ALTER ROLE ${quoted} LOGIN REPLICATION`);
 
   const rules = mayReadHba ? await readHbaRules(client) : null;
   if (rules === null || !needsReplicationPassword(rules, user)) return null;
   if (row.has_expired === true)
-    return toObstacle(`the password of ${user} has expired`, `Run: ALTER ROLE ${quoted} VALID UNTIL 'infinity'`);
+    return toProblem(`the password of ${user} has expired`, `Run: ALTER ROLE ${quoted} VALID UNTIL 'infinity'`);
 
   const password = typeof row.digest === 'string' ? await findPassword(target, conninfo) : null;
   const verifier = password === null ? null : computeVerifier(user, password, stringOrNull(row.salting));
   if (verifier === null || createHash('sha256').update(verifier).digest('hex') === row.digest) return null;
 
-  return toObstacle(
+  return toProblem(
     `its replication password is no longer that of the role ${user}`,
     `Give the standbys the new password, or restore the old one in psql on the primary: \\password ${quoted}`,
   );

@@ -168,8 +168,23 @@ function findWritableReplicas(redis: readonly RedisFacts[]): readonly Finding[] 
     );
 }
 
+/** CONFIG REWRITE fails on a server that was started without a configuration file (redis.io, "CONFIG REWRITE"). */
+function withoutFailingRewrite(check: DoctorCheck): DoctorCheck {
+  const fix = check.fix.replace(
+    'then CONFIG REWRITE',
+    "then add it to the server's command, as it has no configuration file",
+  );
+  if (fix === check.fix) return check;
+
+  const hasFile = ({ member }: Finding, { redis }: DoctorFacts): boolean =>
+    redis.some((node) => node.member === (member ?? node.member) && node.configFile !== null);
+  const find: DoctorCheck['find'] = (facts) =>
+    check.find(facts).map((finding) => (hasFile(finding, facts) ? finding : { ...finding, fix }));
+  return { ...check, find };
+}
+
 export const redisDoctor: SystemDoctor<RedisFacts> = {
-  checks: [...redisChecks, ...redisReplicationLinkChecks],
+  checks: [...redisChecks.map(withoutFailingRewrite), ...redisReplicationLinkChecks],
   verdictCheckId: 'redis.writes',
   brokenReplicas: nonReplicatingRedisNodes,
   read: ({ access }, { readFailures }) =>

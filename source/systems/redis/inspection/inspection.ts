@@ -21,6 +21,7 @@ import { findRedisDataDirectory } from '../data.ts';
 import { redisDiscovery } from '../discovery.ts';
 import { linkCauses, linkRestoredPattern } from '../doctor/checks-links.ts';
 import { parseInfoReply } from '../probes/client.ts';
+import { inspectQueues } from '../queues/observe.ts';
 import { raiseMaxClients } from '../rows.ts';
 import { findCandidateObstacle } from './candidates.ts';
 import { knownRedisErrors, probeRedisAsClient, withRedisSession } from './client-probe.ts';
@@ -45,6 +46,7 @@ export const redisInspection: SystemInspection = {
           probe: () => probeRedisAsClient(access, 'writes'),
         }),
       );
+    const queueFindings = inspectQueues(listQueueServers(context), context);
     const results = await Promise.all(
       members.map((member) =>
         unchecked.attempt(
@@ -58,7 +60,7 @@ export const redisInspection: SystemInspection = {
     return {
       entryPoints,
       gauges: results.flatMap((result) => result?.gauges ?? []),
-      findings: results.flatMap((result) => result?.findings ?? []),
+      findings: [...results.flatMap((result) => result?.findings ?? []), ...(await queueFindings)],
     };
   },
   prerequisites: [readRedisPrerequisites],
@@ -101,10 +103,26 @@ export const redisInspection: SystemInspection = {
     attempt: {
       pattern: /Full resync from (?:master|primary): (\w+)|PSYNC is not possible/,
       source: /Trying a partial resynchronization \(request (\w+)/,
+      server: /^\d+:/,
       ...repeatedResyncs,
     },
   },
 };
+
+/** In a Redis Cluster, the key decides on which node a worker waits. */
+function listQueueServers({
+  members,
+  snapshot,
+  hasKnownProblem,
+}: InspectionContext): readonly ExaminedMember['access'][] {
+  return members
+    .map(({ access }) => access)
+    .filter(({ member }) => {
+      const status = snapshot.redis?.find(({ name }) => name === member.name)?.reading.value;
+      const isPlainMaster = status?.role === 'master' && status.cluster === undefined;
+      return isPlainMaster && status.infoRefusal === undefined && !hasKnownProblem('redis', member.name);
+    });
+}
 
 const inspectServer = ({ access, details }: ExaminedMember, context: InspectionContext): Promise<SystemFindings> =>
   withRedisSession(access, async (session) => {

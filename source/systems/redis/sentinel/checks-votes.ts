@@ -2,7 +2,9 @@ import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
+import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import type { SentinelFacts } from './examine.ts';
+import { countStalePeers } from './stale-peers.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
@@ -14,7 +16,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     why: 'A failover requires a majority of the Sentinels, so with fewer than three, losing any one of them prevents all failovers.',
     fix: 'Run three Sentinels, on separate machines if possible.',
     source: `${docs} (fundamental things to know before deploying)`,
-    find: ({ sentinel }) => findTooFewSentinels(sentinel),
+    find: (facts) => findTooFewSentinels(withExistingVoters(facts)),
   },
   {
     id: 'sentinel.even-voters',
@@ -23,7 +25,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     why: 'An even number of Sentinels adds no fault tolerance: four survive one failure, as three do, but need more votes for a majority.',
     fix: 'Add or remove a Sentinel. After a removal, run SENTINEL RESET NAME on the others so that they stop counting it.',
     source: `${docs} (Sentinel quorum)`,
-    find: ({ sentinel }) => findEvenVoterCount(sentinel),
+    find: (facts) => findEvenVoterCount(withExistingVoters(facts)),
   },
   {
     id: 'sentinel.quorum',
@@ -32,7 +34,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     why: 'If the quorum is below a majority, a minority of Sentinels can declare the master down; if it is above, losing a minority can prevent failovers.',
     fix: 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.',
     source: `${docs} (Sentinel quorum)`,
-    find: ({ sentinel }) => findBadQuorums(sentinel),
+    find: (facts) => findBadQuorums(withExistingVoters(facts)),
   },
   {
     id: 'sentinel.voters-differ',
@@ -41,7 +43,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     why: 'A Sentinel that still counts a removed peer may never get enough votes; one that is missing a peer can fail over without a true majority.',
     fix: 'Run SENTINEL RESET NAME on each Sentinel in turn, 30 s apart, while the master is up.',
     source: `${docs} (adding or removing Sentinels); gitlab.com/gitlab-com/gl-infra/observability/team/-/issues/1385`,
-    find: ({ sentinel }) => findDifferingSetting(sentinel, 'voters', 'the number of voters'),
+    find: (facts) => findDifferingSetting(withExistingVoters(facts), 'voters', 'the number of voters'),
   },
   {
     id: 'sentinel.settings-differ',
@@ -57,6 +59,20 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     ],
   },
 ];
+
+/** The verdict reports the voters that no longer exist. Advice that counted them would be wrong after the reset. */
+function withExistingVoters({ sentinel, stackState }: DoctorFacts): readonly SentinelFacts[] {
+  if (stackState === null) return sentinel;
+  const { snapshot } = stackState;
+  return sentinel.map((facts) => {
+    const masters = snapshot.sentinel?.find(({ name }) => name === facts.member)?.reading.value?.masters;
+    const monitors = facts.monitors.map((monitor) => {
+      const master = masters?.find(({ name }) => name === monitor.name);
+      return { ...monitor, voters: monitor.voters - countStalePeers(master, snapshot) };
+    });
+    return { ...facts, monitors };
+  });
+}
 
 /** What the Sentinel `member` knows about one master. `voters` counts the Sentinels that it knows, including itself. */
 type MonitorView = SentinelFacts['monitors'][number] & { readonly member: string };

@@ -34,7 +34,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: "a Sentinel's configuration outlives its container",
     why: 'The configuration file records the current master. Without it, a recreated Sentinel monitors the originally configured master again.',
-    fix: 'Mount a volume on the directory of the configuration file, and copy the initial configuration there only if the file does not exist.',
+    fix: 'Mount a volume on the directory of the configuration file, and copy the initial configuration there only if the file does not exist. It must name the current master.',
     source: `${docs} (Sentinel and Docker; configuration file is mandatory); verified by experiment`,
     // Where addresses change, the saved ones are of no use, so a start script or an operator supplies the master.
     find: ({ sentinel, hasChangingAddresses }) => (hasChangingAddresses ? [] : sentinel.flatMap(findEphemeralConfig)),
@@ -91,7 +91,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     why: 'Sentinels never forget a peer: a removed Sentinel still counts as a voter, and a removed replica can delay a failover.',
     fix: 'Start the missing member again, or run SENTINEL RESET NAME on each Sentinel in turn while the master is up.',
     source: `${docs} (removing the old master or unreachable replicas)`,
-    find: ({ sentinel }) => findStalePeers(sentinel),
+    find: findLongDownPeers,
   },
 ];
 
@@ -215,11 +215,14 @@ function findMasterDisagreement(facts: DoctorFacts): readonly Finding[] {
   });
 }
 
-function findStalePeers(sentinel: readonly SentinelFacts[]): readonly Finding[] {
+function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Finding[] {
+  const isReported = stackState?.report.verdict.reasons.some(
+    ({ code, level }) => code === 'sentinel.stale-peers' && level !== 'ok',
+  );
   const allDownPeers = sentinel.flatMap(({ member, monitors }) =>
     monitors.flatMap(({ name, downPeers: peers }) => peers.map((peer) => ({ ...peer, name, member }))),
   );
-  const stalePeers = allDownPeers.filter(({ ms }) => ms >= stalePeerMs);
+  const stalePeers = allDownPeers.filter(({ ms, kind }) => ms >= stalePeerMs && !(isReported && kind === 'sentinel'));
   const groups = Object.values(Object.groupBy(stalePeers, ({ kind, address, name }) => `${kind} ${address} ${name}`));
 
   return groups.map((group = []) => {

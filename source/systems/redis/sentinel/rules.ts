@@ -17,6 +17,7 @@ import {
 import type { Snapshot } from '../../../model/snapshot.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { RedisProbeResult } from '../types.ts';
+import { countStalePeers, findStalePeers } from './stale-peers.ts';
 import type { SentinelMaster, SentinelPeer, SentinelProbeResult, SentinelReport, SentinelRow } from './types.ts';
 
 type RedisMember = ProbedMember<RedisProbeResult>;
@@ -44,6 +45,8 @@ export type SentinelConsensus = {
   readonly master: string | null;
   /** Whether enough Sentinels are available to run a failover. */
   readonly canElect: boolean;
+  /** If too few Sentinels are left for an election, one that can force a failover. */
+  readonly survivor?: string | undefined;
   /** The members that a Sentinel would not promote, because it does not know them as replicas or considers them down. */
   readonly unusableReplicas: readonly string[];
   /** Whether a quorum agrees that the master is down (o_down). One Sentinel's own opinion is called s_down. */
@@ -75,7 +78,8 @@ export function assessSentinel(
   const votes = countVotes(nodes, trustedViews, agreeing, snapshot);
   const { size, needed, majority, voters, canLose, hasLostQuorum } = votes;
 
-  const reasons = [
+  const staleCount = Math.max(0, ...current.map((view) => countStalePeers(view.master, snapshot)));
+  const observed = [
     ...quorumReasons(nodes, current, votes),
     ...memberProblemReasons(nodes, {
       system: 'sentinel',
@@ -86,9 +90,11 @@ export function assessSentinel(
     }),
     ...disagreementReasons(current),
     ...masterReasons(current, master, redis),
-    ...peerReasons(current, size, redis),
+    ...peerReasons(current, size - staleCount, redis),
     ...undiscoveredReplicaReasons(current, redis),
   ];
+  const wouldElect = voters.length >= Math.max(needed, majorityOf(size - staleCount));
+  const reasons = withStalePeers(observed, findStalePeers(current, snapshot), wouldElect);
 
   const report: SentinelReport = {
     verdict: hasLostQuorum ? 'down' : findWorstLevel(reasons),
@@ -102,6 +108,7 @@ export function assessSentinel(
     masterName,
     master,
     canElect: votes.canElect,
+    survivor: hasLostQuorum ? voters[0]?.node.name : undefined,
     unusableReplicas: redis
       .map(({ name }) => name)
       .filter((name) => voters.some((view) => !canPromote(view, name, redis))),
@@ -112,6 +119,17 @@ export function assessSentinel(
     downAfterMs: Math.max(0, ...current.map((view) => view.master?.downAfterMs ?? 0)),
   };
   return { report, consensus, reasons };
+}
+
+/** `wouldElect`: without the stale peers there would be enough votes, so they explain why there are not. */
+function withStalePeers(reasons: readonly Finding[], stale: Finding | null, wouldElect: boolean): readonly Finding[] {
+  if (stale === null) return reasons;
+  const isExplained = ({ code }: Finding): boolean =>
+    wouldElect && stale.level !== 'ok' && (code === 'sentinel.no-quorum' || code === 'sentinel.quorum-check-failed');
+  return [
+    stale,
+    ...reasons.map((reason) => (isExplained(reason) ? { ...reason, cause: { code: stale.code } } : reason)),
+  ];
 }
 
 type VoteCount = {

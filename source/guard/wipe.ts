@@ -1,0 +1,45 @@
+/** A member's data may be deleted on purpose only if the member could copy it again. No option overrides that. */
+import { sanitizeLine } from '../base/format.ts';
+import { storageKeyOf } from '../base/topology.ts';
+import type { MemberAccess } from '../model/access.ts';
+import type { StackChange } from '../model/guard.ts';
+import type { Report } from '../model/report.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import { systemByName } from '../systems/systems.ts';
+import { dataRulesBySystem } from './rules.ts';
+
+type Stack = {
+  readonly platform: Platform;
+  readonly containers: readonly ContainerDetails[];
+  readonly access: readonly MemberAccess[];
+  readonly report: Report;
+};
+
+/** Returns why the changes must not be made, or null. @throws StackError */
+export async function findWipeRefusal(stackChanges: readonly StackChange[], stack: Stack): Promise<string | null> {
+  const wipes = stackChanges.flatMap(({ containers }) => containers).filter(({ disruption }) => disruption === 'wipe');
+  const wiped = stack.access.filter(({ member }) => wipes.some(({ container }) => container === storageKeyOf(member)));
+
+  for (const access of wiped) {
+    const { system, name, container } = access.member;
+    const source = findSource(access, stack);
+    if (source === undefined) continue;
+
+    const details = stack.containers.find((candidate) => candidate.container.name === container) ?? null;
+    const member = { platform: stack.platform, access, details };
+    const obstacle = await dataRulesBySystem.get(system)?.findCopyObstacle?.(member, source);
+    if (obstacle == null) continue;
+
+    const problem = `${name} could not copy its data from ${source.member.name} again, and would be left empty`;
+    return sanitizeLine(`${problem}: ${obstacle}; correct that first`);
+  }
+  return null;
+}
+
+function findSource({ member: { system, name } }: MemberAccess, { report, access }: Stack): MemberAccess | undefined {
+  const cluster = clustersIn(report, system).find((entry) => entry.report.members.some((row) => row.name === name));
+  const leader = cluster && systemByName(system)?.leader?.(cluster.report);
+  return access.find(({ member }) => member.system === system && member.name === leader);
+}

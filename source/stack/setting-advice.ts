@@ -1,0 +1,50 @@
+/** A fix names a setting and the usual way to change it. This adapts the fix to where the stack really sets it. */
+import { sanitizeLine } from '../base/format.ts';
+import { type Finding, fixOf } from '../model/finding.ts';
+import type { Snapshot } from '../model/snapshot.ts';
+import { systemNames } from '../systems/by-system.ts';
+import type { SettingPlace } from '../systems/kit/setting-places.ts';
+import { systemByName } from '../systems/systems.ts';
+
+/** Tells a setting's name from an ordinary word, such as `port`, `save` or `user`. */
+const distinctiveName = /[_-]|^(?:max|append|master|fsync)/;
+/** These override the server's value, wherever that is set. */
+const narrowerScope = /\bALTER (?:ROLE|USER|DATABASE|TABLE)\b/i;
+
+/** Pure and idempotent. */
+export function locateSettingsInFix(
+  fix: string,
+  subject: Pick<Finding, 'system' | 'member'>,
+  snapshot: Snapshot,
+): string {
+  if (narrowerScope.test(fix)) return fix;
+
+  const words = new Set(fix.match(/[\w-]+/g));
+  // The finding of a client or a proxy may name a setting of any server.
+  const places =
+    systemByName(subject.system)?.locateSettings?.(snapshot, subject.member) ??
+    systemNames.flatMap((system) => systemByName(system)?.locateSettings?.(snapshot, undefined) ?? []);
+  return places.filter(({ name }) => words.has(name) && distinctiveName.test(name)).reduce(applyPlace, fix);
+}
+
+function applyPlace(fix: string, place: SettingPlace): string {
+  const { name, hint, overriddenCommand } = place;
+  const where = sanitizeLine(place.where);
+  if (fix.includes(where.replace(/^\w+ /, ''))) return fix;
+
+  function replaceCommand(command: string, setting: string, value: string | undefined, offset: number): string {
+    if (setting !== name) return command;
+    const verb = offset === 0 || /\n$|\. $/.test(fix.slice(offset - 2, offset)) ? 'Set' : 'set';
+    return `${verb} ${name} to ${value ?? 'its default'} ${where}`;
+  }
+
+  const replaced = overriddenCommand === undefined ? fix : fix.replace(overriddenCommand, replaceCommand);
+  return replaced === fix ? `${fix}\nChange ${name} ${where}. ${hint}` : `${replaced.replace(/\.$/, '')}. ${hint}`;
+}
+
+export function withLocatedSettings(finding: Finding, snapshot: Snapshot): Finding {
+  if (finding.level === 'ok' || finding.cause !== undefined) return finding;
+  const general = fixOf(finding);
+  const fix = locateSettingsInFix(general, finding, snapshot);
+  return fix === general ? finding : { ...finding, fix };
+}

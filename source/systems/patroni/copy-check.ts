@@ -1,0 +1,63 @@
+/** Checks whether Patroni could copy a replica from the leader (patroni/postgresql/bootstrap.py, create_replica). */
+import { fallbackOnStackError } from '../../base/errors.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import { stringAtPath, stringsAtPath } from '../find/config.ts';
+import type { MemberConfig } from '../find/discovery-types.ts';
+import type { ExaminedMember } from '../kit/connection.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
+import { listPrograms, readCurrentConfig } from '../kit/prerequisites/facts.ts';
+import { loadBaseBackupCheck } from '../postgres/index.ts';
+import { fetchPatroniJson } from './actions/rest.ts';
+import { patroniDiscovery } from './discovery.ts';
+
+/** @throws StackError */
+export async function findCopyObstacle(replica: ExaminedMember, leader: MemberAccess): Promise<string | null> {
+  const [config, cluster, dynamic] = await Promise.all([
+    readCurrentConfig(replica, patroniDiscovery),
+    fetchPatroniJson(replica.access, '/cluster'),
+    fetchPatroniJson(replica.access, '/config'),
+  ]);
+  const section = { ...recordOrEmpty(dynamic.postgresql), ...recordOrEmpty(config?.file?.postgresql) };
+  const methods = stringsAtPath(section, 'create_replica_methods');
+  if (methods.length > 0 && !methods.includes('basebackup')) return findMissingPrograms(replica, section, methods);
+
+  const { name, aliases } = replica.access.member;
+  const members = arrayOrEmpty(cluster.members).map(recordOrEmpty);
+  const source = members.find(({ role }) => role === 'leader' || role === 'standby_leader');
+  const target = members.find((member) => member.name === name || aliases.includes(String(member.name).toLowerCase()));
+  const { findBaseBackupObstacle } = await loadBaseBackupCheck();
+  return findBaseBackupObstacle({
+    standby: replica,
+    primary: leader,
+    name: stringOrEmpty(target?.name),
+    host: stringOrEmpty(target?.host),
+    conninfo: { ...readReplicationLogin(config), host: stringOrEmpty(source?.host), port: String(source?.port ?? '') },
+    hasDefaultOptions: methods.length <= 1 && !/slot|wal-method/.test(JSON.stringify(section.basebackup ?? '')),
+  });
+}
+
+function readReplicationLogin(config: MemberConfig | null): Readonly<Record<string, string>> {
+  const login: Record<string, string> = {};
+  for (const key of ['username', 'password', 'sslmode', 'sslcert', 'sslkey', 'sslpassword', 'sslrootcert']) {
+    const value =
+      config?.env[`PATRONI_REPLICATION_${key.toUpperCase()}`] ??
+      stringAtPath(config?.file ?? null, 'postgresql', 'authentication', 'replication', key);
+    if (value !== null) login[key === 'username' ? 'user' : key] = value;
+  }
+  return login;
+}
+
+/** Patroni tries one method after the other, so one that can run is enough. */
+async function findMissingPrograms(
+  { platform, details }: ExaminedMember,
+  section: UnknownRecord,
+  methods: readonly string[],
+): Promise<string | null> {
+  const paths = methods.map((method) => listPrograms(stringAtPath(section, method, 'command') ?? method)[0]?.path);
+  if (details === null || !paths.every((path) => path !== undefined)) return null;
+
+  const script = 'for program; do [ -x "$(command -v "$program")" ] && exit; done; echo none';
+  const running = platform.control?.command(details.container.id, ['sh', '-c', script, 'sh', ...paths]);
+  const result = await running?.catch(fallbackOnStackError(undefined));
+  return result?.output.trim() === 'none' ? `no program of create_replica_methods can run (${paths.join(', ')})` : null;
+}

@@ -1,0 +1,68 @@
+/** Patroni's local configuration overrides the dynamic one, which edit-config changes (manual, "Patroni configuration"). */
+import { formatList } from '../../base/format.ts';
+import type { LocalSettings } from '../../base/topology.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import type { MemberConfig } from '../find/discovery-types.ts';
+import { recordOrEmpty } from '../kit/fields.ts';
+import type { SettingPlace } from '../kit/setting-places.ts';
+import { alterSystem } from '../postgres/index.ts';
+
+/** Patroni ignores local values of these, and passes them on the command line (postgresql/config.py, CMDLINE_OPTIONS). */
+const dynamicOnly = `max_connections max_locks_per_transaction max_worker_processes max_prepared_transactions wal_level
+  track_commit_timestamp max_wal_senders max_replication_slots wal_keep_segments wal_keep_size wal_log_hints`.split(
+  /\s+/,
+);
+const sectionKeys = ['pg_hba', 'use_pg_rewind', 'use_slots'];
+const editConfig = /(?:[Rr]un:? )?patronictl edit-config (?:--pg |--set postgresql\.)(\w+)=([\w…]+)/g;
+
+export function listLocalSettings({ args, env, file }: MemberConfig): LocalSettings {
+  const section = recordOrEmpty(file?.postgresql);
+  const parameters = Object.keys(recordOrEmpty(section.parameters)).filter((name) => !dynamicOnly.includes(name));
+  const path = [...args, env.PATRONI_CONFIG_FILE].findLast((arg) => arg?.startsWith('/'));
+  const variable = ['SPILO_CONFIGURATION', 'PATRONI_CONFIGURATION'].find((name) => env[name]);
+  return {
+    source: path ?? variable ?? "Patroni's YAML file",
+    names: [...sectionKeys.filter((key) => section[key] != null), ...parameters],
+  };
+}
+
+type Members = NonNullable<Snapshot['patroni']>;
+
+/** Any member may become the leader, so the whole cluster of `member` counts. */
+export function locatePatroniSettings({ patroni }: Snapshot, member: string | undefined): readonly SettingPlace[] {
+  const named = patroni?.find(({ name }) => name === member);
+  const members = (patroni ?? []).filter(({ cluster }) => named === undefined || cluster === named.cluster);
+  if (members.length === 0) return [];
+
+  const localNames = new Set(members.flatMap(({ localSettings }) => localSettings?.names ?? []));
+  const hint = 'Patroni overrides any other value.';
+  return [
+    ...[...localNames].map((name) => locateLocalSetting(name, members)),
+    ...(localNames.has('pg_hba') ? [] : [locateHbaRules(members)]),
+    ...dynamicOnly.map((name) => ({
+      name,
+      where: 'with patronictl edit-config',
+      hint,
+      overriddenCommand: alterSystem,
+    })),
+  ];
+}
+
+function locateLocalSetting(name: string, members: Members): SettingPlace {
+  const owners = members.filter(({ localSettings }) => localSettings?.names.includes(name));
+  const files = [...Map.groupBy(owners, ({ localSettings }) => localSettings?.source)].map(
+    ([source, group]) => `${source} on ${formatList(group.map((owner) => owner.name))}`,
+  );
+  const hint = 'Apply it with patronictl reload CLUSTER. If a script writes that file, change the script too.';
+  return { name, where: `in ${formatList(files)}`, hint, overriddenCommand: editConfig };
+}
+
+/** With a list of rules, Patroni rewrites all of pg_hba.conf (postgresql/config.py, replace_pg_hba). */
+function locateHbaRules(members: Members): SettingPlace {
+  const name = 'pg_hba';
+  const hint = "If a member's YAML file has postgresql.pg_hba, that list applies instead.";
+  const settings = members.map(({ reading }) => reading.value?.settings).find((read) => read != null);
+  if (settings?.hasHbaRules) return { name, where: 'with patronictl edit-config', hint };
+  const unless = settings == null ? ', unless patronictl show-config lists it' : '';
+  return { name, where: `in the pg_hba.conf of each member${unless}`, hint };
+}

@@ -1,0 +1,103 @@
+/** Checks whether pg_basebackup on a standby would succeed, before the standby's data is deleted for it. */
+import { fallbackOnStackError } from '../../../base/errors.ts';
+import { clip } from '../../../base/format.ts';
+import type { LibpqSettings } from '../../../config/libpq-options.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
+import { numberOrNull, stringOrEmpty } from '../../kit/fields.ts';
+import { probeTimeoutMs } from '../../kit/inspection.ts';
+import { findSourceAddress } from '../../kit/links.ts';
+import type { PostgresClient } from '../client.ts';
+import { querySections, toJsonLiteral } from '../probes/sections.ts';
+import { queryPostgresOnce, withMonitoringClient } from '../query-once.ts';
+import { findHbaRejection, mayReadHbaRulesSql, readHbaRules } from './hba.ts';
+import { parseConninfo } from './prerequisites.ts';
+import { findReplicationLoginProblem } from './replication-login.ts';
+
+export type BaseBackup = {
+  readonly standby: ExaminedMember;
+  readonly primary: MemberAccess;
+  /** The standby's application_name, and the address that it advertises. */
+  readonly name: string;
+  readonly host: string;
+  /** How the standby connects to the primary. Without a user, its primary_conninfo supplies the login. */
+  readonly conninfo: LibpqSettings;
+  /** False if another program makes the copy, or if options change how many senders and slots it needs. */
+  readonly hasDefaultOptions: boolean;
+};
+
+/** Returns null if nothing shows that the backup would fail. */
+export async function findBaseBackupObstacle(given: BaseBackup): Promise<string | null> {
+  const login = given.conninfo.user ? {} : await readPrimaryConninfo(given.standby.access);
+  const backup = { ...given, conninfo: { ...login, ...given.conninfo } };
+  const attempt = await connectFromStandby(backup);
+  if (attempt.outcome === 'failed') return attempt.error;
+
+  const check = (client: PostgresClient) => checkCatalogs(client, backup, attempt);
+  return withMonitoringClient(backup.primary, probeTimeoutMs, check).catch(fallbackOnStackError(null));
+}
+
+async function readPrimaryConninfo(access: MemberAccess): Promise<LibpqSettings> {
+  const sql = "select setting from pg_settings where name = 'primary_conninfo'";
+  const rows = await queryPostgresOnce(access, sql, []).catch(fallbackOnStackError(null));
+  return parseConninfo(stringOrEmpty(rows?.[0]?.setting));
+}
+
+type Attempt = { readonly outcome: 'admitted' | 'not-tried' } | { readonly outcome: 'failed'; readonly error: string };
+
+const publicOptions = ['host', 'port', 'user', 'sslmode', 'sslcert', 'sslkey', 'sslrootcert'];
+/** psql's exit status if it could not connect (manual, "psql"). */
+const connectionFailed = 2;
+
+/**
+ * Tests the name, the network, TLS and pg_hba.conf from the standby's container. No password is passed, because it would
+ * show in the process list. A server that asks for one has admitted the address, and logs no error (auth.c, auth_failed).
+ */
+async function connectFromStandby({ standby: { platform, details }, conninfo }: BaseBackup): Promise<Attempt> {
+  if (details === null || !conninfo.user || !conninfo.host || conninfo.sslpassword) return { outcome: 'not-tried' };
+
+  const variables = publicOptions
+    .filter((name) => conninfo[name])
+    .map((name) => `PG${name.toUpperCase()}=${conninfo[name]}`);
+  const environment = ['env', 'LC_ALL=C', 'PGPASSWORD=', 'PGPASSFILE=/nonexistent', ...variables];
+  const psql = ['psql', '-Xw', '-c', 'IDENTIFY_SYSTEM', 'replication=true connect_timeout=3 application_name=paws-top'];
+  const running = platform.control?.command(details.container.id, [...environment, ...psql]);
+  const result = await running?.catch(fallbackOnStackError(undefined));
+  if (result?.exitCode === 0 || result?.output.includes('no password supplied')) return { outcome: 'admitted' };
+  // The command may run as another user than the server, with other certificate files.
+  if (result?.exitCode !== connectionFailed || /(?:key|certificate) file/.test(result.output))
+    return { outcome: 'not-tried' };
+
+  const [firstLine = ''] = result.output.trim().split('\n');
+  const error = firstLine.split('FATAL:').at(-1) ?? '';
+  return { outcome: 'failed', error: clip(error.replace(/^psql: (?:error: )?/, '').trim(), 200) };
+}
+
+async function checkCatalogs(client: PostgresClient, backup: BaseBackup, attempt: Attempt): Promise<string | null> {
+  const { standby, conninfo } = backup;
+  const { row } = await querySections(client, 'base-backup', {
+    privileges: `select ${mayReadHbaRulesSql} as may_read_hba, has_table_privilege('pg_authid', 'select') as may_read_verifiers`,
+    senders: `select current_setting('max_wal_senders')::int - count(*)::int as free_senders from pg_stat_replication
+      where application_name not in ('paws-top', ${toJsonLiteral(backup.name)} #>> '{}')`,
+    slots:
+      "select current_setting('max_replication_slots')::int - count(*)::int as free_slots from pg_replication_slots",
+  });
+  const privileges = { mayReadHba: row.may_read_hba === true, mayReadVerifiers: row.may_read_verifiers === true };
+
+  if (attempt.outcome === 'not-tried' && privileges.mayReadHba && conninfo.user) {
+    const rules = await readHbaRules(client);
+    const address = (standby.details && findSourceAddress(standby.details, standby.details)) ?? backup.host;
+    const rejection = rules && findHbaRejection(rules, { role: conninfo.user, database: null, address });
+    if (rejection !== null) return rejection;
+  }
+
+  const problem = await findReplicationLoginProblem(client, standby, conninfo, privileges);
+  if (problem !== null) return problem.why;
+  if (!backup.hasDefaultOptions) return null;
+
+  // It streams WAL over a second connection, with a temporary slot (manual, "pg_basebackup", --wal-method and --slot).
+  const freeSenders = numberOrNull(row.free_senders);
+  if (freeSenders !== null && freeSenders < 2)
+    return `pg_basebackup needs 2 WAL senders, and max_wal_senders leaves ${freeSenders}`;
+  return row.free_slots === 0 ? 'pg_basebackup needs a replication slot, and max_replication_slots leaves none' : null;
+}

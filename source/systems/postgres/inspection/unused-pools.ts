@@ -1,0 +1,62 @@
+/**
+ * Notes an application whose requests wait while its connections are unused. To the server, a pool that is never released
+ * looks like a quiet one. The application's sockets differ, but long polling looks the same there, so it is only a note.
+ */
+import { formatElapsed, plural, sanitizeLine } from '../../../base/format.ts';
+import { displayName } from '../../../base/replicas.ts';
+import type { Finding } from '../../../model/finding.ts';
+import { createReason } from '../../../model/member-reasons.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { countTcpSockets, countUnansweredConnections, readTcpSocketTables } from '../../../platform/processes.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
+import { numberOrZero } from '../../kit/fields.ts';
+import { type InspectionContext, probeTimeoutMs } from '../../kit/inspection.ts';
+import { findSourceAddress } from '../../kit/links.ts';
+import { queryPostgresOnce } from '../query-once.ts';
+
+const minUnanswered = 10;
+const minIdleMs = 5_000;
+const maxApplications = 20;
+
+const idlePoolSql = `select count(*)::int as connections, extract(epoch from now() - max(state_change))::float8 * 1000 as idle_ms
+  from pg_stat_activity where host(client_addr) = $1 having bool_and(state like 'idle%')`;
+
+export async function findUnusedPools(server: ExaminedMember, context: InspectionContext): Promise<readonly Finding[]> {
+  if (!context.platform.local) return [];
+  const members = new Set(context.access.map(({ member }) => member.container));
+  const applications = context.containers
+    .filter(({ container }) => !members.has(container.name))
+    .slice(0, maxApplications);
+  const notes = await Promise.all(applications.map((application) => findUnusedPool(application, server, context)));
+  return notes.filter((note) => note !== null);
+}
+
+async function findUnusedPool(
+  application: ContainerDetails,
+  { access, details }: ExaminedMember,
+  { unchecked }: InspectionContext,
+): Promise<Finding | null> {
+  const { container, pid } = application;
+  const address = findSourceAddress(application, details);
+  if (pid === null || address === null || (await countTcpSockets(pid)) <= minUnanswered) return null;
+  const unanswered = countUnansweredConnections(await readTcpSocketTables({ id: container.id, pid }, null));
+  if (unanswered < minUnanswered) return null;
+
+  const name = sanitizeLine(displayName(container));
+  const rows = await unchecked.attempt(
+    `the connections of ${name}`,
+    () => queryPostgresOnce(access, idlePoolSql, [address]),
+    probeTimeoutMs,
+  );
+  const idleMs = numberOrZero(rows?.[0]?.idle_ms);
+  if (idleMs < minIdleMs) return null;
+
+  const connections = `${plural(numberOrZero(rows?.[0]?.connections), 'connection')} to ${access.member.name}`;
+  const facts = `${unanswered} requests show no reply, and it has not used its ${connections} for ${formatElapsed(idleMs)}`;
+  return createReason(
+    'containers.requests-waiting',
+    'ok',
+    name,
+    `${name} may not release connections to its pool: ${facts}`,
+  );
+}

@@ -1,0 +1,145 @@
+/**
+ * Finds a queue that grows while the workers wait elsewhere. Redis does not tell which key a client waits for. But it
+ * hands each new item to a waiting client at once, so no client waits for a list that has items.
+ */
+import { clip, formatList, plural, sanitizeLine } from '../../../base/format.ts';
+import type { Finding } from '../../../model/finding.ts';
+import { createReason } from '../../../model/member-reasons.ts';
+
+type Place = { readonly member: string; readonly database: number };
+
+export type QueueClient = Place & {
+  readonly name: string;
+  /** Its last command. */
+  readonly command: string;
+  readonly isBlocked: boolean;
+  readonly idleMs: number;
+};
+
+export type Queue = Place & {
+  readonly key: string;
+  readonly type: 'list' | 'stream';
+  readonly length: number;
+  /** Hashes of the first and the last item of a list. */
+  readonly ends: readonly string[];
+  readonly hasJobFields: boolean;
+};
+
+export type QueueSample = {
+  readonly clients: readonly QueueClient[];
+  readonly queues: readonly Queue[];
+  /** How often each server has added to a list or a stream since it started. */
+  readonly pushes: Readonly<Record<string, number>>;
+};
+
+export const minQueueLength = 5;
+export const isConsumingCommand = (command: string): boolean =>
+  /^(?:b?(?:[lr]pop|rpoplpush|lmove|lmpop)|bzpopm(?:in|ax)|bzmpop|xread(?:group)?)$/.test(command);
+
+/** A script or a transaction hides the command in it. */
+const producingCommand = /^(?:[lr]push|xadd|exec|eval(?:sha)?|fcall)$/;
+const maxPollIntervalMs = 10_000;
+const maxProducerIdleMs = 60_000;
+
+const createWordTest = (words: string) => {
+  const pattern = new RegExp(`(?<![a-z])(?:${words})s?(?![a-z])`, 'i');
+  return ({ key }: Pick<Queue, 'key'>): boolean => pattern.test(key);
+};
+const hasQueueName = createWordTest('[a-z]{0,20}queue|job|celery|wait|dramatiq|huey|asynq');
+const isInProgress = createWordTest('active|processing|working|inprogress');
+/** These grow by design. */
+export const isArchive = createWordTest(
+  'failed|failure|error|dead|deadletter|dlq|done|completed|processed|finished|result|paused|delayed|scheduled|retry|log|history|audit|archive|recent|metric|stat',
+);
+
+const isSamePlace = (a: Place, b: Place): boolean => a.member === b.member && a.database === b.database;
+const isWaiting = ({ command, isBlocked, idleMs }: QueueClient): boolean =>
+  isConsumingCommand(command) && (isBlocked || idleMs <= maxPollIntervalMs);
+const listNames = (clients: readonly QueueClient[]): readonly string[] => [...new Set(clients.map(({ name }) => name))];
+
+export const hasWaitingWorker = (clients: readonly QueueClient[]): boolean => clients.some(isWaiting);
+export const holdsJobs = (queue: Queue): boolean => queue.hasJobFields || hasQueueName(queue);
+
+/** Whether every item that was ever added is still there. A few more arrive while the lengths are read. */
+function isUntouched({ member }: Queue, { queues, pushes }: QueueSample): boolean {
+  const items = queues.filter((queue) => queue.member === member).reduce((sum, { length }) => sum + length, 0);
+  const added = pushes[member] ?? 0;
+  return added >= minQueueLength && items >= added && items <= added + minQueueLength;
+}
+
+/** Whether a worker may be reading the queue, and be merely slow. */
+function mayHaveReader(queue: Queue, sample: QueueSample): boolean {
+  const local = sample.clients.filter((client) => isSamePlace(client, queue));
+  const consumers = local.filter(({ command }) => isConsumingCommand(command));
+  // A stream keeps the entries that were read.
+  if (queue.type === 'stream' && local.some(({ command }) => /^x(?!add)/.test(command))) return true;
+  if (sample.queues.some((other) => isSamePlace(other, queue) && isInProgress(other))) return true;
+  if (queue.type === 'list' && isUntouched(queue, sample)) return false;
+  // BullMQ's workers wait for a sorted set, also while a rate limit holds the list back.
+  if (consumers.some(({ isBlocked, command }) => !isBlocked || command.startsWith('bz'))) return true;
+
+  const others = listNames(local).filter((name) => !listNames(consumers).includes(name));
+  const producers = listNames(local.filter(({ command }) => producingCommand.test(command)));
+  return others.length > Math.max(1, producers.length);
+}
+
+const listWorkers = ({ type }: Queue, { clients }: QueueSample): readonly QueueClient[] =>
+  clients.filter((client) => isWaiting(client) && client.command.startsWith('xread') === (type === 'stream'));
+
+/** Lists the queues that no client seems to read although a worker is waiting, the longest first. */
+export const listUnreadQueues = (sample: QueueSample): readonly Queue[] =>
+  sample.queues
+    .filter((queue) => queue.length >= minQueueLength && !isArchive(queue))
+    .filter((queue) => listWorkers(queue, sample).length > 0 && !mayHaveReader(queue, sample))
+    .toSorted((a, b) => b.length - a.length);
+
+/** Returns what shows that a queue grows while its oldest item stays; null if nothing does. */
+function describeGrowth(queue: Queue, sample: QueueSample, earlier: QueueSample | undefined): string | null {
+  const before = earlier?.queues.find((other) => isSamePlace(other, queue) && other.key === queue.key);
+  const keepsOldest = queue.type === 'stream' || queue.ends.some((end, index) => end === before?.ends[index]);
+  if (before !== undefined && queue.length > before.length && keepsOldest)
+    return `it grew from ${before.length} to ${queue.length} items, and the oldest is still there`;
+
+  const hasProducer = sample.clients.some(
+    (client) =>
+      isSamePlace(client, queue) && producingCommand.test(client.command) && client.idleMs <= maxProducerIdleMs,
+  );
+  const text = `it has ${plural(queue.length, 'item')}, and none was taken since ${queue.member} started`;
+  return hasProducer && isUntouched(queue, sample) ? text : null;
+}
+
+/** Reports one queue. A list that is not known to hold jobs may grow by design, and gets only a note. Pure. */
+export function judgeQueues(sample: QueueSample, earlier: QueueSample | undefined): Finding | null {
+  const jobsFirst = listUnreadQueues(sample).toSorted((a, b) => Number(holdsJobs(b)) - Number(holdsJobs(a)));
+  for (const queue of jobsFirst) {
+    const growth = describeGrowth(queue, sample, earlier);
+    const workers = listWorkers(queue, sample);
+    const worker = workers.find((client) => isSamePlace(client, queue)) ?? workers[0];
+    if (growth !== null && worker !== undefined) return describeUnreadQueue(queue, worker, growth, sample);
+  }
+  return null;
+}
+
+function describeUnreadQueue(queue: Queue, worker: QueueClient, growth: string, { clients }: QueueSample): Finding {
+  const key = clip(queue.key, 60);
+  const place = `database ${queue.database} of ${queue.member}`;
+  const otherServer = worker.member === queue.member ? '' : ` of ${worker.member}`;
+  const isOtherKey = isSamePlace(worker, queue);
+  const elsewhere = isOtherKey ? 'for another key' : `in database ${worker.database}${otherServer}`;
+  const text = sanitizeLine(`${worker.name} waits ${elsewhere}, while ${key} grows in ${place} and no client reads it`);
+  if (!holdsJobs(queue)) return createReason('containers.backlog-unread', 'ok', worker.name, text);
+
+  const producers = listNames(
+    clients.filter((client) => isSamePlace(client, queue) && producingCommand.test(client.command)),
+  );
+  const source = producers.length === 0 ? '' : `, like ${formatList(producers)}`;
+  // Moving the producer instead would leave the waiting jobs behind.
+  const change = isOtherKey
+    ? `Add ${key} to the queues that ${worker.name} reads`
+    : `Connect ${worker.name} to ${place}${source} (in a URL: /${queue.database})`;
+  const fix = sanitizeLine(`${change}, or start a worker for that queue.`);
+  const evidence = [
+    sanitizeLine(`${growth}; CLIENT LIST has ${worker.name} with db=${worker.database} cmd=${worker.command}`),
+  ];
+  return { ...createReason('containers.backlog-unread', 'degraded', worker.name, text, fix), evidence };
+}

@@ -1,0 +1,183 @@
+/** Samples the clients and queues of the masters. Keys are scanned only while a worker waits, and only the first ones. */
+import { hash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../../base/errors.ts';
+import { displayName } from '../../../base/replicas.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { Finding } from '../../../model/finding.ts';
+import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
+import { type InspectionContext, probeTimeoutMs } from '../../kit/inspection.ts';
+import { readRedisSessions } from '../clients/sessions.ts';
+import { openRedisSession, type RedisSession } from '../probes/session.ts';
+import {
+  hasWaitingWorker,
+  holdsJobs,
+  isArchive,
+  isConsumingCommand,
+  judgeQueues,
+  listUnreadQueues,
+  minQueueLength,
+  type Queue,
+  type QueueClient,
+  type QueueSample,
+} from './judge.ts';
+
+type Context = Pick<InspectionContext, 'platform' | 'containers' | 'unchecked'>;
+type Server = { readonly member: string; readonly session: RedisSession };
+
+const maxDatabases = 8;
+/** These apply to each database. */
+const scan = { batches: 10, batchSize: '500', maxQueues: 50, maxOpened: 5 };
+/** The first inspection has no earlier sample, so it watches a suspect queue for this long. */
+const watchMs = 2_000;
+const historyMs = 120_000;
+const jobField = /"(?:jid|job|job_?id|task|args|queue|enqueued_?at|attempts|retries)"\s*:/i;
+
+type Memory = { samples: readonly (QueueSample & { readonly at: number })[]; refusal?: StackError };
+const memories = new WeakMap<Context['platform'], Memory>();
+
+export async function inspectQueues(masters: readonly MemberAccess[], context: Context): Promise<readonly Finding[]> {
+  const memory = memories.get(context.platform) ?? { samples: [] };
+  memories.set(context.platform, memory);
+  const servers = masters.map((access) => ({
+    member: access.member.name,
+    session: openRedisSession(access, probeTimeoutMs),
+  }));
+
+  async function inspect(): Promise<Finding | null> {
+    // A command that the server denies would count as an error at every inspection.
+    if (memory.refusal !== undefined) throw memory.refusal;
+    try {
+      return await sampleAndJudge(servers, memory, context);
+    } catch (error) {
+      if (error instanceof StackError && /NOPERM|unknown (?:sub)?command|syntax error/.test(error.message))
+        memory.refusal = error;
+      throw error;
+    } finally {
+      for (const { session } of servers) session.close();
+    }
+  }
+
+  const finding = await context.unchecked.attempt('the queues in Redis', inspect, probeTimeoutMs + watchMs);
+  return finding === null ? [] : [finding];
+}
+
+async function sampleAndJudge(servers: readonly Server[], memory: Memory, context: Context): Promise<Finding | null> {
+  const sample = await readSample(servers, context);
+  const now = performance.now();
+  const earlier = memory.samples.filter(({ at }) => now - at <= historyMs);
+  memory.samples = [...earlier, { ...sample, clients: [], at: now }];
+
+  const finding =
+    [...earlier, undefined].map((old) => judgeQueues(sample, old)).find((found) => found !== null) ?? null;
+  if (finding?.level === 'degraded' || earlier.length > 0 || !listUnreadQueues(sample).some(holdsJobs)) return finding;
+
+  await sleep(watchMs);
+  return judgeQueues(await readSample(servers, context), sample);
+}
+
+async function readSample(servers: readonly Server[], context: Context): Promise<QueueSample> {
+  const counted = await Promise.all(servers.map(async (server) => ({ ...server, ...(await readCounters(server)) })));
+  const pushes = Object.fromEntries(counted.map((server) => [server.member, server.pushes]));
+  if (!counted.some(({ hasConsumer }) => hasConsumer)) return { clients: [], queues: [], pushes };
+
+  const clients = (await Promise.all(servers.map((server) => readClients(server, context)))).flat();
+  if (!hasWaitingWorker(clients)) return { clients, queues: [], pushes };
+
+  const queues: Queue[] = [];
+  for (const server of counted) {
+    for (const database of server.databases.slice(0, maxDatabases)) {
+      for (const type of server.types) queues.push(...(await readQueues(server, database, type, context)));
+    }
+  }
+  return { clients, queues, pushes };
+}
+
+async function readCounters({ session }: Server) {
+  const replies = await session.send(['info', 'commandstats'], ['info', 'keyspace'], ['info', 'clients']);
+  const info = replies.join('\n');
+  const statistics = [...info.matchAll(/^cmdstat_(\w+):calls=(\d+)/gm)];
+  const calls = new Map(statistics.map(([, name = '', count]) => [name, Number(count)]));
+  const added = { list: (calls.get('lpush') ?? 0) + (calls.get('rpush') ?? 0), stream: calls.get('xadd') ?? 0 };
+  return {
+    // A blocking command is counted only when it returns.
+    hasConsumer: /^blocked_clients:[1-9]/m.test(info) || [...calls.keys()].some(isConsumingCommand),
+    pushes: added.list + added.stream,
+    types: (['list', 'stream'] as const).filter((type) => added[type] > 0),
+    databases: [...info.matchAll(/^db(\d+):/gm)].map(([, database]) => Number(database)),
+  };
+}
+
+async function readClients({ member, session }: Server, { containers }: Context): Promise<readonly QueueClient[]> {
+  const sessions = await readRedisSessions((commands) => session.send(...commands), session.subject);
+  return sessions.map(({ address, application, database, query, waits, sinceMs }) => {
+    const details = containers.find(({ networks }) =>
+      networks.some((network) => address && network.address === address),
+    );
+    return {
+      member,
+      database: numberOrZero(database.replace('db', '')),
+      name: details ? displayName(details.container) : application || `the client at ${address ?? 'the socket'}`,
+      command: query,
+      isBlocked: waits !== null,
+      idleMs: sinceMs,
+    };
+  });
+}
+
+async function readQueues(
+  server: Server,
+  database: number,
+  type: Queue['type'],
+  context: Context,
+): Promise<readonly Queue[]> {
+  const { member, session } = server;
+  await session.send(['select', String(database)]);
+  const { keys, isComplete } = await scanKeys(session, type);
+  if (!isComplete) context.unchecked.add(`some queues in database ${database} of ${member}: it has too many keys`);
+  if (keys.length === 0) return [];
+
+  const lengths = await session.send(...keys.map((key) => [type === 'list' ? 'llen' : 'xlen', key] as const));
+  const queues = keys
+    .map(
+      (key, index): Queue => ({
+        member,
+        database,
+        type,
+        key,
+        length: numberOrZero(lengths[index]),
+        ends: [],
+        hasJobFields: false,
+      }),
+    )
+    .sort((a, b) => Number(holdsJobs(b)) - Number(holdsJobs(a)) || b.length - a.length);
+  const opened = queues
+    .filter((queue) => type === 'list' && queue.length >= minQueueLength && !isArchive(queue))
+    .slice(0, scan.maxOpened);
+  return Promise.all(queues.map((queue) => (opened.includes(queue) ? readEnds(session, queue) : queue)));
+}
+
+/** Needs Redis 6.0, for TYPE. */
+async function scanKeys(session: RedisSession, type: Queue['type']) {
+  const keys = new Set<string>();
+  let cursor = '0';
+  for (let batch = 0; batch < scan.batches && keys.size < scan.maxQueues; batch += 1) {
+    const [reply] = await session.send(['scan', cursor, 'count', scan.batchSize, 'type', type]);
+    const [next, names] = arrayOrEmpty(reply);
+    for (const name of arrayOrEmpty(names)) keys.add(stringOrEmpty(name));
+    cursor = String(next);
+    if (cursor === '0') break;
+  }
+  return { keys: [...keys].slice(0, scan.maxQueues), isComplete: cursor === '0' && keys.size <= scan.maxQueues };
+}
+
+/** Items may hold secrets, so they are not kept. */
+async function readEnds(session: RedisSession, queue: Queue): Promise<Queue> {
+  const replies = await session.send(['lindex', queue.key, '0'], ['lindex', queue.key, '-1']);
+  const items = replies.map(stringOrEmpty);
+  return {
+    ...queue,
+    ends: items.map((item) => hash('sha256', item)),
+    hasJobFields: items.every((item) => jobField.test(item)),
+  };
+}

@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
+import { withActionDependencies } from '../helpers/action-dependencies.ts';
+import { etcdService, foreignStackForFile, patroniFile } from '../helpers/foreign-stack.ts';
+
+const project = 'foreign-wipe';
+const service = (name: string): string =>
+  `  ${name}: { image: paws-top/patroni, init: true, entrypoint: [patroni, /db.yml], volumes: ["./${name}.yml:/db.yml:ro"] }`;
+const config = (name: string): string =>
+  `${patroniFile({ name, restapi: ', listen: "0.0.0.0:8008"' })}  pg_hba: [local all all trust, host all all all md5, host replication all all md5]\n`;
+
+const stack = foreignStackForFile(project, {
+  'compose.yaml': `services:${etcdService}\n${service('pg1')}\n${service('pg2')}`,
+  'pg1.yml': config('pg1'),
+  'pg2.yml': config('pg2'),
+});
+
+const psql = (sql: string): string => `psql -h /tmp -U postgres -c "${sql}"`;
+const editHba = (edit: string): string =>
+  `sed -i '${edit}' /tmp/postgres/pg_hba.conf; ${psql('select pg_reload_conf()')}`;
+const obstacles = [
+  { cause: /pg_hba/, apply: editHba('1i host replication all all reject'), undo: editHba('1d') },
+  {
+    cause: /password/,
+    apply: psql("alter role rep password 'other'"),
+    undo: psql("alter role rep password 'hidden2'"),
+  },
+  { cause: /REPLICATION/, apply: psql('alter role rep noreplication'), undo: psql('alter role rep replication') },
+];
+
+test('a replica is reinitialised only if it could copy the leader again', async () => {
+  const { patroni } = await stack.waitForReport(
+    (report) => report.patroni?.members.some(({ state }) => state === 'streaming') === true,
+  );
+  const leader = patroni?.leader ?? '';
+  const name = leader === 'pg1' ? 'pg2' : 'pg1';
+  const action = (await loadActionCatalogue()).find(({ id }) => id === 'patroni.reinitialise');
+
+  await withActionDependencies(async (dependencies) => {
+    const stackState = await dependencies.waitUntil(({ report }) => report.patroni?.leader === leader, {
+      timeoutMs: 30_000,
+      what: 'the leader is known',
+    });
+    const targets = [{ name, system: 'patroni', member: name, container: `${project}-${name}-1` } as const];
+    const context = {
+      targets,
+      input: '',
+      stackState,
+      dependencies,
+      choice: 'go+allow-data-loss',
+      log: () => {},
+      signal: new AbortController().signal,
+    };
+
+    for (const { cause, apply, undo } of obstacles) {
+      await stack.compose('exec', '-T', leader, 'sh', '-c', apply);
+      expect((await action?.preview(context))?.refused).toMatch(cause);
+      await expect(action?.run(context)).rejects.toMatchObject({ code: 'precondition.action-refused' });
+      await stack.compose('exec', '-T', leader, 'sh', '-c', undo);
+    }
+    expect((await action?.preview(context))?.refused).toBeNull();
+  }, project);
+});

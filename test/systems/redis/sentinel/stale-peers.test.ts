@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { assessSnapshot } from '../../../../source/stack/assess.ts';
+import { sentinelQuorumChecks } from '../../../../source/systems/redis/sentinel/checks-votes.ts';
+import { alteredFacts } from '../../../doctor/healthy.ts';
+import { healthySnapshot, type Modifier, stopped, withChanges, withMemberStatus } from '../../../helpers/snapshots.ts';
+
+const remembers = (count: number, { network = '172.28.4', sdown = true } = {}): Modifier =>
+  withMemberStatus('sentinel', 'sentinel2', ({ masters }) => {
+    const peers = Array.from({ length: count }, (_, index) => ({
+      address: `${network}.${50 + index}:26379`,
+      flags: [],
+      sdown,
+    }));
+    return { masters: masters.map((master) => ({ ...master, sentinels: [...master.sentinels, ...peers] })) };
+  });
+const reasonsWith = (...changes: readonly Modifier[]) =>
+  assessSnapshot(withChanges(healthySnapshot(), ...changes)).verdict.reasons;
+
+test('replaced Sentinels explain the lost quorum, and those that count correctly are not blamed', () => {
+  expect(reasonsWith(remembers(4))).toMatchObject([
+    { code: 'sentinel.stale-peers', level: 'degraded', text: expect.stringMatching(/^sentinel2 .* 4 Sentinels/) },
+    { code: 'sentinel.no-quorum', cause: { code: 'sentinel.stale-peers' } },
+  ]);
+});
+
+test('without a master and a quorum, the fix forces a failover', () => {
+  const master = assessSnapshot(healthySnapshot()).redis?.master ?? '';
+  const reasons = reasonsWith(remembers(4), stopped(master), stopped('sentinel1'));
+  expect(reasons.find(({ code }) => code === 'redis.leader-down')?.fix).toMatch(/SENTINEL FAILOVER \S+ on sentinel2/);
+});
+
+test.each([
+  ['a stopped Sentinel', stopped('sentinel1')],
+  ['a peer that answers', remembers(2, { sdown: false })],
+  ['a peer in another network', remembers(2, { network: '192.0.2' })],
+])('%s may still exist', (_, change) => {
+  expect(reasonsWith(change).map(({ code }) => code)).not.toContain('sentinel.stale-peers');
+});
+
+test('the doctor does not adjust the quorum to Sentinels that are gone', () => {
+  const facts = alteredFacts(({ sentinel }) => {
+    for (const monitor of sentinel.find(({ member }) => member === 'sentinel2')?.monitors ?? []) Object.assign(monitor, { name: assessSnapshot(healthySnapshot()).redis?.masterName, voters: 7 });
+  });
+  const snapshot = withChanges(healthySnapshot(), remembers(4));
+  const stackState = { snapshot, report: assessSnapshot(snapshot) };
+  expect(sentinelQuorumChecks.flatMap((check) => check.find(facts))).not.toEqual([]);
+  expect(sentinelQuorumChecks.flatMap((check) => check.find({ ...facts, stackState }))).toEqual([]);
+});
