@@ -10,7 +10,7 @@ import { findCrashCause } from '../systems/kit/restart-causes.ts';
 import { systemByName } from '../systems/systems.ts';
 
 const driftAdvice =
-  'If the compose file changed, recreate the containers; otherwise set the variables that the stack was started with.';
+  'If the compose file changed, recreate the containers; otherwise set the variables that the stack was started with. Recreating discards whatever is not on a volume.';
 const memoryAdvice =
   'Raise the container’s memory limit in the compose file, or reduce its memory use (shared_buffers, maxmemory).';
 

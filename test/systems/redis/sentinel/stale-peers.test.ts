@@ -39,7 +39,8 @@ test.each([
 
 test('the doctor does not adjust the quorum to Sentinels that are gone', () => {
   const facts = alteredFacts(({ sentinel }) => {
-    for (const monitor of sentinel.find(({ member }) => member === 'sentinel2')?.monitors ?? []) Object.assign(monitor, { name: assessSnapshot(healthySnapshot()).redis?.masterName, voters: 7 });
+    for (const monitor of sentinel.find(({ member }) => member === 'sentinel2')?.monitors ?? [])
+      Object.assign(monitor, { name: assessSnapshot(healthySnapshot()).redis?.masterName, voters: 7 });
   });
   const snapshot = withChanges(healthySnapshot(), remembers(4));
   const stackState = { snapshot, report: assessSnapshot(snapshot) };
