@@ -138,6 +138,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     subject: finding.member ?? null,
     text: finding.text,
     ...(outage && { effect: outage.text }),
+    ...(finding.cause && { cause: finding.cause }),
     how: [...new Set([...evidence, ...verdictEvidence])].join('; '),
     why,
     mend: facts.stackState === null ? fix : locateSettingsInFix(fix, finding, facts.stackState.snapshot),
