@@ -8,6 +8,7 @@ const scopeTitles: Record<KeyScope, string> = {
   list: 'Lists',
   log: 'Logs',
   sessions: 'Sessions',
+  trace: 'Trace',
   finding: 'Cause and fix',
   dialog: 'Menus and prompts',
   drill: 'Drills',

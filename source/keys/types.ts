@@ -1,9 +1,22 @@
+import type { AttachPurpose, LiveStatement } from '../drills/attach/types.ts';
 import type { UserCapability } from '../platform/platform.ts';
+import type { CutKind, RelayFault } from '../systems/kit/drills/rehearsal-types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
 
 /** The contexts in which keys are active. The active scopes, innermost first, determine which binding a chord triggers. */
-export const keyScopes = ['global', 'list', 'log', 'sessions', 'finding', 'dialog', 'drill', 'past', 'text'] as const;
+export const keyScopes = [
+  'global',
+  'list',
+  'log',
+  'sessions',
+  'trace',
+  'finding',
+  'dialog',
+  'drill',
+  'past',
+  'text',
+] as const;
 export type KeyScope = (typeof keyScopes)[number];
 
 /** The action that a key requests, as data. */
@@ -31,6 +44,7 @@ export type KeyIntent =
   | LogIntent
   | ActionIntent
   | SessionIntent
+  | TraceIntent
   | HistoryIntent;
 
 export type KeyBinding = {
@@ -97,3 +111,12 @@ export type LogIntent =
 export type SessionIntent =
   | { readonly ui: 'sessions' | 'session-open' | 'session-only' | 'session-explain' }
   | { readonly ui: 'session-view'; readonly by: 1 | -1 };
+
+/** `fault` is held as soon as the client is attached. */
+export type AttachRequest = { readonly client: string; readonly purpose: AttachPurpose; readonly fault?: RelayFault };
+
+type TraceIntent =
+  /** Without a request, shows the running trace, or offers to trace the selected client. */
+  | { readonly ui: 'trace'; readonly request?: AttachRequest }
+  | { readonly ui: 'trace-open' | 'trace-explain' | 'trace-copy' | 'trace-menu' | 'trace-comparison' | 'trace-detach' }
+  | { readonly ui: 'trace-cut'; readonly kind: CutKind; readonly statement: LiveStatement };

@@ -97,12 +97,27 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   }
 
   async function loadMemberQueries({ system, member }: QueryRow) {
-    const access = discovered?.access.find(
+    discovered ??= await discover();
+    const access = discovered.access.find(
       ({ member: candidate }) => candidate.system === system && candidate.name === member,
     );
     if (access === undefined) throw new StackError('precondition.member-gone', `${member} is no longer in the stack`);
     const { clients, title }: System = systems[system];
     return { access, title, ...(await clients?.()) };
+  }
+
+  /** A proxy has no plans, so the leader stands in for it if the stack has only one with SQL. */
+  async function resolveProxy(row: QueryRow): Promise<QueryRow> {
+    const { writes }: System = systems[row.system];
+    if (writes?.backends === undefined) return row;
+
+    discovered ??= await discover();
+    const [leader, ...others] = discovered.access
+      .filter(({ postgres }) => postgres !== null)
+      .map(({ member }) => describeMember(member, report()))
+      .filter(({ isLeader }) => isLeader);
+    const isTraced = row.id === '';
+    return isTraced && leader && others.length === 0 ? { ...row, system: leader.system, member: leader.member } : row;
   }
 
   return {
@@ -118,7 +133,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
       return fullQuery?.(access, row) ?? row.query;
     },
     async explain(row) {
-      const { access, title, explain } = await loadMemberQueries(row);
+      const { access, title, explain } = await loadMemberQueries(await resolveProxy(row));
       if (explain === undefined) throw new StackError('rejected.no-plan', `${title} cannot explain queries`);
       return explain(access, row);
     },

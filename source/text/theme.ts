@@ -106,7 +106,7 @@ const substitutes: Record<string, string> = Object.fromEntries(
     ['─│▏', '-|_'],
     ['▁▂▃▄▅▆▇█', '_.-=+*%#'],
     ['●▲✖★✔', 'o!X*+'],
-    ['–−·…', '--.~'],
+    ['–−·…×', '--.~x'],
     ['↑↓→←‹›', '^v><<>'],
   ].flatMap(([from = '', to = '']) => [...from].map((character, index) => [character, to[index] ?? '?'])),
 );

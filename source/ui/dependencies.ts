@@ -78,6 +78,7 @@ export function featureAvailability(dependencies: UiDependencies) {
     timeTravel: timeTravel !== null,
     replay,
     hasDrillReports: reportAt !== null,
+    canAttach: dependencies.attach !== null,
     canSwitchStack: dependencies.stacks !== null,
     canTypePasswords: dependencies.passwords !== null,
     isByAddress: dependencies.isByAddress,

@@ -54,6 +54,8 @@ export type ScreenEnvironment = {
   readonly clock: Clock;
   readonly pacer: FramePacer;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** What must be undone before the screen exits. A task returns null if there is nothing to wait for. */
+  readonly exitTasks?: Set<() => Promise<void> | null>;
   /** Writes an escape sequence directly to the terminal, bypassing the renderer. */
   readonly write: (sequence: string) => void;
 };

@@ -12,12 +12,14 @@ import { logsFeature } from './logs/feature.ts';
 import { overviewFeature } from './overview/feature.ts';
 import { paletteFeature } from './palette/feature.ts';
 import { sessionsFeature } from './sessions/feature.ts';
+import { traceFeature } from './trace/feature.ts';
 
 /** All features, in dispatch order. `historyFeature` is early so that it can block live-only keys while viewing history. */
 export const features: readonly Feature[] = [
   drillsFeature,
   historyFeature,
   overviewFeature,
+  traceFeature,
   doctorFeature,
   findingsFeature,
   sessionsFeature,

@@ -10,6 +10,7 @@ import type { ActionLayer, ActionMenuItem } from './actions/action-types.ts';
 import { featureAvailability, noUiDependencies } from './dependencies.ts';
 import type { LogDialogLayer, LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
 import type { SessionDetailLayer, SessionListLayer } from './sessions/session-types.ts';
+import type { TraceLayer, TraceLayout, TraceListLayer } from './trace/types.ts';
 
 /** A screen, menu or dialog stacked above the overview. The last layer is on top and receives the keys. */
 export type Layer =
@@ -25,6 +26,7 @@ export type Layer =
   | LogLayer
   | LogDialogLayer
   | ActionLayer
+  | TraceLayer
   | SessionListLayer
   | SessionDetailLayer;
 
@@ -150,10 +152,11 @@ export type ScreenLayout = {
   readonly actionMenuItems: readonly ActionMenuItem[];
   /** The ids of the drills that follow them. */
   readonly memberDrillIds?: readonly string[];
-  /** The intent of each line in the open command palette. */
+  /** The intent of each line in the open command palette, or of those before the actions in their menu. */
   readonly commands: readonly KeyIntent[];
   /** Layout of the open log, even if a dialog covers it. */
   readonly log: LogLayout | null;
+  readonly trace?: TraceLayout;
   /** The services that a log can show, in menu order. */
   readonly services: readonly string[];
   /** Returns the range of lines that the row `keys[index]` occupies when it is selected. `to` is exclusive. */
@@ -249,4 +252,11 @@ export function moveRowSelection(state: UiState, by: number, layout: ScreenLayou
   if (selected === undefined) return state;
   const index = clampIndex(layout.keys.indexOf(selected) + by, layout.keys.length - 1);
   return { ...state, selected: { ...state.selected, [state.pane]: layout.keys[index] ?? selected } };
+}
+
+/** Selects the row at `index`. Infinity follows the newest statement again. */
+export function selectTraceRow(state: UiState, layer: TraceListLayer, index: number, { trace }: ScreenLayout): UiState {
+  if (index === Infinity) return replaceTopLayer(state, { ...layer, selected: null });
+  const row = trace?.rows[clampIndex(index, trace.rows.length - 1)];
+  return row === undefined ? state : replaceTopLayer(state, { ...layer, selected: row.latest.number });
 }

@@ -72,16 +72,18 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   });
 
   let hasStoppedAction = false;
+  const stopDrillOrAction = (): Promise<void> | null => {
+    if (isDrillRunning(drills)) return drills?.stop() ?? null;
+    hasStoppedAction = actionBusyReason(actions) !== null;
+    return hasStoppedAction ? (actions?.stop() ?? null) : null;
+  };
+  const exitTasks = new Set([stopDrillOrAction]);
   const terminal = installExitHandlers({
     stdin,
     stdout,
     stderr,
     exit,
-    healOrStop: () => {
-      if (isDrillRunning(drills)) return drills?.stop() ?? null;
-      hasStoppedAction = actionBusyReason(actions) !== null;
-      return hasStoppedAction ? (actions?.stop() ?? null) : null;
-    },
+    healOrStop: () => runExitTasks(exitTasks),
     after: clock.after,
     pacer,
     mouse,
@@ -100,6 +102,7 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
         writer={writer}
         write={write}
         env={env}
+        exitTasks={exitTasks}
         exitPending={terminal.exitPending}
         handOver={terminal.handOver}
         theme={createTheme(color ? env : { ...env, NO_COLOR: '1' }, options.preferences?.theme)}
@@ -139,6 +142,12 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   const outcome = hasStoppedAction ? actionExitMessage(actions) : null;
   if (outcome !== null && code !== hangupExitReason.code) stderr.write(`paws-top: ${outcome}\n`);
   return code;
+}
+
+/** What a task fails to undo stays in the journal, for the watchdog. */
+function runExitTasks(tasks: Iterable<() => Promise<void> | null>): Promise<unknown> | null {
+  const pending = [...tasks].map((task) => task()).filter((work) => work !== null);
+  return pending.length === 0 ? null : Promise.allSettled(pending);
 }
 
 /**

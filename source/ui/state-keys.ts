@@ -101,6 +101,7 @@ function canGoBack(state: UiState): boolean {
 function canAccept(top: Layer | undefined): boolean {
   if (top?.kind === 'confirm') return top.plan.missing.length === 0;
   if (top?.kind === 'action') return top.preview !== null && top.preview.refused === null;
+  if (top?.kind === 'attach') return top.plan !== null;
   if (top?.kind === 'action-progress') return false;
   if (top?.kind === 'heal') return top.stage !== 'healing';
   return top?.kind !== 'leave';
@@ -120,6 +121,7 @@ const staticDialogs: ReadonlySet<Layer['kind']> = new Set([
 /** Whether a binding is available at all. For example, --read-only removes keys that change the stack. */
 export function isBindingAvailable(state: UiState, binding: KeyBinding): boolean {
   if (binding.scope === 'sessions') return state.sessions && !state.replay;
+  if (binding.scope === 'trace') return state.canAttach;
   // `hold` pauses the live display. A replay has its own key to play and pause.
   if (binding.intent.ui === 'hold') return !state.replay;
   if (isLogBinding(binding) && !state.logs) return false;

@@ -4,6 +4,7 @@ import {
   type MouseTarget,
   replaceTopLayer,
   type ScreenLayout,
+  selectTraceRow,
   type UiState,
 } from './layers.ts';
 import { moveToLogLine, scrollLog } from './logs/state-logs.ts';
@@ -35,6 +36,8 @@ export function reduceClick(state: UiState, target: MouseTarget, layout: ScreenL
       return { ...state, selected: { ...state.selected, timeline: layout.keys[index] ?? '' } };
     case 'drills':
       return replaceTopLayer(state, { ...top, drill: layout.plans[index]?.drill.id ?? top.drill });
+    case 'trace':
+      return selectTraceRow(state, top, index, layout);
     case 'sessions':
       return replaceTopLayer(state, { ...top, session: layout.keys[index] ?? top.session });
     default:

@@ -16,6 +16,7 @@ import {
   type ScreenLayout,
   selectedEventKey,
   selectedRowKey,
+  selectTraceRow,
   toggleLayer,
   topologyPane,
   type UiState,
@@ -117,7 +118,8 @@ function editText(before: UiState, change: (text: string) => string): UiState {
   }
   if (layer.kind === 'palette' || layer.kind === 'actions')
     return replaceTopLayer(state, { ...layer, filter, index: 0 });
-  if (layer.kind === 'drills' || layer.kind === 'sessions') return replaceTopLayer(state, { ...layer, filter });
+  if (layer.kind === 'drills' || layer.kind === 'sessions' || layer.kind === 'trace')
+    return replaceTopLayer(state, { ...layer, filter });
   if (layer.kind === 'log')
     return replaceTopLayer(state, { ...layer, filter, onlyMatches: layer.onlyMatches && filter !== '' });
   return 'filter' in layer ? replaceTopLayer(state, { ...layer, filter, top: 0 }) : state;
@@ -164,6 +166,7 @@ function move(state: UiState, by: number, layout: ScreenLayout): UiState {
   if (inActions !== null) return inActions;
   if ('index' in layer)
     return replaceTopLayer(state, { ...layer, index: clampIndex(layer.index + by, layout.lines - 1) });
+  if (layer.kind === 'trace') return selectTraceRow(state, layer, (layout.trace?.selectedIndex ?? 0) + by, layout);
   if (layer.kind === 'sessions') {
     const index = Math.max(0, layout.keys.indexOf(layer.session ?? ''));
     const nextIndex = clampIndex(index + by, layout.keys.length - 1);
@@ -216,7 +219,7 @@ function sortMenu(state: UiState, layout: ScreenLayout): UiState {
 
 function accept(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top?.kind === 'palette' || top?.kind === 'heal') return closeTopLayer(state);
+  if (top?.kind === 'palette' || top?.kind === 'actions' || top?.kind === 'heal') return closeTopLayer(state);
   if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptLogFilterMenu(state, top, layout);
   if (top?.kind === 'log') return applyLogSearch({ ...state, typing: false }, top, layout.log);
   if (top?.kind !== 'sort') return { ...state, typing: false };

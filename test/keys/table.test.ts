@@ -33,9 +33,19 @@ test('k, ^K, d and ^D are bound only to navigation', () => {
 
 test('every key that changes the stack is flagged and can be filtered out', () => {
   const changing = all.filter(({ intent }) =>
-    ['break', 'choose', 'heal', 'actions', 'act', 'action-stop', 'console', 'profiles', 'finding-act'].includes(
-      intent.ui,
-    ),
+    [
+      'break',
+      'choose',
+      'heal',
+      'actions',
+      'act',
+      'action-stop',
+      'console',
+      'profiles',
+      'finding-act',
+      'trace',
+      'trace-menu',
+    ].includes(intent.ui),
   );
   expect(changing.map(({ chords }) => chords[0])).toEqual([
     'x',
@@ -43,7 +53,9 @@ test('every key that changes the stack is flagged and can be filtered out', () =
     'S',
     'e',
     'E',
+    'x',
     'enter',
+    'i',
     '!',
     'H',
     'P',

@@ -1,5 +1,6 @@
 import type { SceneSet } from './scene-set.ts';
 import { cluster } from './sets/cluster.ts';
+import { gitea } from './sets/gitea.ts';
 import { included } from './sets/included.ts';
 import { kubernetes, swarm } from './sets/platforms.ts';
 import { processes } from './sets/processes.ts';
@@ -13,6 +14,7 @@ export const sets: Readonly<Record<string, SceneSet>> = {
   single,
   processes,
   included,
+  gitea,
   swarm,
   kubernetes,
 };

@@ -28,6 +28,8 @@ export type PaneOptions = {
   readonly now: number;
   /** The clients and statements now. Null until they have been read, and absent outside the live view. */
   readonly activity?: SessionsState | null | undefined;
+  /** Whether the user can trace a client. */
+  readonly canTrace?: boolean;
   /** The cluster to draw, if there are several; the view holds only this one. `above`: row keys of the earlier clusters. */
   readonly cluster?: { readonly system: SystemName; readonly name: string; readonly above: readonly string[] };
 };

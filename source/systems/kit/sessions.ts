@@ -142,6 +142,8 @@ export type SessionsState = {
   readonly keys?: readonly (LargeKey & MemberRowFields)[];
   readonly scans?: readonly KeyScanProgress[];
   readonly statements?: readonly StatementRow[];
+  /** Set if `statements` were counted by the trace of this client. */
+  readonly tracedClient?: string;
   /** What the counters show of errors on members whose logs cannot be read. */
   readonly errors?: readonly ErrorRow[];
   /** What is missing from the statements, and why. */

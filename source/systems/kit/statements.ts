@@ -15,7 +15,7 @@ export type StatementLoad = {
   /** One redacted line. */
   readonly text: string;
   /** Samples miss calls, so their rate is a lower bound. */
-  readonly source: 'pg_stat_statements' | 'samples' | 'commandstats';
+  readonly source: 'pg_stat_statements' | 'samples' | 'commandstats' | 'trace';
   readonly callsPerSecond: number;
   /** Null until a call has ended. */
   readonly meanMs: number | null;

@@ -7,16 +7,17 @@ import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/
 import { padToWidth, sanitizeText, truncateEnd, wrapText } from '../../text/text.ts';
 import { drawMenu } from '../frame/menu.ts';
 import type { Menu, ScreenModel } from '../frame/screen.ts';
-import type { LayerOfKind } from '../layers.ts';
+import type { LayerOfKind, ScreenLayout } from '../layers.ts';
+import { listSelectionCommands } from '../trace/commands.ts';
 import { actionMenuItemsFor, filterActionMenuItems, profileAndStackMenuItems } from './action-menu-items.ts';
-import type { ActionMenuItem } from './action-types.ts';
+import type { ActionMenuItem, MenuCommand } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
 type MenuLayer = LayerOfKind<'actions'>;
 
 /** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
-export function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionMenuItem[] {
-  if (actions === null || view === null || layer.note === loadingProfilesText) return [];
+function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionMenuItem[] {
+  if (actions === null || view === null || layer.of === 'commands' || layer.note === loadingProfilesText) return [];
   const all =
     layer.of === 'profiles'
       ? profileAndStackMenuItems(actions.list(), view)
@@ -24,41 +25,43 @@ export function visibleActionMenuItems(layer: MenuLayer, { actions, view }: Scre
   return filterActionMenuItems(all, layer.filter);
 }
 
-type MenuDrill = { readonly id: string; readonly name: string; readonly description: string };
+type PlainEntry = Omit<MenuCommand, 'intent'>;
+type MenuDrill = PlainEntry & { readonly id: string };
+type MenuEntries = Pick<ScreenLayout, 'commands' | 'actionMenuItems' | 'memberDrillIds'>;
+
+const filterEntries = <Entry extends PlainEntry>(entries: readonly Entry[], typed: string): readonly Entry[] =>
+  typed === '' ? entries : searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
 
 /** Returns the drills of the selected member, which follow the actions. They are planned only in the drill menu. */
-export function visibleMemberDrills(
-  { subjects, filter }: MenuLayer,
-  { drills, view }: ScreenModel,
-): readonly MenuDrill[] {
+function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: ScreenModel): readonly MenuDrill[] {
   const member = subjects.length === 1 ? subjects[0]?.member : null;
   if (drills === null || view === null || member == null) return [];
 
   const all = listMemberDrills(member, view).map((drill) => ({
     id: drill.id,
+    group: 'drill',
     name: drill.title ?? drill.label,
     description: describeAsInjected(drill, view),
   }));
-  return filter === '' ? all : searchByWords(filter, all, ({ name }) => ({ name, description: 'drill' }));
+  return filterEntries(all, filter);
 }
 
 /** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
-export function drawActionMenu(
-  layer: MenuLayer,
-  items: readonly ActionMenuItem[],
-  drills: readonly MenuDrill[],
-  model: ScreenModel,
-  room: number,
-): Menu {
+export function drawActionMenu(layer: MenuLayer, model: ScreenModel, room: number): Menu & { entries: MenuEntries } {
+  const commands = filterEntries(layer.commands ?? listSelectionCommands(layer.subjects, model), layer.filter);
+  const items = visibleActionMenuItems(layer, model);
+  const drills = visibleMemberDrills(layer, model);
+  const all = [...commands, ...items, ...drills];
+
   const innerWidth = model.columns - 4;
-  const hasRoomForDetails = model.rows >= 20 || items.length + drills.length + 2 + detailLineCount <= room;
-  const selected = items[layer.index];
-  const selectedText = selected ? describeItem(selected) : (drills[layer.index - items.length]?.description ?? '');
+  const hasRoomForDetails = model.rows >= 20 || layer.of === 'commands' || all.length + 2 + detailLineCount <= room;
+  const selected = all[layer.index];
+  const selectedText = selected && 'action' in selected ? describeItem(selected) : (selected?.description ?? '');
   const selectedDetails = hasRoomForDetails ? detailLines(selectedText, innerWidth) : [];
-  const names = [...items.map(({ action }) => shortenLabel(action)), ...drills.map(({ name }) => name)];
+  const names = all.map((entry) => ('action' in entry ? shortenLabel(entry.action) : entry.name));
   const nameWidth = Math.min(24, Math.max(12, ...names.map((name) => name.length)));
 
-  const rows = items.map((item, index): [Spans, Spans] => {
+  const actionRows = items.map((item, index): [Spans, Spans] => {
     const group = formatGroupName(item);
     const isSameGroup = index > 0 && formatGroupName(items[index - 1] ?? item) === group;
     const badge = drawBadge(item, model);
@@ -76,21 +79,34 @@ export function drawActionMenu(
     const descriptionWidth = innerWidth - spansWidth([...label, ...badge]) - 1;
     return [[...label, span(truncateEnd(description, descriptionWidth), 'faint')], badge];
   });
-  for (const [index, { name, description }] of drills.entries()) {
-    const label = [
-      span(padToWidth(index === 0 ? 'drill' : '', 11), 'faint'),
-      span(`${padToWidth(sanitizeText(name), nameWidth)}  `),
-    ];
-    const text = truncateEnd(sanitizeText(description), innerWidth - spansWidth(label) - 1);
-    rows.push([[...label, span(text, 'faint')], []]);
-  }
+  const rows = [
+    ...drawPlainRows(commands, nameWidth, innerWidth),
+    ...actionRows,
+    ...drawPlainRows(drills, nameWidth, innerWidth),
+  ];
 
   const menuLines = room - selectedDetails.length - (layer.note === null ? 0 : 1);
   const menu = drawMenu(drawTitle(layer, model), rows, layer.index, model, menuLines, 'no action matches');
   const note =
     layer.note === null ? [] : [`  ${paintLine([span(sanitizeText(layer.note), 'faint')], innerWidth, model.theme)}  `];
   const details = selectedDetails.map((text) => `  ${model.theme.paint.faint(padToWidth(text, innerWidth))}  `);
-  return { ...menu, lines: [...menu.lines, ...note, ...details] };
+  const entries = {
+    commands: commands.map(({ intent }) => intent),
+    actionMenuItems: items,
+    memberDrillIds: drills.map(({ id }) => id),
+  };
+  return { ...menu, entries, lines: [...menu.lines, ...note, ...details] };
+}
+
+function drawPlainRows(entries: readonly PlainEntry[], nameWidth: number, columns: number): [Spans, Spans][] {
+  return entries.map(({ group, name, description }, index) => {
+    const label = [
+      span(padToWidth(entries[index - 1]?.group === group ? '' : group, 11), 'faint'),
+      span(`${padToWidth(sanitizeText(name), nameWidth)}  `),
+    ];
+    const text = truncateEnd(sanitizeText(description), columns - spansWidth(label) - 1);
+    return [[...label, span(text, 'faint')], []];
+  });
 }
 
 const detailLineCount = 2;
@@ -140,10 +156,12 @@ const isRunningProfile = ({ action }: ActionMenuItem, { view }: ScreenModel): bo
 const shortenLabel = ({ label, scope }: ActionMenuItem['action']): string =>
   label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
 
-function drawTitle({ of, subjects, filter }: MenuLayer, { view }: ScreenModel): Spans {
+function drawTitle({ of, subjects, filter }: MenuLayer, { view, columns }: ScreenModel): Spans {
   const stack = view?.report.stack ?? '';
   const names = subjects.map(({ name }) => name);
   const subjectLabel = names.length > 1 ? `${names.length} marked: ${formatList(names)}` : (names[0] ?? stack);
-  const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', subjectLabel);
+  // A long subject must leave room for the typed text and the visible range.
+  const fittedLabel = truncateEnd(sanitizeText(subjectLabel), columns - 31 - filter.length);
+  const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', fittedLabel);
   return [...title, span('  : ', 'strong'), span(sanitizeText(filter)), span('▏')];
 }

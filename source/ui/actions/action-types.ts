@@ -1,3 +1,4 @@
+import type { KeyIntent } from '../../keys/types.ts';
 import type { Action, ActionPreview, ActionTarget } from '../../systems/kit/types.ts';
 
 /** The layers that actions, connection strings and the doctor show on top of the overview. */
@@ -5,7 +6,9 @@ export type ActionLayer =
   /** The menu of actions for the selection, or of profiles to switch to. */
   | {
       readonly kind: 'actions';
-      readonly of: 'selection' | 'profiles';
+      readonly of: 'selection' | 'profiles' | 'commands';
+      /** All entries of a menu of `commands`. */
+      readonly commands?: readonly MenuCommand[];
       readonly subjects: readonly RowTarget[];
       readonly index: number;
       readonly filter: string;
@@ -55,4 +58,12 @@ export type ActionMenuItem = {
   /** Why the action is unavailable, as a sentence fragment; null if it is available. */
   readonly unavailableReason: string | null;
   readonly skipped: readonly { readonly target: ActionTarget; readonly unavailableReason: string }[];
+};
+
+/** A menu entry that stands for an intent, as a key does. */
+export type MenuCommand = {
+  readonly group: string;
+  readonly name: string;
+  readonly description: string;
+  readonly intent: KeyIntent;
 };

@@ -82,7 +82,7 @@ export const actionsFeature: Feature = {
 type ActionContext = FeatureContext & { readonly actions: ActionController };
 
 /** Performs the side effects of the action keys. Pure UI state changes are left to the reducer. */
-function perform(context: ActionContext, intent: KeyIntent): boolean {
+function perform(context: ActionContext, intent: KeyIntent): boolean | KeyIntent {
   switch (intent.ui) {
     case 'actions':
       openMenu(context, 'selection');
@@ -222,14 +222,17 @@ function confirm({ actions, dependencies, monitor, state, setState }: ActionCont
 }
 
 /** Handles Enter. Returns false if the top layer is not an action's menu, prompt or confirmation. */
-function accept(context: ActionContext): boolean {
+function accept(context: ActionContext): boolean | KeyIntent {
   const { state, setState, layout } = context;
   const top = state().layers.at(-1);
   switch (top?.kind) {
     case 'actions': {
-      const { actionMenuItems, memberDrillIds = [] } = layout();
-      const item = actionMenuItems[top.index];
-      const drill = memberDrillIds[top.index - actionMenuItems.length];
+      const { commands, actionMenuItems, memberDrillIds = [] } = layout();
+      const command = commands[top.index];
+      if (command !== undefined) return command;
+
+      const item = actionMenuItems[top.index - commands.length];
+      const drill = memberDrillIds[top.index - commands.length - actionMenuItems.length];
       if (item !== undefined) openMenuItem(context, item);
       const member = top.subjects[0]?.member ?? undefined;
       if (drill !== undefined) setState(chooseDrill(closeTopActionLayers(state()), layout(), drill, member));

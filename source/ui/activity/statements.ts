@@ -14,6 +14,7 @@ const noStatements = 'no recent statements seen';
 const sourceDescriptions: Readonly<Record<StatementRow['source'], string>> = {
   pg_stat_statements: 'pg_stat_statements',
   commandstats: 'INFO commandstats',
+  trace: 'the trace, which counts each call of the attached client',
   samples: 'samples of pg_stat_activity, which miss most short calls; pg_stat_statements would count them all',
 };
 
@@ -58,12 +59,14 @@ const statementColumns: readonly Column<StatementRow>[] = [
   rightAlignedColumn('share', 'LOAD', 4, 8, { cell: (row) => formatShare(row.share), sort: (row) => row.share }),
 ];
 
-function summarize({ statements = [], notes = [] }: SessionsState): readonly string[] {
+function summarize({ statements = [], notes = [], tracedClient }: SessionsState, canTrace = false): readonly string[] {
   const blocked = statements.reduce((sum, row) => sum + countBlocked(row), 0);
   const isSampled = statements.some(({ source }) => source === 'samples');
   const isCounted = statements.some(({ source }) => source === 'pg_stat_statements');
   const facts = blocked > 0 ? [`${blocked} blocked (Q shows the blocker)`, period] : [period];
-  if (isSampled) facts.push(isCounted ? 'partly sampled' : 'sampled');
+  const hint = canTrace ? ' (i gives exact figures)' : '';
+  if (tracedClient !== undefined) facts.push(`traced, only ${tracedClient}`);
+  else if (isSampled) facts.push(`${isCounted ? 'partly sampled' : 'sampled'}${hint}`);
   return [...facts, ...notes];
 }
 
@@ -77,7 +80,7 @@ export const statementsTab = createSessionTab<StatementRow>({
   title: 'Statements',
   empty: noStatements,
   rows: ({ statements = [] }) => statements,
-  summary: summarize,
+  summary: (activity) => summarize(activity),
   columns: [memberColumn, ...statementColumns],
   searchTexts: ({ text }) => [text],
   details: (row, _, { query = row.text, plan = '' }) => ({
@@ -98,7 +101,7 @@ export const statementsTab = createSessionTab<StatementRow>({
   }),
 });
 
-export const buildStatementsPane: Pane['content'] = ({ report }, { activity, filter, sort }) => {
+export const buildStatementsPane: Pane['content'] = ({ report }, { activity, filter, sort, canTrace }) => {
   if (activity == null) {
     const emptyMessage = activity === null ? 'loading …' : 'statements are shown only in the live view';
     return { level: 'ok', facts: [], sections: [], emptyMessage };
@@ -111,12 +114,17 @@ export const buildStatementsPane: Pane['content'] = ({ report }, { activity, fil
     0,
   );
   const columns = servers > 1 || report.clusters !== undefined ? [memberColumn, ...statementColumns] : statementColumns;
+  const nothingSeen = activity.tracedClient
+    ? `${noStatements} from ${sanitizeText(activity.tracedClient)}`
+    : noStatements;
   const gaps = sanitizeText([...readFailures, ...notes].join('; '));
   return {
     level: statements.some((row) => countBlocked(row) > 0) ? 'degraded' : 'ok',
     facts:
-      statements.length === 0 ? [] : [...summarize(activity), ...readFailures].map((text) => span(sanitizeText(text))),
+      statements.length === 0
+        ? []
+        : [...summarize(activity, canTrace), ...readFailures].map((text) => span(sanitizeText(text))),
     sections: [createTableSection({ columns, rows, key: ({ key }) => key, sort })],
-    emptyMessage: statements.length > 0 ? 'no statement matches' : gaps || noStatements,
+    emptyMessage: statements.length > 0 ? 'no statement matches' : gaps || nothingSeen,
   };
 };

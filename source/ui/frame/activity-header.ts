@@ -69,10 +69,12 @@ export const drillVerdictSymbols: Readonly<Record<DrillVerdict, TextSpan>> = {
 };
 
 /** Describes what paws-top is waiting for before it quits. */
-export const pendingQuitMessage = ({ drills }: Pick<ScreenModel, 'drills'>): string =>
-  drillRunStatus(drills?.progress ?? null) === 'running'
+export function pendingQuitMessage({ drills, trace }: Pick<ScreenModel, 'drills' | 'trace'>): string {
+  const isHealing = drillRunStatus(drills?.progress ?? null) === 'running' || trace?.attachedClient != null;
+  return isHealing
     ? 'healing (up to 15 s); Ctrl+C quits and lets the watchdog heal'
     : 'stopping the action safely (up to 15 s); Ctrl+C quits now';
+}
 
 const waitsByState = new WeakMap<StackState, readonly FailoverWait[]>();
 

@@ -1,5 +1,5 @@
 import { drawActionDialog, drawActionInputDialog } from '../actions/action-dialog.ts';
-import { drawActionMenu, visibleActionMenuItems, visibleMemberDrills } from '../actions/action-menu.ts';
+import { drawActionMenu } from '../actions/action-menu.ts';
 import { drawActionProgress } from '../actions/action-progress.ts';
 import { closeTopActionLayers } from '../actions/state-actions.ts';
 import { buildClientsPane } from '../activity/clients.ts';
@@ -77,12 +77,13 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
       return drawSessionsScreen(top, model, body);
     case 'session':
       return drawSessionDetails(top, model, body);
+    case 'trace':
+    case 'trace-row':
+    case 'trace-cut':
+    case 'rehearsal':
+      return model.trace?.draw(top, model, body) ?? drawBeneath();
     case 'actions': {
-      const actionMenuItems = visibleActionMenuItems(top, model);
-      const drills = visibleMemberDrills(top, model);
-      const entries = { actionMenuItems, memberDrillIds: drills.map(({ id }) => id) };
-      const room = Math.min(maxLines, maxMenuLines);
-      const { lines, choices, choiceAt } = drawActionMenu(top, actionMenuItems, drills, model, room);
+      const { lines, choices, choiceAt, entries } = drawActionMenu(top, model, Math.min(maxLines, maxMenuLines));
       return drawOver(closeTopActionLayers(model.state), lines, { lines: choices, ...entries }, choiceAt);
     }
     case 'action-input':
@@ -90,6 +91,10 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
     case 'action-progress': {
       const { lines, lineCount, page, choiceAt } = drawActionLayer(top, model, body.lines);
       return drawOver(closeTopActionLayers(model.state), lines, { lines: lineCount, page }, choiceAt);
+    }
+    case 'attach': {
+      const panel = model.trace?.drawDialog(top, model, body.lines);
+      return panel ? drawOver(below, panel.lines, { lines: panel.lineCount, page: panel.page }) : drawBeneath();
     }
     case 'log':
       // Logs always use the real clock, even when they are opened at a past moment.

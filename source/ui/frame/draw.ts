@@ -77,6 +77,8 @@ function noticeLines(model: ScreenModel): string[] {
   }
   if (isExitPending) lines.push(drawNotice(pendingQuitMessage(model)));
   lines.push(...listFaultBanners(model).map((text) => drawNotice(sanitizeText(text))));
+  const attachment = model.trace?.describeBanner(model);
+  if (attachment) lines.push(drawNotice(sanitizeText(attachment)));
   if (unhealedCount > 0) lines.push(drawNotice(unhealedText));
   return lines;
 }
@@ -109,11 +111,11 @@ function drawFooterLine(model: ScreenModel): string {
     // The keys that step in time work in the live view too, but are not advertised there.
     if (intent.ui === 'step') return state.past !== null || state.replay;
     if (intent.ui === 'finding') return state.layers.length === 0 && (view?.report.verdict.level ?? 'ok') !== 'ok';
+    if (intent.ui === 'trace') return isClientPaneFocused(state);
     if (intent.ui === 'profiles') return view?.report.profile !== null;
     if (intent.ui === 'pane') return !panesInStack(view, state.pane).shown.some(({ id }) => id === intent.to);
     if (intent.ui === 'action-stop') return isActionRunning;
-    if (intent.ui === 'move' && scope === 'dialog') return canChoose;
-    return true;
+    return intent.ui !== 'move' || scope !== 'dialog' || canChoose;
   };
 
   const toDisplayed = (binding: KeyBinding) => {
@@ -138,6 +140,9 @@ function drawFooterLine(model: ScreenModel): string {
   return drawFooter(scopes, toDisplayed, columns, theme, before);
 }
 
+const isClientPaneFocused = ({ layers, pane }: UiState): boolean =>
+  layers.length === 0 && ['containers', 'clients', 'statements'].includes(pane);
+
 /** While the display is paused, the key that resumes it has the highest priority in the footer. */
 const resumeHint = { priority: 101, label: 'resume' };
 /** The topology hides all panes, so the key that leaves it must fit even in a narrow footer. */
@@ -146,7 +151,7 @@ const tablesHint = { priority: 93, label: 'tables' };
 /** Whether a layer has items to choose from, in which case the footer shows the hint for the arrow keys. */
 function hasChoices(top: Layer | undefined): boolean {
   if (top?.kind === 'action') return (top.preview?.choices.length ?? 0) > 1;
-  return top?.kind !== 'action-progress';
+  return top?.kind !== 'action-progress' && top?.kind !== 'attach';
 }
 
 /** Returns the number of matches so far, or the search error. Null if there is no result for this pattern yet. */

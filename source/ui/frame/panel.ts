@@ -1,7 +1,7 @@
 import { plural } from '../../base/format.ts';
 import type { Spans } from '../../text/spans.ts';
 import { hangingIndentSpans, paintLeftAndRight, paintLine, paintSelectedLine, span } from '../../text/spans.ts';
-import type { ScreenModel } from './screen.ts';
+import type { Theme } from '../../text/theme.ts';
 
 /** A panel at the bottom of the screen: its lines, and the sizes that the reducer needs for scrolling. */
 export type Panel = {
@@ -14,6 +14,8 @@ export type Panel = {
 /** `choice` is the index of the choice on this line, if the line is selectable. */
 export type PanelLine = { readonly spans: Spans; readonly isSelected?: boolean; readonly choice?: number };
 
+type Canvas = { readonly columns: number; readonly theme: Theme };
+
 type Content = {
   readonly title: Spans;
   /** The body, which scrolls if it does not fit. */
@@ -25,7 +27,7 @@ type Content = {
 };
 
 /** Draws the title, body and footer in at most `maxLines` lines. A body that does not fit is shown from `top`. */
-export function drawPanel(content: Content, { columns, theme }: ScreenModel, maxLines: number): Panel {
+export function drawPanel(content: Content, { columns, theme }: Canvas, maxLines: number): Panel {
   const { title, text, top, footer } = content;
   const inner = columns - 4;
   // The number of body lines that fit. The rule and the title take the first two lines of the panel.

@@ -16,11 +16,14 @@ import type { Action, ActionProgress } from '../../systems/kit/types.ts';
 import type { Theme } from '../../text/theme.ts';
 import type { ScreenLayout, UiState } from '../layers.ts';
 import type { LogFilterMenuLayer, LogLayer } from '../logs/log-types.ts';
+import type { AttachDialog, TraceLayer } from '../trace/types.ts';
+import type { Panel } from './panel.ts';
 
 /** Code that is loaded lazily, after the first frame. Each field is null or absent until it is loaded. */
 export type LazyUiParts = {
   readonly drawLayers: ((model: ScreenModel, body: AreaSize) => RenderedScreen) | null;
   readonly logs: LogsModel | null;
+  readonly trace?: TraceModel;
   readonly activityContents?: Readonly<Record<PaneId, Pane['content']>>;
 };
 
@@ -92,4 +95,13 @@ export type LogsModel = {
   readonly logs: LogPipeline;
   readonly screen: (layer: LogLayer, model: ScreenModel, body: AreaSize) => RenderedScreen;
   readonly menu: (layer: LogFilterMenuLayer, model: ScreenModel, room: number) => Menu;
+};
+
+/** The trace or rehearsal of a client, and the functions that draw it. It is loaded when the user first asks for one. */
+export type TraceModel = {
+  readonly attachedClient: string | null;
+  draw(layer: TraceLayer, model: ScreenModel, body: AreaSize): RenderedScreen | null;
+  drawDialog(layer: AttachDialog, model: ScreenModel, room: number): Panel;
+  describeBanner(model: ScreenModel): string | null;
+  withExactFigures(polled: SessionsState | null, view: StackView | null, state: UiState): SessionsState | null;
 };

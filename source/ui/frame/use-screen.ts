@@ -1,6 +1,7 @@
 import { useApp, useWindowSize } from 'ink';
 import { useEffect, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import { ignoreError } from '../../base/debug.ts';
+import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Theme } from '../../text/theme.ts';
 import { actionRunStatus } from '../actions/state-actions.ts';
 import type { TerminalHandover } from '../connections/terminal-handover.ts';
@@ -53,6 +54,7 @@ export function useScreen(props: ScreenProps): {
   const isExitPending = useSyncExternalStore(props.exitPending.subscribe, props.exitPending.get);
 
   const at = timeTravel?.position().at ?? clock.now();
+  const polled = (): SessionsState | null => sessions?.latest.get() ?? null;
 
   const buildModel = (uiState: UiState): ScreenModel => ({
     ...loaded.current,
@@ -79,7 +81,7 @@ export function useScreen(props: ScreenProps): {
     actions: actions && { list: actions.list, progress: actions.progress.get() },
     connections: connections?.list() ?? null,
     doctor,
-    sessions: sessions?.latest.get() ?? null,
+    sessions: loaded.current.trace?.withExactFigures(polled(), view, uiState) ?? polled(),
   });
 
   const drawn = drawScreen(buildModel(state));

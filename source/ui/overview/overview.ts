@@ -139,6 +139,7 @@ export function buildPaneContent(pane: OverviewPane, model: ScreenModel, view: S
   const { state, now } = model;
   const options = {
     activity: readLiveActivity(model),
+    canTrace: state.canAttach && !state.isByAddress && !view.snapshot.engine.lacks?.includes('lifecycle'),
     filter: createTextFilter(state.filters[pane.id] ?? ''),
     sort: state.sorts[pane.id],
     showStopped: state.showStopped,

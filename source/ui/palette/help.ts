@@ -25,7 +25,7 @@ export function drawHelpScreen(
   // If help is opened from logs, drills, sessions or history, list the keys of that screen first.
   const firstScope =
     activeScopes.find(
-      (scope) => ['log', 'drill', 'sessions'].includes(scope) || (scope === 'past' && isPastOrReplay),
+      (scope) => ['log', 'drill', 'sessions', 'trace'].includes(scope) || (scope === 'past' && isPastOrReplay),
     ) ?? null;
 
   const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);

@@ -20,6 +20,7 @@ import { findLogLayer } from '../logs/state-logs.ts';
 import { isBindingUnsupported, paneById } from '../overview/panes.ts';
 import { sessionTabs } from '../sessions/tabs.ts';
 import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
+import { listApplications, listClientCommands } from '../trace/commands.ts';
 
 /** A palette entry: the intent of a key binding, or an action on a target. */
 type Command = { readonly name: string; readonly help: string; readonly keys: string; readonly intent: KeyIntent };
@@ -49,7 +50,13 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
   }));
   if (typed === '') return commands;
 
-  const all = [...commands, ...drillCommands(model), ...memberCommands(model), ...actionCommands(model)];
+  const all = [
+    ...commands,
+    ...drillCommands(model),
+    ...memberCommands(model),
+    ...actionCommands(model),
+    ...clientCommands(model),
+  ];
   return searchByWords(typed, all, ({ name, help }) => ({ name, description: help }));
 }
 
@@ -94,6 +101,18 @@ function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
     keys: '',
     intent: { ui: 'act', actions: [action.id], on: [target] },
   }));
+}
+
+function clientCommands({ state, view, trace }: ScreenModel): readonly Command[] {
+  if (!state.canAttach || view === null) return [];
+  return listApplications(view).flatMap((client) =>
+    listClientCommands(client, trace?.attachedClient === client).map(({ name, description, intent }) => ({
+      name: sanitizeText(`${name} ${client}`),
+      help: description,
+      keys: '',
+      intent,
+    })),
+  );
 }
 
 function stackChoices(typed: string, stacks: readonly StackChoice[] | string): readonly Command[] {

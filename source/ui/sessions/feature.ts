@@ -82,7 +82,7 @@ export const sessionsFeature: Feature = {
       const { keys } = layout();
       const selected = top === undefined ? selectedRowKey(state(), keys) : top.session;
       const key = keys.find((candidate) => candidate === selected) ?? keys[0];
-      const sessionsState = sessions?.latest.get() ?? null;
+      const sessionsState = context.model().sessions ?? null;
       return key === undefined || sessionsState === null
         ? null
         : { kind: 'session', view: top?.view ?? 'statements', sessionsState, key, fetched: {}, top: 0 };

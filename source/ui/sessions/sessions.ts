@@ -90,7 +90,7 @@ export function drawActivityDetails(layer: LayerOfKind<'detail'>, model: ScreenM
 
 const nameColumns = 11;
 
-const drawFacts = ({ facts }: RowDetails, columns: number): readonly Spans[] =>
+export const drawFacts = ({ facts }: RowDetails, columns: number): readonly Spans[] =>
   facts.flatMap(([name, text]) => {
     const nonEmptyLines = text.match(/.+/g) ?? [];
     return nonEmptyLines

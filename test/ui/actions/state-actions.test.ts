@@ -59,7 +59,7 @@ test('with --read-only, keys that change the stack are unavailable and disabled 
   const changing = all.filter(({ changesStack }) => changesStack === true);
   expect(changing.length).toBeGreaterThan(9);
   expect(changing.filter((binding) => isBindingAvailable(initialUiState, binding))).toEqual([]);
-  const able: UiState = { ...initialUiState, actions: true, drills: true };
+  const able: UiState = { ...initialUiState, actions: true, drills: true, canAttach: true };
   expect(changing.filter((binding) => !isBindingAvailable(able, binding))).toEqual([]);
   // Choosing a drill requires the drill menu, which cannot be opened in read-only mode.
   const opening = changing.filter(({ intent }) => intent.ui !== 'choose');

@@ -2,6 +2,7 @@ import { Console } from 'node:console';
 import { PassThrough, Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
+import type { AttachController } from '../../../source/drills/attach/types.ts';
 import type { LogPipeline } from '../../../source/logs/types.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { StackView } from '../../../source/model/view.ts';
@@ -33,6 +34,7 @@ export type ScreenTestOptions = {
   readonly drills?: DrillController;
   readonly logs?: LogPipeline | (() => Promise<LogPipeline>);
   readonly actions?: ActionController;
+  readonly attach?: AttachController;
   readonly doctor?: Doctor;
   readonly sessions?: SessionMonitor;
   readonly consoles?: ConsoleFinder;

@@ -1,0 +1,101 @@
+import type { LiveStatement } from '../../drills/attach/types.ts';
+import { applyFilter, createTextFilter } from '../../text/filter.ts';
+import { buildTraceRows } from './rows.ts';
+import { describeResult } from './text.ts';
+import type { TraceRow } from './types.ts';
+
+export const maxTracedStatements = 5_000;
+/** Limits the memory that long statements take. */
+const maxCharacters = 8_000_000;
+
+/**
+ * `following`: the oldest statements make room for new ones. `browsing`: a row is selected, so none is removed, and the
+ * list stops growing at twice its usual size. `paused`: none is added.
+ */
+type ListMode = 'following' | 'browsing' | 'paused';
+
+/** A short statement counts as an average one, so that one limit bounds both their number and their size. */
+function sizeOf({ text, sql, changes }: LiveStatement): number {
+  let characters = text.length + (sql?.length ?? 0);
+  for (const { values } of changes) characters += values.reduce((sum, { length }) => sum + length, 0);
+  return Math.max(maxCharacters / maxTracedStatements, characters);
+}
+
+const inSendingOrder = (statements: ReadonlyMap<number, LiveStatement>): readonly LiveStatement[] =>
+  [...statements.values()].sort((a, b) => a.number - b.number);
+
+/** The recent statements by number, and the rows that show them. */
+export class TraceBuffer {
+  readonly #recent = new Map<number, LiveStatement>();
+  #recentSize = 0;
+  /** The same map as `#recent` while following. */
+  #listed = this.#recent;
+  #listRoom = 0;
+  #mode: ListMode = 'following';
+  #cache: { readonly filter: string; readonly rows: readonly TraceRow[] } | null = null;
+  /** The number of new statements that are not listed until the list follows again. */
+  unlistedCount = 0;
+  /** When the last statement that made room was sent. */
+  removedUntil = -Infinity;
+
+  /** A statement replaces its earlier version. */
+  add(statements: readonly LiveStatement[]): void {
+    for (const statement of statements) {
+      const isNew = !this.#recent.has(statement.number);
+      if (isNew) this.#recentSize += sizeOf(statement);
+      this.#recent.set(statement.number, statement);
+      if (this.#mode === 'following') this.#cache = null;
+      else this.#addToHeldList(statement, isNew);
+    }
+
+    for (const oldest of this.#recent.values()) {
+      if (this.#recentSize <= maxCharacters) break;
+      this.#recent.delete(oldest.number);
+      this.#recentSize -= sizeOf(oldest);
+      this.removedUntil = Math.max(this.removedUntil, oldest.sentAt);
+    }
+  }
+
+  setMode(mode: ListMode): void {
+    if (mode === this.#mode) return;
+    const isResumed = mode === 'following' || this.#mode === 'paused';
+    if (isResumed || this.#mode === 'following') {
+      this.#listed = mode === 'following' ? this.#recent : new Map(this.#recent);
+      this.#listRoom = 2 * maxCharacters - this.#recentSize;
+      this.unlistedCount = 0;
+    }
+    if (isResumed) this.#cache = null;
+    this.#mode = mode;
+  }
+
+  recent(): readonly LiveStatement[] {
+    return inSendingOrder(this.#recent);
+  }
+
+  listed(): readonly LiveStatement[] {
+    return inSendingOrder(this.#listed);
+  }
+
+  rows(filter: string): readonly TraceRow[] {
+    if (this.#cache?.filter !== filter) {
+      const matching = applyFilter(createTextFilter(filter), this.listed(), toSearchText);
+      this.#cache = { filter, rows: buildTraceRows(matching) };
+    }
+    return this.#cache.rows;
+  }
+
+  #addToHeldList(statement: LiveStatement, isNew: boolean): void {
+    if (!this.#listed.has(statement.number)) {
+      if (this.#mode === 'paused' || this.#listRoom <= 0) {
+        if (isNew) this.unlistedCount += 1;
+        return;
+      }
+      this.#listRoom -= sizeOf(statement);
+    }
+    this.#listed.set(statement.number, statement);
+    this.#cache = null;
+  }
+}
+
+const toSearchText = (statement: LiveStatement): string =>
+  `${statement.text} ${statement.member} ${describeResult(statement)}`;

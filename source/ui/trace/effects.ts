@@ -1,0 +1,295 @@
+/** The side effects of the trace's keys. */
+import { StackError, toProblem } from '../../base/errors.ts';
+import { enableOptimizingCompiler } from '../../base/low-memory.ts';
+import type { AttachController, AttachPlan, LiveStatement } from '../../drills/attach/types.ts';
+import type { AttachRequest, KeyIntent } from '../../keys/types.ts';
+import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
+import { actionBusyReason } from '../actions/state-actions.ts';
+import { withStatusMessage } from '../connections/state-connections.ts';
+import { selectedTarget } from '../detail/targets.ts';
+import { drillBusyReason } from '../drills/state-drills.ts';
+import type { FeatureContext, FeatureEffects } from '../feature.ts';
+import { closeTopLayer, type Layer, selectTraceRow, toggleLayer, type UiState } from '../layers.ts';
+import { fitToClipboard, setClipboard } from '../logs/log-clipboard.ts';
+import { isApplication, isLinkedClient, listApplications } from './commands.ts';
+import { buildCutMenu } from './cut-menu.ts';
+import { toQueryRow } from './figures.ts';
+import { Attachments, hasFaultToHeal } from './model.ts';
+import { RehearsalRun } from './rehearsal-run.ts';
+import { TraceSession } from './session.ts';
+import { formatFullText } from './text.ts';
+import type { AttachDialog, TraceDetailLayer, TraceRow } from './types.ts';
+
+const listLayer: Layer = { kind: 'trace', selected: null, filter: '' };
+const rehearsalLayer: Layer = { kind: 'rehearsal', top: 0 };
+const comparisonLayer: Layer = { kind: 'trace-cut', top: 0 };
+
+const hasLayer = ({ layers }: UiState, kind: Layer['kind']): boolean => layers.some((layer) => layer.kind === kind);
+
+export class TraceEffects implements FeatureEffects {
+  readonly #context: FeatureContext;
+  readonly #controller: AttachController;
+  readonly #model = new Attachments();
+
+  constructor(context: FeatureContext, controller: AttachController) {
+    this.#context = context;
+    this.#controller = controller;
+    context.loaded.current = { ...context.loaded.current, trace: this.#model };
+    context.exitTasks?.add(() => this.#detach());
+  }
+
+  perform(intent: KeyIntent): boolean {
+    switch (intent.ui) {
+      case 'trace':
+        if (intent.request === undefined) this.#toggle();
+        else this.#request(intent.request);
+        return true;
+      case 'trace-open':
+      case 'trace-explain':
+        this.#openDetails(intent.ui === 'trace-explain');
+        return true;
+      case 'trace-copy':
+        this.#run(this.#copy());
+        return true;
+      case 'trace-menu':
+        this.#openMenu();
+        return true;
+      case 'trace-cut':
+        this.#armCut(intent.kind, intent.statement);
+        return true;
+      case 'trace-comparison':
+        this.#open(comparisonLayer);
+        return true;
+      case 'trace-detach':
+        this.#run(this.#detach());
+        return true;
+      case 'heal':
+        return this.#heal();
+      case 'accept':
+        return this.#confirm();
+      case 'console':
+        // A shell hides the banner, so no fault may outlast the screen.
+        if (this.#model.session?.fault) this.#run(this.#model.session.setFault(null));
+        return false;
+      default:
+        return false;
+    }
+  }
+
+  adjust(before: UiState, after: UiState): UiState {
+    const list = after.layers.find((layer) => layer.kind === 'trace');
+    const unpausedMode = list?.selected == null ? 'following' : 'browsing';
+    this.#model.session?.buffer.setMode(after.isPaused ? 'paused' : unpausedMode);
+
+    const isRehearsalClosed = hasLayer(before, 'rehearsal') && !hasLayer(after, 'rehearsal');
+    if (isRehearsalClosed && this.#model.activeRehearsal === null) this.#model.rehearsal = null;
+    return after;
+  }
+
+  /** Shows or hides what is attached. If nothing is, offers to attach. */
+  #toggle(): void {
+    const { state, setState } = this.#context;
+    const { rehearsal, activeSession } = this.#model;
+    const layer = rehearsal === null ? listLayer : rehearsalLayer;
+    if (rehearsal !== null || activeSession !== null) {
+      this.#showOnly(state().layers.at(-1)?.kind === layer.kind ? [] : [layer]);
+      return;
+    }
+
+    const client = this.#chooseClient();
+    if (client !== undefined) this.#request({ client, purpose: 'trace' });
+    else setState(withStatusMessage(state(), 'to trace an application, select its container and press i'));
+  }
+
+  /** Returns the selected application, or else the stack's only one. */
+  #chooseClient(): string | undefined {
+    const { state, layout } = this.#context;
+    const view = this.#context.view();
+    if (view === null || hasLayer(state(), 'trace')) return this.#model.session?.plan.client;
+
+    const target = selectedTarget(state(), layout(), view);
+    if (target !== null && isApplication(target)) return target.name;
+    const applications = listApplications(view);
+    const clients = applications.length > 1 ? applications.filter((name) => isLinkedClient(name, view)) : applications;
+    return clients.length === 1 ? clients[0] : undefined;
+  }
+
+  #request(request: AttachRequest): void {
+    const { state, setState } = this.#context;
+    if (this.#findSessionFor(request) !== null && request.fault === undefined) {
+      this.#showOnly([listLayer]);
+      return;
+    }
+
+    const update = (change: Partial<AttachDialog>): void => {
+      const layers = state().layers.map((layer) =>
+        layer.kind === 'attach' && layer.request === request ? { ...layer, ...change } : layer,
+      );
+      setState({ ...state(), layers });
+    };
+    this.#open({ kind: 'attach', request, plan: null, refusal: null, top: 0 });
+    this.#plan(request).then(
+      (plan) => update({ plan }),
+      (error: unknown) => update({ refusal: toProblem(error).message }),
+    );
+  }
+
+  #findSessionFor({ client, purpose }: AttachRequest): TraceSession | null {
+    const { activeSession, activeRehearsal } = this.#model;
+    return purpose === 'trace' && activeRehearsal === null && activeSession?.plan.client === client
+      ? activeSession
+      : null;
+  }
+
+  /** @throws StackError */
+  async #plan(request: AttachRequest): Promise<AttachPlan> {
+    const session = this.#findSessionFor(request);
+    if (session !== null) return { ...session.plan, effects: [] };
+
+    const refusal = this.#findBusyReason(request);
+    if (refusal !== null) throw new StackError('precondition', refusal);
+    if (request.purpose === 'rehearsal' && !(await this.#controller.canRehearse()))
+      throw new StackError(
+        'precondition',
+        'a rehearsal needs a request that writes; set app.write in the project file (see `paws-top help rehearsing`)',
+      );
+    return this.#controller.plan(request.client, request.purpose);
+  }
+
+  #findBusyReason({ client }: AttachRequest): string | null {
+    const { drills, actions } = this.#context.dependencies;
+    const { attachedClient, activeRehearsal } = this.#model;
+    if (activeRehearsal !== null)
+      return `${attachedClient} is being rehearsed; wait for the end, or press H to stop it`;
+    if (attachedClient !== null && attachedClient !== client)
+      return `${attachedClient} is being traced; press H to detach first`;
+    return drillBusyReason(drills) ?? actionBusyReason(actions);
+  }
+
+  /** Returns false if Enter belongs to another layer. */
+  #confirm(): boolean {
+    const { state, setState, redraw } = this.#context;
+    const top = state().layers.at(-1);
+    if (top?.kind !== 'attach' || top.plan === null) return false;
+
+    const { request, plan } = top;
+    setState(closeTopLayer(state()));
+    if (request.purpose === 'rehearsal') {
+      const detached = this.#model.session?.detach();
+      this.#model.rehearsal = new RehearsalRun(plan, { controller: this.#controller, detached, onChange: redraw });
+      this.#showOnly([rehearsalLayer]);
+      return true;
+    }
+
+    const session = this.#findSessionFor(request) ?? this.#startSession(plan);
+    if (request.fault !== undefined) this.#run(session.setFault(request.fault));
+    this.#showOnly([listLayer]);
+    return true;
+  }
+
+  #startSession(plan: AttachPlan): TraceSession {
+    const { clock, pacer, state, redraw } = this.#context;
+    enableOptimizingCompiler();
+    this.#model.rehearsal = null;
+    this.#model.session = new TraceSession(plan, this.#controller, clock, {
+      onChange: redraw,
+      onStatements() {
+        const kind = state().layers.at(-1)?.kind;
+        if (kind === 'trace' || kind === 'trace-cut') pacer.scheduleFrame(redraw);
+      },
+      onFailure: (message) => this.#showMessage(message, true),
+    });
+    return this.#model.session;
+  }
+
+  /** Undoes one thing. Returns false if that is for the drills to do. */
+  #heal(): boolean {
+    const { activeSession: session, activeRehearsal } = this.#model;
+    if (activeRehearsal !== null) this.#run(activeRehearsal.stop());
+    else if (session?.fault) this.#run(session.setFault(null));
+    else if (session?.isArmed) this.#run(session.disarm());
+    else if (session !== null && !hasFaultToHeal(this.#context.model())) this.#run(session.detach());
+    else return false;
+    return true;
+  }
+
+  #detach(): Promise<void> | null {
+    return this.#model.activeRehearsal?.stop() ?? this.#model.activeSession?.detach() ?? null;
+  }
+
+  /** Returns the row that a key acts on, and keeps it selected while new ones arrive. */
+  #pinRow(): TraceRow | undefined {
+    const { state, setState, layout } = this.#context;
+    const top = state().layers.at(-1);
+    if (top?.kind === 'trace-row') return top.row;
+
+    const shown = layout();
+    if (top?.kind !== 'trace' || shown.trace === undefined) return undefined;
+    setState(selectTraceRow(state(), top, shown.trace.selectedIndex, shown));
+    return shown.trace.rows[shown.trace.selectedIndex];
+  }
+
+  #openMenu(): void {
+    const { session } = this.#model;
+    if (session !== null) this.#open(buildCutMenu(session, this.#pinRow()?.latest));
+  }
+
+  #armCut(kind: CutKind, statement: LiveStatement): void {
+    const session = this.#model.activeSession;
+    if (session === null) return;
+    this.#run(session.armCut(kind, statement));
+    this.#open(comparisonLayer);
+  }
+
+  #openDetails(loadsPlan: boolean): void {
+    const { state, setState, dependencies } = this.#context;
+    const row = this.#pinRow();
+    const view = this.#context.view();
+    if (row === undefined || view === null) return;
+
+    const details: TraceDetailLayer = {
+      kind: 'trace-row',
+      row,
+      text: formatFullText(row.latest),
+      plan: loadsPlan ? 'loading …' : '',
+      top: 0,
+    };
+    setState({ ...state(), layers: [...state().layers.filter(({ kind }) => kind !== 'trace-row'), details] });
+    if (!loadsPlan) return;
+
+    void dependencies.sessions
+      ?.explain(toQueryRow(row.latest, view))
+      .catch((error: unknown) => `not available: ${toProblem(error).message}`)
+      .then((plan) => {
+        const layers = state().layers.map((layer) =>
+          layer.kind === 'trace-row' && layer.row === row ? { ...layer, plan } : layer,
+        );
+        setState({ ...state(), layers });
+      });
+  }
+
+  async #copy(): Promise<void> {
+    const row = this.#pinRow();
+    if (row === undefined) return;
+    await setClipboard(fitToClipboard([formatFullText(row.latest)]).text, this.#context.env, this.#context.write);
+    this.#showMessage('copied the statement to the clipboard', false);
+  }
+
+  /** Shows the start and the end of background work, and its error. */
+  #run(work: Promise<void> | null): void {
+    this.#context.redraw();
+    work?.then(this.#context.redraw, (error: unknown) => this.#showMessage(toProblem(error).message, true));
+  }
+
+  #open(layer: Layer): void {
+    this.#context.setState(toggleLayer(this.#context.state(), layer));
+  }
+
+  #showOnly(layers: readonly Layer[]): void {
+    this.#context.setState({ ...this.#context.state(), layers, typing: false, isPaused: false });
+  }
+
+  #showMessage(text: string, isError: boolean): void {
+    this.#context.setState(withStatusMessage(this.#context.state(), text, isError));
+  }
+}

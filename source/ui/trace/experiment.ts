@@ -1,0 +1,148 @@
+/** One cut: waits for its statement, watches what follows, and pairs that with a clean run. */
+import { plural } from '../../base/format.ts';
+import type { ArmedCut, LiveStatement } from '../../drills/attach/types.ts';
+import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
+import { maxTracedStatements, type TraceBuffer } from './buffer.ts';
+import { type CutFinding, listCutFindings } from './findings.ts';
+import {
+  findCleanRun,
+  findDistinctive,
+  hasUniqueValues,
+  isFrequent,
+  isSameShape,
+  listBackgroundWrites,
+  listTransaction,
+  requestMs,
+  retryWaitMs,
+  selectCleanRequest,
+  selectCutRequest,
+  selectRetries,
+  withoutBackground,
+} from './requests.ts';
+
+const doubts = {
+  noCleanRun: 'the trace has no undisturbed run of this statement. Repeat the action once, and cut that run',
+  frequent:
+    'the statement runs so often that a retry looks like the next request. Stop the other traffic, wait 10 s, and cut again',
+  incomplete: 'some statements of that time are missing from the trace. Cut again with less traffic',
+  interrupted: 'the trace ended too soon after the cut',
+} as const;
+
+const byValuesNote: CutFinding = {
+  level: 'note',
+  label: 'left out',
+  text: 'the statement runs often, so only its transaction and repeats with the same values are compared',
+};
+
+export class CutExperiment {
+  readonly statement: LiveStatement;
+  readonly cut: ArmedCut;
+  stage: 'arming' | 'armed' | 'watching' | 'done' | 'cancelled' = 'arming';
+  cleanRun: readonly LiveStatement[];
+  cutRun: readonly LiveStatement[] = [];
+  cutStatement: LiveStatement | null = null;
+  findings: readonly CutFinding[] = [];
+
+  readonly #buffer: TraceBuffer;
+  /** The statement of the clean run by which its request is recognised. */
+  readonly #anchor: LiveStatement;
+  readonly #lastNumberBefore: number;
+  /** What has run since the cut was armed. The buffer may turn over sooner. */
+  readonly #watched = new Map<number, LiveStatement>();
+  #background: ReadonlySet<string> = new Set();
+  /** Other requests run at the same time, so retries are recognised by their values. */
+  #isAmongOthers = false;
+  #doubt: keyof typeof doubts | null = null;
+  /** On the screen's clock, which may differ from the relay's. */
+  #dueAt = Infinity;
+
+  constructor(kind: CutKind, statement: LiveStatement, buffer: TraceBuffer) {
+    const listed = buffer.listed();
+    const distinctive = findDistinctive(listed, statement);
+    const clean = findCleanRun(listed, distinctive);
+    const cut = { kind, system: statement.system, shape: statement.text };
+    this.statement = statement;
+    this.cut = distinctive.number < statement.number ? { ...cut, after: distinctive.text } : cut;
+    this.#buffer = buffer;
+    this.#anchor = clean ?? distinctive;
+    this.#lastNumberBefore = buffer.recent().at(-1)?.number ?? 0;
+    this.cleanRun = clean === undefined ? [] : selectCleanRequest(listed, clean);
+
+    const listedSince = Math.min(buffer.removedUntil, listed[0]?.sentAt ?? Infinity);
+    if (clean === undefined) this.#doubt = 'noCleanRun';
+    else if (listedSince > clean.sentAt - requestMs) this.#doubt = 'incomplete';
+  }
+
+  confirmArmed(): void {
+    if (this.stage === 'arming') this.stage = 'armed';
+  }
+
+  /** The buffer already has these statements. */
+  observe(statements: readonly LiveStatement[], skipped: number, now: number): void {
+    if (this.stage === 'done' || this.stage === 'cancelled') return;
+    const cut =
+      this.cutStatement ?? statements.find(({ cut, number }) => cut !== null && number > this.#lastNumberBefore);
+    if (cut === undefined) return;
+
+    if (this.stage !== 'watching') this.#startWatching(cut, now);
+    if (skipped > 0 || this.#watched.size > 2 * maxTracedStatements) this.#doubt ??= 'incomplete';
+    for (const statement of statements) {
+      const isWanted =
+        this.#doubt === null ? statement.number > this.#lastNumberBefore : statement.transaction === cut.transaction;
+      if (isWanted) this.#watched.set(statement.number, statement);
+    }
+
+    const watched = [...this.#watched.values()].sort((a, b) => a.number - b.number);
+    this.cutStatement = this.#watched.get(cut.number) ?? cut;
+    const select = this.#isAmongOthers ? selectRetries : selectCutRequest;
+    this.cutRun = this.#doubt === null ? select(watched, this.#anchor, cut) : listTransaction(watched, cut);
+  }
+
+  finishIfDue(now: number): void {
+    if (now >= this.#dueAt) this.#finish();
+  }
+
+  /** The cut was disarmed, or the trace has ended. */
+  abandon(): void {
+    if (this.stage === 'arming' || this.stage === 'armed') this.stage = 'cancelled';
+    if (this.stage !== 'watching') return;
+    this.#doubt ??= 'interrupted';
+    this.#finish();
+  }
+
+  #startWatching(cut: LiveStatement, now: number): void {
+    const recent = this.#buffer.recent();
+    const earlier = recent.filter(({ number }) => number <= this.#lastNumberBefore);
+    this.stage = 'watching';
+    this.#dueAt = now + retryWaitMs;
+    for (const statement of recent) {
+      if (statement.number > this.#lastNumberBefore || statement.transaction === cut.transaction)
+        this.#watched.set(statement.number, statement);
+    }
+
+    this.#isAmongOthers = isFrequent(earlier, this.#anchor, cut);
+    const hasValues = listTransaction(recent, cut).some((statement) => isSameShape(statement, this.#anchor));
+    if (this.#isAmongOthers && !(hasValues && hasUniqueValues(earlier, this.#anchor))) this.#doubt = 'frequent';
+    else if (this.#buffer.removedUntil > cut.sentAt - requestMs) this.#doubt ??= 'incomplete';
+    if (this.#isAmongOthers || this.#doubt !== null) this.cleanRun = listTransaction(this.cleanRun, this.#anchor);
+    this.#background = listBackgroundWrites(recent, this.#anchor);
+  }
+
+  #finish(): void {
+    this.stage = 'done';
+    this.#watched.clear();
+    if (this.#doubt !== null) {
+      this.findings = [{ level: 'unknown', label: 'NOT COMPARED', text: doubts[this.#doubt] }];
+      return;
+    }
+
+    const countBefore = this.cleanRun.length + this.cutRun.length;
+    this.cleanRun = withoutBackground(this.cleanRun, this.#background);
+    this.cutRun = withoutBackground(this.cutRun, this.#background);
+    const leftOut = countBefore - this.cleanRun.length - this.cutRun.length;
+    const text = `${plural(leftOut, 'statement')} of work that also runs without this request`;
+    const notes: CutFinding[] = leftOut === 0 ? [] : [{ level: 'note', label: 'left out', text }];
+    if (this.#isAmongOthers) notes.push(byValuesNote);
+    this.findings = [...listCutFindings(this.cleanRun, this.cutRun), ...notes];
+  }
+}

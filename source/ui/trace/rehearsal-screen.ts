@@ -1,0 +1,66 @@
+/** Draws a rehearsal's tables as they fill in, and then its verdict and its problems. */
+import {
+  formatOutcome,
+  listRemarks,
+  listTrialProblems,
+  listTrialTables,
+  type TrialTable,
+} from '../../drills/report/rehearsal-view.ts';
+import type { RehearsalResult } from '../../systems/kit/drills/rehearsal-types.ts';
+import { frameInnerSize } from '../../text/box.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
+import { drillVerdictSymbols } from '../frame/activity-header.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
+import { drawScrollable } from '../frame/scroll.ts';
+import { frameStyleFor } from '../overview/layout.ts';
+import { drawFacts } from '../sessions/sessions.ts';
+import type { RehearsalRun } from './rehearsal-run.ts';
+
+const verdictStyles = { passed: 'plain', failed: 'bad', inconclusive: 'strong' } as const;
+const minNameWidth = 10;
+
+function drawTable({ titles: [nameTitle = '', ...titles], rows }: TrialTable, columns: number): readonly Spans[] {
+  const outcomes = rows.flatMap(({ trials }) => trials.map(formatOutcome));
+  const wanted = Math.max(13, ...outcomes.map(({ length }) => length));
+  const width = Math.min(wanted, Math.floor((columns - minNameWidth) / titles.length) - 2);
+  const nameWidth = columns - titles.length * (width + 2);
+  const toCell = (text: string): string => `  ${padToWidth(text, width)}`;
+  const heading = padToWidth(nameTitle, nameWidth) + titles.map(toCell).join('');
+  return [
+    [span(heading.toUpperCase(), 'faint')],
+    ...rows.map(({ name, trials }) => [
+      span(padToWidth(sanitizeText(name), nameWidth)),
+      ...trials.map((trial) => span(toCell(formatOutcome(trial)), verdictStyles[trial?.verdict ?? 'passed'])),
+    ]),
+  ];
+}
+
+function drawHeadline({ report, error, step }: RehearsalRun, columns: number): readonly Spans[] {
+  if (error !== null) return hangingIndentSpans([span('✖ ', 'bad')], error, columns);
+  if (report === null) return [[span(`${sanitizeText(step)} …`)]];
+
+  const verdict = span(` ${report.verdict.replace('-', ' ').toUpperCase()}  `, 'strong');
+  const firstProblem = report.rehearsal && listTrialProblems(report.rehearsal)[0];
+  return hangingIndentSpans([drillVerdictSymbols[report.verdict], verdict], firstProblem?.title ?? report.why, columns);
+}
+
+function drawProblems(result: RehearsalResult, columns: number): readonly (readonly Spans[])[] {
+  return listTrialProblems(result).map(({ title, facts, output, repeat }) => [
+    ...hangingIndentSpans([], title, columns, 'strong'),
+    ...drawFacts({ title: [], facts: [...facts, ['repeat', repeat], ['output', output.join('\n')]] }, columns),
+  ]);
+}
+
+export function drawRehearsal(top: number, run: RehearsalRun, model: ScreenModel, body: AreaSize): RenderedScreen {
+  const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);
+  const result = run.report?.rehearsal ?? { trials: run.trials, idPrefix: null, remarks: [] };
+  const blocks = [
+    ...listTrialTables(result).map((table) => drawTable(table, columns)),
+    ...(run.stage === 'ended' ? drawProblems(result, columns) : []),
+    ...listRemarks(result).map((remark) => hangingIndentSpans([], remark, columns, 'faint')),
+  ];
+  const lines = [...drawHeadline(run, columns), ...blocks.flatMap((block) => [[], ...block])];
+  const progress = run.stage !== 'ended' && run.total > 0 ? [`${run.trials.length} of ${run.total} trials`] : [];
+  return drawScrollable(titleSpans('Rehearsal', run.client, ...progress), lines, top, model, body);
+}

@@ -1,0 +1,115 @@
+/**
+ * Picks the statements of one request out of a live trace. The relay cannot see requests, so this goes by time:
+ *
+ *     clean run    ├─ 1 s ─ statement ─ 1 s ─┤
+ *     cut run      ├─ 1 s ─ cut ──────── 3 s, for retries ────────┤
+ */
+import type { LiveStatement } from '../../drills/attach/types.ts';
+
+export const requestMs = 1_000;
+export const retryWaitMs = 3_000;
+/** Runs of one statement that are closer together than this belong to one request. */
+const sameRequestMs = 300;
+/** A statement that ran in this many requests shortly before the cut would probably have run again anyway. */
+const frequent = { requests: 3, withinMs: 10_000 };
+
+type Statements = readonly LiveStatement[];
+
+export const isSameShape = (a: LiveStatement, b: LiveStatement): boolean => a.text === b.text && a.system === b.system;
+
+export const listTransaction = (all: Statements, { transaction }: LiveStatement): Statements =>
+  all.filter((statement) => statement.transaction === transaction);
+
+/** Every transaction has the same COMMIT, so its last write, or else its last read, tells which one is meant. */
+export function findDistinctive(all: Statements, statement: LiveStatement): LiveStatement {
+  if (statement.role === 'read' || statement.role === 'write') return statement;
+  const transaction = listTransaction(all, statement);
+  const findLast = (wanted: LiveStatement['role']) => transaction.findLast(({ role }) => role === wanted);
+  return findLast('write') ?? findLast('read') ?? statement;
+}
+
+/** Returns the statement or, if an earlier cut has disturbed it, its latest run that none has. */
+export function findCleanRun(all: Statements, statement: LiveStatement): LiveStatement | undefined {
+  const cuts = all.filter(({ cut }) => cut !== null);
+  const isClean = ({ sentAt, error, fate }: LiveStatement): boolean =>
+    error === null &&
+    fate !== 'unknown' &&
+    cuts.every((cut) => sentAt < cut.sentAt - sameRequestMs || sentAt > cut.sentAt + retryWaitMs);
+  return isClean(statement) ? statement : all.findLast((other) => isSameShape(other, statement) && isClean(other));
+}
+
+/** Returns the whole transactions in a period that write, were cut, or contain a run of `anchor`. */
+function selectTransactions(all: Statements, anchor: LiveStatement, from: number, to: number): Statements {
+  const notable = all
+    .filter(({ sentAt }) => sentAt >= from && sentAt <= to)
+    .filter((statement) => statement.role === 'write' || statement.cut !== null || isSameShape(statement, anchor));
+  const transactions = new Set(notable.map(({ transaction }) => transaction));
+  return all.filter(({ transaction }) => transactions.has(transaction));
+}
+
+const listRunTimes = (all: Statements, anchor: LiveStatement): readonly number[] =>
+  all.filter((statement) => isSameShape(statement, anchor)).map(({ sentAt }) => sentAt);
+
+/** The request ends halfway to the neighbouring ones, if those are near. */
+export function selectCleanRequest(all: Statements, anchor: LiveStatement): Statements {
+  const offsets = listRunTimes(all, anchor).map((at) => at - anchor.sentAt);
+  const beforeMs = Math.min(requestMs, -(offsets.findLast((ms) => ms < -sameRequestMs) ?? -Infinity) / 2);
+  const afterMs = Math.min(requestMs, (offsets.find((ms) => ms > sameRequestMs) ?? Infinity) / 2);
+  return selectTransactions(all, anchor, anchor.sentAt - beforeMs, anchor.sentAt + afterMs);
+}
+
+export const selectCutRequest = (all: Statements, anchor: LiveStatement, { sentAt }: LiveStatement): Statements =>
+  selectTransactions(all, anchor, sentAt - requestMs, sentAt + retryWaitMs);
+
+/** Whether a run of `anchor` after the cut may just be the next request. */
+export function isFrequent(earlier: Statements, anchor: LiveStatement, cut: LiveStatement): boolean {
+  let requests = 0;
+  let nextFrom = cut.sentAt - frequent.withinMs;
+  for (const at of listRunTimes(earlier, anchor)) {
+    if (at < nextFrom) continue;
+    requests += 1;
+    nextFrom = at + sameRequestMs;
+  }
+  return requests >= frequent.requests;
+}
+
+const toValuesKey = ({ changes }: LiveStatement): string =>
+  JSON.stringify(changes.map(({ selector, values }) => [selector, values]));
+
+/** Whether no two runs of `anchor` wrote the same values, so that its values identify a request. */
+export function hasUniqueValues(earlier: Statements, anchor: LiveStatement): boolean {
+  // The retries after an earlier cut are no requests of their own.
+  const runs = earlier.filter((run) => isSameShape(run, anchor) && run.cut === null && run.fate === 'committed');
+  return anchor.role === 'write' && new Set(runs.map(toValuesKey)).size === runs.length;
+}
+
+/** Returns the transaction that was cut, and those that run `anchor` with the same values. */
+export function selectRetries(all: Statements, anchor: LiveStatement, cut: LiveStatement): Statements {
+  const runs = all.filter((run) => isSameShape(run, anchor));
+  const keys = new Set(listTransaction(runs, cut).map(toValuesKey));
+  const transactions = new Set(runs.filter((run) => keys.has(toValuesKey(run))).map(({ transaction }) => transaction));
+  return all.filter(({ transaction }) => transaction === cut.transaction || transactions.has(transaction));
+}
+
+/** Returns the texts of the writes that also ran repeatedly when `anchor` did not, such as those of a timer. */
+export function listBackgroundWrites(all: Statements, anchor: LiveStatement): ReadonlySet<string> {
+  const toSecond = (at: number): number => Math.floor(at / requestMs);
+  const busySeconds = new Set(listRunTimes(all, anchor).flatMap((at) => [-1, 0, 1].map((by) => toSecond(at) + by)));
+  const unrelated = all.filter(({ role, sentAt }) => role === 'write' && !busySeconds.has(toSecond(sentAt)));
+  const repeated = [...Map.groupBy(unrelated, ({ text }) => text)].filter(
+    ([, runs]) => (runs.at(-1)?.sentAt ?? 0) - (runs[0]?.sentAt ?? 0) > sameRequestMs,
+  );
+  return new Set(repeated.map(([text]) => text));
+}
+
+/** Removes the transactions that consist of background writes. */
+export function withoutBackground(request: Statements, background: ReadonlySet<string>): Statements {
+  return [...Map.groupBy(request, ({ transaction }) => transaction).values()]
+    .filter((transaction) => {
+      const writes = transaction.filter(({ role }) => role === 'write');
+      const isBackground = writes.length > 0 && writes.every(({ text }) => background.has(text));
+      return !isBackground || transaction.some(({ cut }) => cut !== null);
+    })
+    .flat()
+    .sort((a, b) => a.number - b.number);
+}

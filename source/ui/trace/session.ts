@@ -1,0 +1,158 @@
+/** One attachment to a client, from its confirmation until it has detached. Its statements stay readable after that. */
+import { toProblem } from '../../base/errors.ts';
+import type {
+  AttachController,
+  AttachPlan,
+  LiveStatement,
+  LiveTrace,
+  TraceBatch,
+  TraceListener,
+} from '../../drills/attach/types.ts';
+import type { CutKind, RelayFault } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { Clock } from '../frame/use-view.ts';
+import { TraceBuffer } from './buffer.ts';
+import { CutExperiment } from './experiment.ts';
+import { TraceFigures } from './figures.ts';
+
+const figuresPeriodMs = 1_000;
+
+type SessionListener = {
+  onChange(): void;
+  onStatements(): void;
+  /** The trace could not start, or has ended by itself. */
+  onFailure(message: string): void;
+};
+
+export class TraceSession {
+  readonly plan: AttachPlan;
+  readonly buffer = new TraceBuffer();
+  readonly figures = new TraceFigures();
+  stage: 'attaching' | 'attached' | 'detaching' | 'detached' = 'attaching';
+  /** The current step of attaching, or why the trace has ended. */
+  note = '';
+  fault: RelayFault | null = null;
+  experiment: CutExperiment | null = null;
+  statementCount = 0;
+  skippedCount = 0;
+
+  readonly #clock: Clock;
+  readonly #listener: SessionListener;
+  readonly #cancelling = new AbortController();
+  /** Null if attaching failed. */
+  readonly #trace: Promise<LiveTrace | null>;
+  #cancelTimer = (): void => {};
+
+  constructor(plan: AttachPlan, controller: AttachController, clock: Clock, listener: SessionListener) {
+    this.plan = plan;
+    this.#clock = clock;
+    this.#listener = listener;
+    this.#trace = this.#attach(controller);
+  }
+
+  get isArmed(): boolean {
+    return this.experiment?.stage === 'armed';
+  }
+
+  /** @throws StackError */
+  async armCut(kind: CutKind, statement: LiveStatement): Promise<void> {
+    const experiment = new CutExperiment(kind, statement, this.buffer);
+    this.experiment = experiment;
+    try {
+      await (await this.#trace)?.armCut(experiment.cut);
+      experiment.confirmArmed();
+    } catch (error) {
+      experiment.abandon();
+      throw error;
+    }
+  }
+
+  /** @throws StackError */
+  async setFault(fault: RelayFault | null): Promise<void> {
+    await (await this.#trace)?.setFault(fault);
+    if (this.stage === 'attached') this.fault = fault;
+  }
+
+  /** @throws StackError */
+  async disarm(): Promise<void> {
+    await (await this.#trace)?.armCut(null);
+    if (this.isArmed) this.experiment?.abandon();
+  }
+
+  /** @throws StackError, after which it still counts as attached */
+  async detach(): Promise<void> {
+    if (this.stage === 'detached') return;
+    this.stage = 'detaching';
+    this.#cancelling.abort();
+    try {
+      await (await this.#trace)?.detach();
+    } catch (error) {
+      this.stage = 'attached';
+      throw error;
+    }
+    this.#end('');
+  }
+
+  async #attach(controller: AttachController): Promise<LiveTrace | null> {
+    const listener: TraceListener = {
+      onStep: (text) => {
+        this.note = text;
+        this.#listener.onChange();
+      },
+      onBatch: (batch) => this.#addBatch(batch),
+      onDetached: ({ message }) => this.#fail(`detached from ${this.plan.client}: ${message}`),
+    };
+    try {
+      const trace = await controller.attach(this.plan, listener, this.#cancelling.signal);
+      if (this.stage === 'attaching') {
+        this.stage = 'attached';
+        this.#startPeriod();
+      }
+      this.#listener.onChange();
+      return trace;
+    } catch (error) {
+      if (!this.#cancelling.signal.aborted) this.#fail(toProblem(error).message);
+      return null;
+    }
+  }
+
+  #addBatch({ statements, skipped, fault }: TraceBatch): void {
+    for (const statement of statements) {
+      if (statement.isUpdate) continue;
+      this.statementCount += 1;
+      this.figures.count(statement);
+    }
+
+    this.skippedCount += skipped;
+    this.buffer.add(statements);
+    if (this.stage === 'attached') this.fault = fault;
+    this.experiment?.observe(statements, skipped, this.#clock.now());
+    this.#listener.onStatements();
+  }
+
+  #startPeriod(): void {
+    const startedAt = this.#clock.now();
+    this.#cancelTimer = this.#clock.after(figuresPeriodMs, () => {
+      const elapsedMs = Math.max(1, this.#clock.now() - startedAt);
+      this.figures.endPeriod(elapsedMs);
+      // After a suspension, the statements of that time have yet to arrive.
+      if (this.experiment?.stage === 'watching' && elapsedMs < 2 * figuresPeriodMs) {
+        this.experiment.finishIfDue(this.#clock.now());
+        this.#listener.onChange();
+      }
+      this.#startPeriod();
+    });
+  }
+
+  #fail(message: string): void {
+    this.#end(message);
+    this.#listener.onFailure(message);
+  }
+
+  #end(note: string): void {
+    this.stage = 'detached';
+    this.note = note;
+    this.fault = null;
+    this.experiment?.abandon();
+    this.#cancelTimer();
+  }
+}
