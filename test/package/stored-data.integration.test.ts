@@ -12,7 +12,9 @@ import { openTestRecording } from '../monitor/recordings.ts';
 const releases = join(import.meta.dirname, '..', 'fixtures', 'releases');
 const commits = readdirSync(releases).filter((name) => name !== 'README.md');
 const project = 'package-shop';
-const drill = 'patroni-postgres-crash';
+const patroniDrill = { system: 'patroni', drill: 'patroni-postgres-crash' };
+const redisDrill = { system: 'redis', drill: 'redis-pause-1' };
+const commitsWithoutRedis = ['5582621', 'dd43d4f', '5e054b7', 'e33fae5'];
 
 const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -27,6 +29,7 @@ function parseEvents(jsonLines: string): object[] {
 
 describe.each(commits)('written by %s', (commit) => {
   const folder = join(releases, commit);
+  const drills = commitsWithoutRedis.includes(commit) ? [patroniDrill] : [patroniDrill, redisDrill];
   const recording = join(folder, 'recording.paws');
   const readStored = (pattern: string) =>
     globSync(`state/**/${pattern}`, { cwd: folder })
@@ -43,27 +46,31 @@ describe.each(commits)('written by %s', (commit) => {
     expect(openTestRecording(recording).notes).toEqual([]);
 
     const status = await runCli(['status', '--json', '--from', recording]);
-    const { at, verdict } = readJson(join(folder, 'status.json'));
+    const { at, verdict, redis } = readJson(join(folder, 'status.json'));
     expect(status.stderr).toBe('');
     expect(JSON.parse(status.stdout)).toMatchObject({ at, stack: project, verdict: { level: verdict.level } });
+    expect(JSON.parse(status.stdout).redis?.members).toEqual(redis?.members);
 
     const events = await runCli(['events', '--json', '--from', recording]);
     expect(parseEvents(events.stdout)).toEqual(parseEvents(readFileSync(join(folder, 'events.jsonl'), 'utf8')));
 
     const report = await runCli(['drill', '--from', recording]);
-    expect(report).toMatchObject({ stdout: expect.stringContaining(drill), stderr: '' });
+    expect(report).toMatchObject({ stdout: expect.stringContaining(patroniDrill.drill), stderr: '' });
   });
 
-  test('the drill history has every report', async () => {
+  test.each(drills)('the history of $drill has every report', async ({ system, drill }) => {
     const history = await readDrillHistory(copyState(), project, drill);
     expect(history).toEqual({ reports: readStored(`drills/${drill}/*.json`), notes: [] });
-    expect(history.reports.at(-1)?.systems).toMatchObject([{ system: 'patroni' }]);
+    expect(history.reports.at(-1)?.systems).toMatchObject([{ system }]);
     expect(formatDrillHistory(drill, history, { color: false, width: 120 })).not.toMatch(/undefined|NaN/);
   });
 
   test('the journal has every undo step', async () => {
     const { entries, unreadable } = await openJournal({ env: copyState(), project }).list();
     expect({ entries, unreadable }).toEqual({ entries: readStored('faults/*.json'), unreadable: [] });
-    expect(entries.flatMap(({ undo }) => undo.map(({ op }) => op))).toEqual(['clean-ledger', 'unpause']);
+    expect(entries.flatMap(({ undo }) => undo.map(({ op }) => op))).toEqual([
+      ...drills.map(() => 'clean-ledger'),
+      ...drills.map(() => 'unpause'),
+    ]);
   });
 });
