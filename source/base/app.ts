@@ -14,8 +14,9 @@ export type AppHttpRequest = {
   readonly isDiscovered?: true;
 };
 
-/** An HTTP request, or a command that succeeds with exit code 0. */
-export type AppRequest = AppHttpRequest | { readonly command: string };
+/** It succeeds with exit code 0. Without `env`, it gets the variables of paws-top. */
+export type AppCommand = { readonly command: string; readonly env?: NodeJS.ProcessEnv };
+export type AppRequest = AppHttpRequest | AppCommand;
 
 /** Fetches the id that a write has stored. */
 export type AppRead = {
@@ -39,29 +40,35 @@ export function listAppRequests(app: HealthCheckedApp): readonly AppRequest[] {
   return app.read === undefined ? [app.write] : [app.write, app.read.request];
 }
 
-/** Replaces `{id}`, except after a dollar sign, where it is a variable of the shell or of JavaScript. */
-export const insertId = (text: string, id: string): string => text.replace(/(?<!\$)\{id\}/g, id);
+/** After a dollar sign, such a name is a variable of the shell or of JavaScript. */
+const placeholders = { id: /(?<!\$)\{id\}/g, setup: /(?<!\$)\{setup\}/g };
 
-export function fillRequest(request: AppRequest, id: string): AppRequest {
-  if ('command' in request) return { command: insertId(request.command, id) };
+export const insertId = (text: string, id: string): string => text.replace(placeholders.id, id);
+
+export function fillRequest(request: AppRequest, value: string, name: keyof typeof placeholders = 'id'): AppRequest {
+  const fill = (text: string): string => text.replace(placeholders[name], () => value);
+  if ('command' in request) return { ...request, command: fill(request.command) };
   const { url, headers = {}, body, text } = request;
   return {
     ...request,
-    url: insertId(url, id),
-    headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, insertId(value, id)])),
-    ...(body !== undefined && { body: insertId(body, id) }),
-    ...(text !== undefined && { text: insertId(text, id) }),
+    url: fill(url),
+    headers: Object.fromEntries(Object.entries(headers).map(([header, content]) => [header, fill(content)])),
+    ...(body !== undefined && { body: fill(body) }),
+    ...(text !== undefined && { text: fill(text) }),
   };
 }
+
+/** A drill finds its writes by their ids. A rehearsal sees them in its relay, and needs none. */
+export type IdRule = 'required' | 'optional';
 
 /** `keys` is the path to the value that is at fault. */
 type Fail = (problem: string, ...keys: readonly string[]) => never;
 type Mapping = Readonly<Record<string, unknown>>;
 
 /** Parses a URL, an app object, or a list of either. Calls `fail` if the value is invalid. */
-export function parseApps(value: unknown, fail: Fail): readonly HealthCheckedApp[] {
+export function parseApps(value: unknown, fail: Fail, ids: IdRule = 'required'): readonly HealthCheckedApp[] {
   if (value === undefined || value === null) return [];
-  return (Array.isArray(value) ? value : [value]).flatMap((app: unknown) => parseApp(app, fail));
+  return (Array.isArray(value) ? value : [value]).flatMap((app: unknown) => parseApp(app, fail, ids));
 }
 
 function toMapping(value: unknown, fail: Fail): Mapping {
@@ -71,7 +78,7 @@ function toMapping(value: unknown, fail: Fail): Mapping {
 }
 
 /** A mapping with both a health check and a write stands for two applications. */
-function parseApp(value: unknown, fail: Fail): readonly HealthCheckedApp[] {
+function parseApp(value: unknown, fail: Fail, ids: IdRule): readonly HealthCheckedApp[] {
   const { write, read, ...check } = toMapping(value, fail);
   if (write === undefined && read === undefined) return [parseRequest(check, fail)];
   if (write === undefined) return fail('a read needs a write, which stores the ids that it looks for', 'read');
@@ -85,6 +92,7 @@ function parseApp(value: unknown, fail: Fail): readonly HealthCheckedApp[] {
     write: parseWrite(write, failIn('write')),
     ...(read !== undefined && { read: parseRead(read, failIn('read')) }),
   };
+  requireIds(writingApp, ids, fail);
   const [strayKey] = Object.keys(check);
   if (strayKey === undefined) return [writingApp];
   if (check.url === undefined && check.command === undefined)
@@ -98,24 +106,35 @@ function listSentTexts(request: AppRequest): readonly string[] {
   return [request.url.replace(/#.*/s, ''), request.body ?? '', ...Object.values(request.headers ?? {})];
 }
 
+export const hasIdPlaceholder = (request: AppRequest): boolean =>
+  listSentTexts(request).some((text) => insertId(text, '') !== text);
+
+export function requireIds({ write, read }: WritingApp, ids: IdRule, fail: Fail): void {
+  const failFor = (name: string): never =>
+    fail(`the ${name} must contain {id} in its URL, body, headers or command; in YAML, put quotes around it`, name);
+  const readsId = read !== undefined && hasIdPlaceholder(read.request);
+  if (!hasIdPlaceholder(write) && (ids === 'required' || readsId)) failFor('write');
+  if (read !== undefined && !readsId && ids === 'required') failFor('read');
+}
+
+const formPattern = /^[\w.%[\]-]+=/;
 const jsonStartPattern = /^\s*(\{\s*"|\[)/;
 
-/** Parses a request that must name an id. Errors never quote it, because it may contain a password. */
+/** Parses a write or a read. Errors never quote it, because it may contain a password. */
 function parseTemplate(name: 'write' | 'read', given: Mapping, fail: Fail): AppRequest {
   const httpKey = ['url', 'method', 'headers', 'body', 'status', 'text'].find((key) => given[key] !== undefined);
   if (given.command !== undefined && httpKey !== undefined)
     return fail(`the ${name} cannot have both "command" and "${httpKey}"`, httpKey);
 
   const request = parseRequest(given, fail);
-  const hasIdPlaceholder = listSentTexts(request).some((text) => insertId(text, '') !== text);
-  if (!hasIdPlaceholder)
-    return fail(`the ${name} must contain {id} in its URL, body, headers or command; in YAML, put quotes around it`);
   if ('command' in request) return request;
 
-  // Most servers ignore a JSON body that is not declared as one.
+  // Most servers ignore a body whose type is not declared.
   const hasType = Object.keys(request.headers ?? {}).some((header) => /^content-type$/i.test(header));
-  if (hasType || !jsonStartPattern.test(request.body ?? '')) return request;
-  return { ...request, headers: { ...request.headers, 'content-type': 'application/json' } };
+  const isJson = jsonStartPattern.test(request.body ?? '');
+  if (hasType || !(isJson || formPattern.test(request.body ?? ''))) return request;
+  const type = isJson ? 'application/json' : 'application/x-www-form-urlencoded';
+  return { ...request, headers: { ...request.headers, 'content-type': type } };
 }
 
 function parseWrite(value: unknown, fail: Fail): AppRequest {

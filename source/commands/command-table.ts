@@ -4,13 +4,14 @@ import type { Flags } from './flags.ts';
 
 /** The flags that describe an application's HTTP requests. */
 const requestFlagNames = ['appMethod', 'appHeader', 'appBody', 'appStatus', 'appText'] as const;
+const readFlagNames = ['appReadWithin', 'appReadText', 'appReadCount'] as const;
 /** The flags with which `drill` and `measure` test the user's application. */
 const appFlagNames = [
   'app',
   'appCommand',
   'appWrite',
   'appRead',
-  'appReadWithin',
+  ...readFlagNames,
   ...requestFlagNames,
   'workload',
   'warmUp',
@@ -129,7 +130,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     ],
     briefFlags: {
       label: 'Described in "paws-top help commands"',
-      names: [...requestFlagNames, 'appReadWithin', 'warmUp', 'stopWorkload'],
+      names: [...requestFlagNames, ...readFlagNames, 'warmUp', 'stopWorkload'],
     },
     flagOverrides: { from: { description: 'show the drill reports stored in a recording' } },
     description: 'inject and undo a fault, and measure downtime and data loss',
@@ -203,13 +204,16 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     ],
   },
   rehearse: {
-    argsUsage: '-- CMD',
+    argsUsage: '[-- CMD]',
     maxArgs: 0,
     flags: [
       ...appCheckFlagNames,
+      'appSetup',
+      'appVerify',
       'only',
       'timeout',
       'settle',
+      'workerDelay',
       'listen',
       'yesRemote',
       'json',
@@ -225,10 +229,10 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     },
     description: "cut your application's connection at every statement",
     details: [
-      'Starts CMD behind a relay to the addresses that you add, or else to the discovered stack. Repeats --app-write with a cut before and after each of its statements, then imitates an outage, a demotion and a black hole. The test rows stay in the database. See "paws-top help rehearsing".',
+      'Starts CMD behind a relay to the addresses that you add, or else to the discovered stack. Repeats --app-write with a cut before and after each of its statements, and compares what was committed. Then imitates an outage, a demotion and a black hole. {id} and --app-read are optional. Without CMD, the command of --app-write is the application. The test rows stay in the database. See "paws-top help rehearsing".',
     ],
     exitCodes: { 0: 'passed', 1: 'failed', 2: 'not run', 3: 'inconclusive', 69: 'no engine', 130: 'interrupted' },
-    examples: ['paws-top rehearse --app http://localhost:3000/health -- npm start'],
+    examples: ['paws-top rehearse --app-write http://localhost:3000/orders -- npm start'],
   },
   trace: {
     argsUsage: 'SERVICE',

@@ -179,6 +179,19 @@ export const flagTable = {
   appWrite: { type: 'string', placeholder: 'W', description: 'store {id} with this URL (POST) or command; rows stay' },
   appRead: { type: 'string', placeholder: 'R', description: 'fetch {id} with this URL or command, to find data loss' },
   appReadWithin: { type: 'string', placeholder: 'T', description: 'allow a write this long to become readable' },
+  appReadText: { type: 'string', placeholder: 'TEXT', description: 'take a write as stored if the read has this text' },
+  appReadCount: {
+    type: 'string',
+    placeholder: 'FIELD',
+    description: "count the copies in this field of the read's JSON",
+  },
+  appSetup: {
+    type: 'string',
+    placeholder: 'CMD',
+    description: 'log in after each start; its last line replaces {setup}',
+  },
+  appVerify: { type: 'string', placeholder: 'CMD', description: 'check the data after each trial' },
+  workerDelay: { type: 'string', placeholder: 'T', description: 'expect a worker to take this long, if more than 2s' },
   workload: { type: 'string', placeholder: 'CMD', description: 'run these tests or this load during the fault' },
   warmUp: {
     type: 'string',
@@ -227,7 +240,7 @@ export const flagTable = {
   only: {
     type: 'string',
     placeholder: 'TRIALS',
-    description: 'run only these trials, by id or kind: answer-lost,redis:outage',
+    description: 'run only these trials, by id or kind: writes,redis:outage',
   },
   expectFailover: { type: 'boolean', default: false, description: 'be inconclusive if the server does not change' },
   forget: { type: 'string', placeholder: 'ID', description: 'remove this entry from the journal without undoing it' },

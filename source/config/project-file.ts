@@ -33,6 +33,7 @@ export type ProjectFile = {
   readonly services: Readonly<Record<string, ConfiguredService>>;
   /** Applications that should survive a drill. */
   readonly apps: readonly HealthCheckedApp[];
+  readonly rehearse?: NonNullable<z.output<typeof projectSchema>['rehearse']>;
   readonly logins?: readonly DeclaredLogin[];
   /** Used only if the file is given with --config, never if it is merely found in a folder. */
   readonly faults?: FaultSettings;
@@ -153,6 +154,7 @@ function toProjectFile(
     ...(file.kubernetes && { kubernetes: file.kubernetes }),
     ssl: resolvePaths(path, { ...(sslmode && { sslmode }), ...(sslrootcert && { sslrootcert }) }),
     apps: file.app ?? [],
+    ...(file.rehearse && { rehearse: file.rehearse }),
     ...(logins && { logins }),
     ...(file.accept && { accepted: file.accept }),
     ...(file.faults && { faults: file.faults }),
@@ -181,6 +183,7 @@ function resolvePaths(path: string, settings: ConfiguredConnectionSettings): Con
 /** Combines two files of one stack. Where both have an entry, `override` wins. */
 export const mergeProjectFiles = (base: ProjectFile, override: ProjectFile): ProjectFile => ({
   ...(base.logins && { logins: base.logins }),
+  ...(base.rehearse && { rehearse: base.rehearse }),
   ...(base.accepted && { accepted: base.accepted }),
   ...(base.probesClients === false && { probesClients: false }),
   ...override,

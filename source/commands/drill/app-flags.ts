@@ -1,6 +1,7 @@
 /** The flags that describe the user's application and workload, for `drill` and `measure`. */
-import { type HealthCheckedApp, parseApps } from '../../base/app.ts';
+import { type HealthCheckedApp, type IdRule, parseApps, requireIds } from '../../base/app.ts';
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
+import type { ProjectFile } from '../../config/project-file.ts';
 import { listStartPasswords } from '../../config/start-address.ts';
 import { startupEnvVarNames } from '../../config/startup.ts';
 import type { WorkloadSettings } from '../../drills/workload/workload.ts';
@@ -17,15 +18,27 @@ const parseHeader = (line: string) =>
 /** Matches `scheme://…` and `host:port/…`. Any scheme counts, so that a mistyped URL is not run as a command. */
 const isUrl = (text: string | undefined): boolean => /^\s*(\w+:\/\/|[\w.-]+:\d+\/)/.test(text ?? '');
 
-/** The method and the body belong to `--app-write` if that is a URL, and the headers to every URL. */
-export function parseAppFlags(flags: Flags): readonly HealthCheckedApp[] {
+/** The project file may have a write without an id, for a rehearsal. A drill can send it, but not read it back. */
+export function requireDrillIds({ path, apps }: Pick<ProjectFile, 'path' | 'apps'>): readonly HealthCheckedApp[] {
+  function refuse(problem: string): never {
+    throw invalidValueError(`${path}: for a drill, ${problem}`);
+  }
+  for (const app of apps) if ('read' in app) requireIds(app, 'required', refuse);
+  return apps;
+}
+
+/**
+ * The method and the body belong to `--app-write` if that is a URL, and so do the status and the text if there is no
+ * `--app`. The headers go to every URL.
+ */
+export function parseAppFlags(flags: Flags, ids: IdRule = 'required'): readonly HealthCheckedApp[] {
   const { app, appCommand, appWrite, appRead, appReadWithin: within, appHeader } = flags;
   const { appMethod: method, appBody: body, appStatus: status, appText: text } = flags;
   const headers = appHeader.length === 0 ? undefined : Object.fromEntries(appHeader.map(parseHeader));
   const checkOptions = isUrl(appWrite) ? { status, text } : { method, body, status, text };
   const hasUrl = app.length > 0 || isUrl(appWrite) || isUrl(appRead);
   const hasCheckOptions = Object.values(checkOptions).some((value) => value !== undefined);
-  if ((hasCheckOptions && app.length === 0) || (headers && !hasUrl))
+  if ((hasCheckOptions && app.length === 0 && !isUrl(appWrite)) || (headers && !hasUrl))
     fail('a URL is required for --app-method, --app-header, --app-body, --app-status and --app-text');
 
   const apps: object[] = app.map((url) => ({ url, headers, ...checkOptions }));
@@ -36,10 +49,13 @@ export function parseAppFlags(flags: Flags): readonly HealthCheckedApp[] {
     return isUrl(target) ? { url: target, headers, ...options } : { command: target };
   };
 
-  if (within !== undefined && appRead === undefined) throw conflictingFlagsError('--app-read-within needs --app-read');
-  const read = appRead === undefined ? undefined : { ...toRequest(appRead, {}), within };
-  if (appWrite !== undefined || read !== undefined) apps.push({ write: toRequest(appWrite, { method, body }), read });
-  return parseApps(apps, fail);
+  const readOptions = { within, text: flags.appReadText, count: flags.appReadCount };
+  const [givenOption] = Object.entries(readOptions).find(([, value]) => value !== undefined) ?? [];
+  if (givenOption && appRead === undefined) throw conflictingFlagsError(`--app-read-${givenOption} needs --app-read`);
+  const read = appRead === undefined ? undefined : { ...toRequest(appRead, {}), ...readOptions };
+  const writeOptions = app.length === 0 ? { method, body, status, text } : { method, body };
+  if (appWrite !== undefined || read !== undefined) apps.push({ write: toRequest(appWrite, writeOptions), read });
+  return parseApps(apps, fail, ids);
 }
 
 /** A user's command does not get the variables that paws-top set for its own watchdog, one of which holds passwords. */

@@ -12,6 +12,7 @@ import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { StackScope } from '../command-dependencies.ts';
 import { narrowStateToScope } from '../target/scope.ts';
+import { requireDrillIds } from './app-flags.ts';
 
 export type OpenDrillContextOptions = {
   /** The value of `--host`; null to auto-detect the engine. */
@@ -45,11 +46,11 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
   const platform = await connectPlatform({ host, env });
 
   const configuredApps = async (): Promise<readonly HealthCheckedApp[]> => {
-    if (platform.membersFile !== undefined) return platform.membersFile.apps;
+    if (platform.membersFile !== undefined) return requireDrillIds(platform.membersFile);
     const all = await platform.list();
     const stackContainers = all.filter(({ container }) => container.project === project);
     const projectFile = await loadStackProjectFile(stackContainers, all);
-    return projectFile?.apps ?? [];
+    return projectFile === null ? [] : requireDrillIds(projectFile);
   };
 
   async function findMembers(plainContainers: readonly string[] | undefined): Promise<readonly MemberAccess[]> {

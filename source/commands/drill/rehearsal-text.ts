@@ -2,6 +2,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import { formatDrillDuration } from '../../drills/report/format-durations.ts';
 import {
   formatOutcome,
+  listHeadlines,
   listRemarks,
   listTrialProblems,
   listTrialTables,
@@ -25,9 +26,10 @@ export function formatRehearsalText(report: DrillReport, rehearsal: RehearsalRes
   const headline = first ? [first.title] : [report.drill, report.target, formatDrillDuration(drillDurationMs(report))];
   if (others.length > 0) headline.push(`${others.length} more`);
 
-  const [firstTable = [], ...tables] = listTrialTables(rehearsal).map((table) => formatTrialTable(table, options));
+  const summary = listHeadlines(rehearsal).flatMap(([label, text]) => formatLabelledLines(label, text, options));
+  const tables = listTrialTables(rehearsal).map((table) => formatTrialTable(table, options));
   const blocks = [
-    [formatDrillVerdictLine(report.verdict, headline, options), ...firstTable],
+    [formatDrillVerdictLine(report.verdict, headline, options), ...summary],
     ...tables,
     ...problems.map((problem) => formatProblem(problem, options)),
     listRemarks(rehearsal).flatMap((text) => wrapWithHangingIndent('', text, options.width)),

@@ -6,7 +6,7 @@ const omittedFlags = ['--only', '--junit', '--html'];
 
 /** Returns the user's command line for one trial. An address is named by its variable, so that it needs no redaction. */
 export function formatRepeatCommand(argv: readonly string[], env: NodeJS.ProcessEnv, id: string): string {
-  const end = argv.indexOf('--');
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
   const isOmitted = (word: string, index: number): boolean =>
     omittedFlags.some((flag) => word.split('=')[0] === flag || argv[index - 1] === flag);
   const own = argv.slice(0, end).filter((word, index) => !isOmitted(word, index));

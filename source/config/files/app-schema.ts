@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type HealthCheckedApp, parseApps } from '../../base/app.ts';
+import { type HealthCheckedApp, type IdRule, parseApps } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
 import { mappingOrOtherSchema, oneOrManySchema } from './validate.ts';
 
@@ -48,21 +48,27 @@ const detailed = z.strictObject({
 });
 
 /** The values are checked by the same code as those of `--app`. */
-const app = mappingOrOtherSchema(detailed, urlOnly).transform((value, context): readonly HealthCheckedApp[] => {
-  try {
-    // The callback reports an invalid value to Zod. It must not return, so it throws an error that is caught below.
-    return parseApps(value, (message, ...path) => {
-      context.issues.push({ code: 'custom', message, input: value, path: [...path] });
-      throw new StackError('usage', message);
-    });
-  } catch (error) {
-    if (error instanceof StackError) return z.NEVER;
-    throw error;
-  }
-});
+const createAppSchema = (ids: IdRule) =>
+  mappingOrOtherSchema(detailed, urlOnly).transform((value, context): readonly HealthCheckedApp[] => {
+    try {
+      // The callback reports an invalid value to Zod. It must not return, so it throws an error that is caught below.
+      return parseApps(
+        value,
+        (message, ...path) => {
+          context.issues.push({ code: 'custom', message, input: value, path: [...path] });
+          throw new StackError('usage', message);
+        },
+        ids,
+      );
+    } catch (error) {
+      if (error instanceof StackError) return z.NEVER;
+      throw error;
+    }
+  });
 
 /** The `app` key of project files and drill files. */
-export const appsSchema = oneOrManySchema(app)
-  .transform((apps) => apps.flat())
-  .nullish()
-  .describe('Applications to health-check during a drill.');
+export const createAppsSchema = (ids: IdRule) =>
+  oneOrManySchema(createAppSchema(ids))
+    .transform((apps) => apps.flat())
+    .nullish()
+    .describe('Applications to health-check during a drill.');

@@ -5,7 +5,7 @@ import { sslModes } from '../../base/ssl-modes.ts';
 import { parseSwitch } from '../../base/switch.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { isSecurityOption } from '../libpq-options.ts';
-import { appsSchema } from './app-schema.ts';
+import { createAppsSchema } from './app-schema.ts';
 import { faultsSchema } from './faults-schema.ts';
 import { mappingOrOtherSchema, oneOrManySchema } from './validate.ts';
 
@@ -142,7 +142,20 @@ export const projectSchema = z
       .record(z.string(), service)
       .optional()
       .describe('Overrides for discovery, by service or container name.'),
-    app: appsSchema,
+    app: createAppsSchema('optional'),
+    rehearse: z
+      .strictObject({
+        setup: z
+          .string()
+          .optional()
+          .describe('Command to run after each start of the application, as for --app-setup.'),
+        verify: z.string().optional().describe('Command that checks the data after each trial, as for --app-verify.'),
+        accept: oneOrManySchema(z.string())
+          .optional()
+          .describe('Tables and keys whose differences are only notes. * matches any text.'),
+      })
+      .optional()
+      .describe('Settings of paws-top rehearse, which also uses app.'),
     logins: z.array(login).optional().describe('PostgreSQL logins of applications, for probing entry points.'),
     'client-probes': flag.optional().describe('Probe entry points with new connections (default: true).'),
     accept: oneOrManySchema(z.string()).optional().describe('Codes of findings and ids of checks that are only notes.'),

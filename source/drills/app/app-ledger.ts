@@ -23,7 +23,7 @@ function createIdPrefix(): string {
 
 export type AppLedger = ReturnType<typeof createAppLedger>;
 
-export function createAppLedger({ write, read }: WritingApp, timeoutMs: number) {
+export function createAppLedger({ write, read }: WritingApp, timeoutMs: number, send = sendAppRequest) {
   const idPrefix = createIdPrefix();
   const formatId = (number: number): string => `${idPrefix}${String(number).padStart(12, '0')}`;
   const log = createWriteAttemptLog('', Number.POSITIVE_INFINITY, formatId);
@@ -44,7 +44,7 @@ export function createAppLedger({ write, read }: WritingApp, timeoutMs: number) 
     const attempt = log.begin('app', false);
     if (attempt === null) throw new Error('the log of an application has no limit');
 
-    const answer = await sendAppRequest(fillRequest(write, attempt.id), timeoutMs);
+    const answer = await send(fillRequest(write, attempt.id), timeoutMs);
     if ('failure' in answer) {
       log.end(attempt, { outcome: answer.isRefused ? 'failed' : 'indeterminate', why: answer.failure.text });
       return answer.failure;

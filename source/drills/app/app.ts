@@ -2,15 +2,17 @@
 import { spawn } from 'node:child_process';
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
-import type { AppHttpRequest, AppRequest, HealthCheckedApp } from '../../base/app.ts';
+import type { AppCommand, AppHttpRequest, AppRequest, HealthCheckedApp } from '../../base/app.ts';
 import { debug } from '../../base/debug.ts';
 import { clip } from '../../base/format.ts';
 import { redactShellCommand, redactUrl } from '../../base/redact/arguments.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { startCountdown } from '../../base/wait.ts';
 import { startupEnvVarNames } from '../../config/startup.ts';
+import { findLastError } from '../../logs/last-error.ts';
 import { signalProcessGroup } from '../../platform/process-groups.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import { addCurlStatus, chooseShell, splitCurlStatus } from './curl.ts';
 import { chooseRedirectStep, describeRedirect, isOtherPage } from './redirects.ts';
 
 /** Health-checks an application once. Resolves with a short failure reason, or null if it is healthy. */
@@ -53,12 +55,27 @@ export type AppResponse = {
   /** A redirect led to another page than the one that was asked for. */
   readonly isFromOtherPage?: boolean;
 };
-/** `isRefused`: the application has certainly not carried the request out. */
-export type AppFailure = { readonly failure: DrillReason; readonly isRefused: boolean };
+export type AppFailure = {
+  readonly failure: DrillReason;
+  /** The application has certainly not carried the request out. */
+  readonly isRefused: boolean;
+  readonly status?: number;
+  /** The body of a refusal, or the end of a command's output. It is not redacted. */
+  readonly body?: string;
+};
 
 const toFailure = (code: string, text: string, isRefused = false): AppFailure => ({
   failure: { code, text: shorten(text) },
   isRefused,
+});
+
+/** A server error may come after the commit. */
+const isClientError = (status: number): boolean => status >= 400 && status < 500;
+
+const toWrongStatus = (status: number, body: string): AppFailure => ({
+  ...toFailure('app.wrong-status', `HTTP ${status}`, isClientError(status)),
+  status,
+  body,
 });
 
 export const checkApp: CheckApp = async (app, timeoutMs, onResponse = () => {}) => {
@@ -74,7 +91,11 @@ export async function sendAppRequest(
   timeoutMs: number,
   isExpectedStatus?: (status: number) => boolean,
 ): Promise<AppResponse | AppFailure> {
-  if ('command' in request) return runCommand(request.command, timeoutMs);
+  if ('command' in request) {
+    // A read, which has statuses of its own, is judged by its output.
+    const command = isExpectedStatus === undefined ? addCurlStatus(request.command) : request.command;
+    return runCommand({ ...request, command }, timeoutMs);
+  }
 
   const { status, text = '' } = request;
   const isConfiguredStatus = (actual: number): boolean => (status === undefined ? actual < 400 : actual === status);
@@ -144,18 +165,21 @@ function requestUrl(
       end(toFailure('app.connection-failed', code ?? message, code === 'ECONNREFUSED'));
     request.on('error', onError).on('response', (response) => {
       const { statusCode: status = 0 } = response;
-      // A server error may come after the commit.
-      const isClientError = status >= 400 && status < 500;
-      if (!isExpectedStatus(status)) return end(toFailure('app.wrong-status', `HTTP ${status}`, isClientError));
+      const isExpected = isExpectedStatus(status);
+      if (!isExpected && !isClientError(status)) return end(toWrongStatus(status, ''));
 
       let responseBody = '';
       const { location, server = '', 'x-powered-by': poweredBy = '' } = response.headers;
-      const finish = () => end({ status, body: responseBody, location, software: `${server} ${poweredBy}` });
+      const software = `${server} ${poweredBy}`;
+      const finish = () =>
+        end(isExpected ? { status, body: responseBody, location, software } : toWrongStatus(status, responseBody));
+      // The body of a refusal only explains it.
+      if (!isExpected) setTimeout(finish, outputGraceMs).unref();
       response.setEncoding('utf8').on('data', (chunk: string) => {
         responseBody += chunk;
         if (responseBody.length > maxBodyLength) finish();
       });
-      response.on('end', finish).on('error', onError);
+      response.on('end', finish).on('error', isExpected ? onError : finish);
     });
 
     // Node does not set the framing headers for the body of a GET or DELETE request.
@@ -167,11 +191,28 @@ function requestUrl(
 /** How long to wait for the rest of a command's output, whose pipe a process in the background may keep open. */
 const outputGraceMs = 100;
 
+const maxErrorLength = 4_096;
+const maxErrorLines = 3;
+
+function toCommandAnswer(exit: number | string | null, stdout: string, stderr: string): AppResponse | AppFailure {
+  const { message, status } = splitCurlStatus(stderr);
+  if (exit === 0 && status >= 400) return toWrongStatus(status, stdout);
+  if (exit === 0) return { status: null, body: stdout };
+  const lines = (message.trim() || stdout.trim()).split('\n');
+  const body = findLastError(lines) ?? lines.slice(-maxErrorLines).join('\n');
+  return { ...toFailure('app.command-failed', `command exited with ${exit}`), status, body };
+}
+
 /** Runs the command in its own process group, so that killing it also kills the shell's children. */
-const runCommand = (command: string, timeoutMs: number) =>
+const runCommand = ({ command, env: variables = process.env }: AppCommand, timeoutMs: number) =>
   new Promise<AppResponse | AppFailure>((resolve, reject) => {
-    const env = { ...process.env, [startupEnvVarNames.startPasswords]: undefined };
-    const child = spawn(command, { env, shell: true, detached: true, stdio: ['ignore', 'pipe', 'ignore'] });
+    const env = { ...variables, [startupEnvVarNames.startPasswords]: undefined };
+    const child = spawn(command, {
+      env,
+      shell: chooseShell(command),
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
 
     const kill = (): void => {
       resolve(toFailure('app.timeout', `command timed out after ${timeoutMs / 1_000} s`));
@@ -183,17 +224,24 @@ const runCommand = (command: string, timeoutMs: number) =>
     child.on('error', reject).on('close', (code, signal) => {
       clearTimeout(timer);
       process.off('exit', kill);
-      resolve(
-        code === 0 ? { status: null, body } : toFailure('app.command-failed', `command exited with ${code ?? signal}`),
-      );
+      resolve(toCommandAnswer(code ?? signal, body, errors));
     });
 
     let body = '';
     child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
       if (body.length <= maxBodyLength) body += chunk;
     });
+    let errors = '';
+    child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
+      errors = (errors + chunk).slice(-maxErrorLength);
+    });
+
+    function closeOutput(): void {
+      child.stdout.destroy();
+      child.stderr.destroy();
+    }
     child.on('exit', () => {
-      const cancel = startCountdown(outputGraceMs, () => setImmediate(() => child.stdout.destroy()));
+      const cancel = startCountdown(outputGraceMs, () => setImmediate(closeOutput));
       child.once('close', cancel);
     });
   }).catch(({ code }: NodeJS.ErrnoException) => toFailure('app.command-failed', `spawn failed: ${code}`, true));

@@ -40,7 +40,7 @@ const isStored = (reading: Reading | FailedRead | undefined): boolean =>
 const isMissing = (reading: Reading | FailedRead | undefined): boolean =>
   reading !== undefined && 'copies' in reading && reading.copies === 0;
 
-const readId = async ({ read, absent }: ProvenReader, id: string): Promise<Reading | FailedRead> =>
+export const readId = async ({ read, absent }: ProvenReader, id: string): Promise<Reading | FailedRead> =>
   interpretAnswer(await readFromApp(read, id), absent, read);
 
 /** Asks for an id that was never written, and tries once more if the request fails. */
@@ -55,7 +55,7 @@ const withinHint =
 const minHabitualMisses = 3;
 
 const absentHint =
-  'For such an id it must succeed with HTTP 404, nothing, null, 0 or an empty list; otherwise set its "text" or "count"';
+  'For such an id it must succeed with HTTP 404, nothing, null, 0 or an empty list; otherwise set its "text" or "count" (--app-read-text, --app-read-count)';
 
 /** Returns the answer for an id that was never written. @throws StackError `precondition` */
 export async function proveRead(reader: AppReader, name: string): Promise<ReadAnswer> {

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { memberPlaceholders } from '../../config/command-template.ts';
-import { appsSchema } from '../../config/files/app-schema.ts';
+import { createAppsSchema } from '../../config/files/app-schema.ts';
 import { isMapping } from '../../config/files/document.ts';
 import { commandSchema } from '../../config/files/faults-schema.ts';
 import { unionChosenBy } from '../../config/files/validate.ts';
@@ -163,7 +163,7 @@ export type DrillFileStep = z.output<typeof step>;
 export const drillFileSchema = z
   .strictObject({
     name: text.optional().describe('Name of the run (default: the name of this file).'),
-    app: appsSchema,
+    app: createAppsSchema('required'),
     steps: list(step).max(maxSteps, `must have at most ${maxSteps} steps`).describe('Steps, run in order.'),
   })
   .meta({ title: 'paws-top drill file', description: 'The file given to `paws-top drill --file`.' });

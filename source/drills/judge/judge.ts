@@ -107,7 +107,8 @@ function judgeTrials({ fault, error, stopped }: DrillEvidence): Pick<DrillReport
   }));
   const earlyEnd = stopped ? drillStoppedReason : error;
   const remarks = earlyEnd === undefined ? judged.remarks : [earlyEnd.text, ...judged.remarks];
-  return { rehearsal: { trials, idPrefix: fault.idPrefix, remarks } };
+  const isComplete = judged.isComplete && earlyEnd === undefined;
+  return { rehearsal: { trials, idPrefix: fault.idPrefix, requests: fault.requests, isComplete, remarks } };
 }
 
 function decideVerdict(

@@ -1,21 +1,37 @@
-/** The rules for a rehearsal. An honest error is fine; a wrong answer, a hang and an application that stays down are not. */
-import { clip, formatList, formatSeconds } from '../../base/format.ts';
-import type { Trial, TrialOutcome, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
+/** The rules for a whole rehearsal: its trials, and whatever kept it from testing the application's writes. */
+import { formatList, formatSeconds, plural } from '../../base/format.ts';
+import type { Trial, TrialOutcome } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
-import { systemTitle } from '../../systems/systems.ts';
 import { reasonIf, reasonTexts } from './reasons.ts';
+import { type ClassifiedTrial, judgeTrial } from './trial.ts';
 
 /** The cuts and faults that relays injected. */
 export type RehearsedFault = {
   readonly kind: 'rehearsed';
   readonly trials: readonly Trial[];
   readonly idPrefix: string | null;
-  /** The most that the application's checks can tell: that it answers, acknowledges, stores, or how often it stores. */
-  readonly check: 'health' | 'write' | 'read' | 'count';
+  /** The number of test writes that may have left data. */
+  readonly requests: number;
+  /** Otherwise, there are only health checks. */
+  readonly hasWrite: boolean;
+  /** Otherwise, the write's command is the application. */
+  readonly hasServer: boolean;
+  /** How a write is answered without a fault, such as `HTTP 201`. */
+  readonly cleanAnswer: string | null;
   /** The application did its work without any relay. */
   readonly isBypassed: boolean;
+  /** A clean request commits no data, and no read or check looks for any. */
+  readonly hasUnseenWrite: boolean;
   readonly hasUnseenId: boolean;
   readonly hasUnseenWorker: boolean;
+  readonly hasTwoPhaseCommit: boolean;
+  /** Statements that were not cut, because they differ between requests, or come long after the response. */
+  readonly uncutWrites: readonly string[];
+  readonly lateWrites: readonly string[];
+  /** What the idle application writes to. */
+  readonly backgroundTargets: readonly string[];
+  /** The number of cuts that were not reached, and would have touched no data. */
+  readonly negligibleTrials: number;
   readonly unusedServers: readonly string[];
   readonly expectsAllServers: boolean;
   /** The values of `--only` that name no trial. */
@@ -25,86 +41,59 @@ export type RehearsedFault = {
   readonly settleMs: number | null;
 };
 
-type ClassifiedTrial = Omit<TrialResult, 'verdict'>;
-
-const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure: boolean }>>> = {
-  duplicated: { isFailure: true, code: 'drill.app-duplicates', text: 'A write is stored twice' },
-  lost: { isFailure: true, code: 'drill.app-data-loss', text: 'An acknowledged write is missing' },
-  exited: { isFailure: true, code: 'drill.app-exited', text: 'The application exits' },
-  hanging: { isFailure: true, code: 'drill.app-hangs', text: 'A request is never answered' },
-  failing: { isFailure: true, code: 'drill.app-down', text: 'The application keeps failing' },
-  stalled: { isFailure: true, code: 'drill.app-down', text: 'New writes no longer become readable' },
-  unread: { isFailure: false, code: 'drill.app-loss-unknown', text: 'It is unknown whether writes survive' },
-  'not-reached': { isFailure: false, code: 'drill.not-reached', text: 'No request showed what happens' },
-};
-
-function classifyTrial({ duplicatedIds, lostIds, unread, health, contact, isAcknowledged }: Trial): TrialOutcome {
-  if (duplicatedIds.length > 0) return 'duplicated';
-  if (health !== 'working') return health;
-  if (lostIds.length > 0) return 'lost';
-  if (contact === 'missed') return 'not-reached';
-  if (unread > 0) return 'unread';
-  if (contact !== 'met') return 'unaffected';
-  if (isAcknowledged === undefined) return 'recovered';
-  return isAcknowledged ? 'retried' : 'error';
-}
-
-function judgeTrial(observed: Trial): { trial: ClassifiedTrial; failures: DrillReason[]; doubts: DrillReason[] } {
-  const trial = { ...observed, outcome: classifyTrial(observed) };
-  const problem = problems[trial.outcome];
-  if (problem === undefined) return { trial, failures: [], doubts: [] };
-
-  const { code, isFailure } = problem;
-  const reasons = [{ code, text: describeTrial(trial) }];
-  return { trial: { ...trial, code }, failures: isFailure ? reasons : [], doubts: isFailure ? [] : reasons };
-}
-
-/** Returns a sentence such as "A write is stored twice if the answer to COMMIT is lost". */
-export function describeTrial({ outcome, kind, system, statement }: ClassifiedTrial): string {
-  const text = clip(statement?.text ?? '', 48);
-  const conditions = {
-    'cut-before': `if the connection is cut before ${text}`,
-    'answer-lost': `if the answer to ${text} is lost`,
-    outage: `after an outage of ${systemTitle(system)}`,
-    demotion: `after a demotion of ${systemTitle(system)}`,
-    blackhole: `if the open connections to ${systemTitle(system)} go silent`,
-  };
-  return `${problems[outcome]?.text ?? 'The application works correctly'} ${conditions[kind]}`;
-}
-
-const bypassHint = 'make it take its address from DATABASE_URL, REDIS_URL or PGHOST, and stop any other instance of it';
+const bypassHint =
+  'export the variables that hold its address or use --env-file, and stop any other instance of it. If the address is in a file, use --listen PORT, and put that port there';
 const unseenWorkerText = 'Writes become readable late, but no worker uses the relay; start it in the same command';
 const unseenIdText =
-  'No statement carries the id, so the write may bypass the relay; store the id unchanged, through DATABASE_URL or REDIS_URL';
-const noReadText = 'Lost and duplicated writes were not checked; add --app-read';
+  'No statement carries the id, so the write may bypass the relay; if the application does not store the id unchanged, omit {id}';
+const twoPhaseText =
+  'Nothing was cut between PREPARE TRANSACTION and its commit, which would leave locks behind; test that with paws-top relay on a server of your own';
 
 function findGeneralDoubts(fault: RehearsedFault): readonly DrillReason[] {
-  const { isBypassed, unusedServers, expectsAllServers, unmatched, check } = fault;
-  if (isBypassed) return [{ code: 'drill.relay-bypassed', text: `The application bypasses the relay; ${bypassHint}` }];
+  const { isBypassed, unusedServers, expectsAllServers, unmatched, uncutWrites, lateWrites, cleanAnswer } = fault;
+  const noWriteText = `The write is answered with ${cleanAnswer}, but commits no data through the relay. Check its login and its body`;
+  if (isBypassed) {
+    const hasConnected = cleanAnswer !== null && unusedServers.length === 0;
+    const problem = hasConnected ? `${noWriteText}. If it bypasses the relay,` : 'The application bypasses the relay;';
+    return [{ code: 'drill.relay-bypassed', text: `${problem} ${bypassHint}` }];
+  }
 
   const unusedText = `The application does not use the relay to ${formatList(unusedServers)}; omit that address, or ${bypassHint}`;
   const unmatchedText = `No trial is named ${formatList(unmatched)}; its statement may have changed, so omit --only`;
+  const uncutText = `Not cut, because it differs from one request to the next: ${uncutWrites.join('; ')}. Give it a constant text, or accept its table`;
+  const lateText = `Not cut, because it comes long after the response: ${lateWrites.join('; ')}. Give the delay with --worker-delay`;
   return [
     ...reasonIf(expectsAllServers && unusedServers.length > 0, 'drill.relay-bypassed', unusedText),
     ...reasonIf(fault.hasUnseenId, 'drill.relay-bypassed', unseenIdText),
     ...reasonIf(fault.hasUnseenWorker, 'drill.relay-bypassed', unseenWorkerText),
+    ...reasonIf(fault.hasUnseenWrite, 'drill.app-loss-unknown', noWriteText),
+    ...reasonIf(uncutWrites.length > 0, 'drill.write-not-cut', uncutText),
+    ...reasonIf(lateWrites.length > 0, 'drill.write-not-cut', lateText),
+    ...reasonIf(fault.hasTwoPhaseCommit, 'drill.write-not-cut', twoPhaseText),
     ...reasonIf(unmatched.length > 0, 'drill.not-reached', unmatchedText),
-    ...reasonIf(check === 'write', 'drill.app-loss-unknown', noReadText),
   ];
 }
 
 function listNotes(fault: RehearsedFault, trials: readonly ClassifiedTrial[]): string[] {
   if (trials.length === 0) return [];
-  const { check, unusedServers, expectsAllServers, limitMs, settleMs } = fault;
+  const { hasWrite, backgroundTargets, negligibleTrials, unusedServers, expectsAllServers, limitMs, settleMs } = fault;
   const has = (...outcomes: TrialOutcome[]): boolean => trials.some(({ outcome }) => outcomes.includes(outcome));
   const notes: string[] = [];
   if (has('hanging', 'failing', 'stalled'))
     notes.push(`The application had ${formatSeconds(limitMs)} to answer and to recover; --timeout changes that`);
-  if (has('lost') && settleMs !== null)
+  if (has('lost', 'dropped') && settleMs !== null)
     notes.push(`The queue had ${formatSeconds(settleMs)} to deliver a job again; --settle changes that`);
-  if (check === 'health' && has('not-reached')) notes.push('The check must write to the database, and fail without it');
-  if (check === 'health') notes.push('No statement was cut; that needs --app-write and --app-read');
-  if (check === 'read') notes.push('Duplicates were not checked; make the read return a count or a list');
+  if (has('partial', 'dropped', 'repeated'))
+    notes.push('If a difference does no harm, list its table or key under rehearse.accept in .paws-top.yaml');
+  if (trials.some(({ check }) => check?.result === 'skipped'))
+    notes.push('After its first failure, --app-verify could not judge the later trials');
+  if (!hasWrite && has('not-reached')) notes.push('The check must write to the database, and fail without it');
+  if (!hasWrite) notes.push('No statement was cut; that needs --app-write');
+  if (!fault.hasServer) notes.push('The command keeps no connection between its runs, so only the cuts apply');
+  if (backgroundTargets.length > 0)
+    notes.push(`What the idle application writes to ${formatList(backgroundTargets)} was not judged`);
+  if (negligibleTrials > 0)
+    notes.push(`Left out: ${plural(negligibleTrials, 'cut')} at statements that store no data, and did not recur`);
   if (!expectsAllServers && unusedServers.length > 0)
     notes.push(`The application did not connect to the relay for ${formatList(unusedServers)}, so that was not tested`);
   return [...notes, 'This is an imitation through a relay, and verifies no real failover'];
@@ -123,5 +112,6 @@ export function judgeRehearsal(fault: RehearsedFault) {
     doubts: [...general, ...trials.flatMap(({ doubts }) => doubts)],
     notes,
     remarks: [...reasonTexts(general), ...notes],
+    isComplete: general.length === 0,
   };
 }

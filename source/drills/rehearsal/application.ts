@@ -1,32 +1,34 @@
-/** The application under rehearsal: its process, and whether it does its work. */
+/** The application under rehearsal: its start, and whether it does its work. */
 import type { AppRequest } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatSeconds } from '../../base/format.ts';
-import { pause } from '../../base/wait.ts';
-import { quoteForShell } from '../../systems/kit/connection-strings.ts';
+import { pause, waitUntil } from '../../base/wait.ts';
 import type { TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
-import { checkApp } from '../app/app.ts';
-import { describeExit } from '../judge/workload.ts';
-import { startWorkloadProcess } from '../workload/process.ts';
+import type { AppClient } from './app-client.ts';
+import type { Expectation } from './expectation.ts';
+import type { AppLauncher } from './launcher.ts';
+import { confirmRecovery, type RecoveryCheck } from './recovery.ts';
+import type { TracedRequest } from './request-log.ts';
 import { listIds, type TestWrites } from './writes.ts';
 
 const minStartTimeoutMs = 60_000;
 const slowStartMs = 5_000;
 const retryIntervalMs = 100;
-const stopGraceMs = 2_000;
-/** How long a write may take to become readable before a backlog is suspected. */
-const backlogMs = 1_000;
-/** A pool may hand out a broken connection only now and then. */
-const successesInARow = 3;
-const shownOutputLines = 20;
+const maxRefusals = 3;
+/** A server may listen before it has its routes, and answer 404 meanwhile. */
+const maxNotFoundRefusals = 30;
+/** These ask the client to try again: a timeout, "too early" and "too many requests". */
+const passingStatuses = [408, 425, 429];
 
 export type Health = Pick<TrialObservation, 'health' | 'why' | 'output'>;
 const working: Health = { health: 'working', why: null };
 
 type ApplicationOptions = {
-  readonly argv: readonly string[];
-  readonly env: NodeJS.ProcessEnv;
+  /** Null if the write is a command that connects to the database itself. */
+  readonly launcher: AppLauncher | null;
+  readonly client: AppClient;
+  readonly setup: string | null;
   readonly checks: readonly AppRequest[];
   readonly writes: TestWrites | null;
   /** How long it may take to answer, and to recover. */
@@ -40,99 +42,126 @@ export const toHealth = ({ code, text }: DrillReason): Health => ({
   why: text,
 });
 
+const notStartedError = (problem: string): StackError =>
+  new StackError('precondition.app-not-started', `The application ${problem}`);
+
 export class Application {
+  /** The health checks, and then the write. */
+  readonly checks: readonly RecoveryCheck[];
+  /** Null until the write has been learned. */
+  expectation: Expectation | null = null;
   readonly #options: ApplicationOptions;
-  #process: Awaited<ReturnType<typeof startWorkloadProcess>> | null = null;
   /** The number of writes when one was last seen to be stored. Later ones may be waiting in a queue. */
   #settledWrites = 0;
-  #lastError: string | null = null;
 
   constructor(options: ApplicationOptions) {
+    const { client, writes } = options;
+    const checks = options.checks.map((request) => ({ request, send: () => client.check(request) }));
+    if (writes !== null) checks.push({ request: writes.app.write, send: () => writes.start().failure });
+    this.checks = checks;
     this.#options = options;
   }
 
   /** Starts or restarts it, and waits until it works. @throws StackError `precondition` */
   async start(): Promise<void> {
-    const { argv, env, limitMs, signal, print } = this.#options;
-    await this.stop();
-    signal.throwIfAborted();
-    this.#process = await startWorkloadProcess(argv.map(quoteForShell).join(' '), env);
+    const { launcher, client, setup, writes, limitMs, print } = this.#options;
+    writes?.log.close();
+    await launcher?.start();
 
     const timeoutMs = Math.max(minStartTimeoutMs, limitMs);
-    const notice = setTimeout(
-      () => print(`  still waiting for it: ${this.#lastError ?? 'no result yet'}`),
-      slowStartMs,
-    );
-    const { health, why } = await this.checkHealth(timeoutMs).finally(() => clearTimeout(notice));
-    if (health === 'working') return;
-    const problem =
-      health === 'exited' ? `${why} at its start` : `does not work after ${formatSeconds(timeoutMs)} (${why})`;
-    const hint = 'check its command and its URL, and that it is not running already';
-    throw new StackError('precondition.app-not-started', `The application ${problem}; ${hint}`);
-  }
-
-  async stop(): Promise<void> {
-    await this.#process?.stop(stopGraceMs, this.#options.signal);
-  }
-
-  readOutput(): readonly string[] {
-    return this.#process?.readOutput(this.#options.env, [], shownOutputLines) ?? [];
+    const notice = setTimeout(() => print(`  still waiting for it: ${client.describeLastAnswer()}`), slowStartMs);
+    try {
+      if (setup !== null) await this.#repeatUntilSuccess('--app-setup', () => client.runSetup(setup), timeoutMs);
+      for (const { send } of this.checks) await this.#repeatUntilSuccess('the request', send, timeoutMs);
+    } finally {
+      clearTimeout(notice);
+    }
+    if (!(await this.#waitForLastWrite(timeoutMs)))
+      throw notStartedError('acknowledges writes after its restart, but does not store them; check its log');
   }
 
   hasExited(): boolean {
-    return this.#process?.exit() != null;
+    return this.#options.launcher?.describeExit() != null;
   }
 
   /** An exit explains any other symptom. */
   withExit(health: Health): Health {
-    const exit = this.#process?.exit() ?? null;
-    return exit === null ? health : { health: 'exited', why: describeExit(exit), output: this.readOutput() };
+    const { launcher } = this.#options;
+    const why = launcher?.describeExit() ?? null;
+    return launcher === null || why === null ? health : { health: 'exited', why, output: launcher.readOutput() };
   }
 
-  /** Waits until requests succeed, and a new write is readable. */
-  async checkHealth(timeoutMs = this.#options.limitMs): Promise<Health> {
-    const { signal } = this.#options;
+  /** Waits until requests succeed, and a new write is stored. */
+  async checkHealth(): Promise<Health> {
+    const { writes, limitMs, signal } = this.#options;
+    writes?.log.close();
+    const failure = await confirmRecovery(this.checks, { limitMs, signal, hasExited: () => this.hasExited() });
+    if (failure !== null) return this.withExit(toHealth(failure));
+    const isStalled = !this.hasExited() && !(await this.#waitForLastWrite(limitMs));
+    return this.withExit(
+      isStalled ? { health: 'stalled', why: 'new writes are acknowledged, but not stored' } : working,
+    );
+  }
+
+  async #repeatUntilSuccess(name: string, send: RecoveryCheck['send'], timeoutMs: number): Promise<void> {
+    const { launcher, client, writes, signal } = this.#options;
     const deadline = performance.now() + timeoutMs;
-    for (let successes = 0; successes < successesInARow && !this.hasExited(); ) {
+    const hint = 'check its command and its URL, and that it is not running already';
+    for (let refusals = 0; ; ) {
       signal.throwIfAborted();
-      const failure = await this.#request();
-      this.#lastError = failure?.text ?? null;
-      successes = failure === null ? successes + 1 : 0;
-      if (failure === null) continue;
-      if (performance.now() >= deadline) return this.withExit(toHealth(failure));
+      const failure = await send();
+      if (this.hasExited()) throw notStartedError(`${launcher?.describeExit()} at its start; ${hint}`);
+      if (failure === null) return;
+      // Its migrations are not the work of the request that failed.
+      writes?.log.close();
+
+      const status = client.lastAnswer?.status ?? 0;
+      const isRefusal = launcher === null || (status >= 400 && status < 500 && !passingStatuses.includes(status));
+      refusals = isRefusal ? refusals + 1 : 0;
+      if (refusals >= (status === 404 ? maxNotFoundRefusals : maxRefusals))
+        throw notStartedError(`rejects ${name} (${client.describeLastAnswer()}); correct it, or its login`);
+      if (performance.now() >= deadline)
+        throw notStartedError(
+          `fails ${name} for ${formatSeconds(timeoutMs)} (${client.describeLastAnswer()}); ${hint}`,
+        );
       await pause(retryIntervalMs, signal);
     }
-
-    const isStalled = !this.hasExited() && !(await this.#waitForLastWrite(timeoutMs));
-    return this.withExit(isStalled ? { health: 'stalled', why: 'new writes do not become readable' } : working);
-  }
-
-  async #request(): Promise<DrillReason | null> {
-    const { checks, writes, limitMs } = this.#options;
-    for (const check of checks) {
-      const failure = await checkApp(check, limitMs);
-      if (failure !== null) return failure;
-    }
-    return writes?.start().failure ?? null;
   }
 
   /** A slow worker gets more time for as long as its backlog shrinks. */
   async #waitForLastWrite(timeoutMs: number): Promise<boolean> {
-    const { writes } = this.#options;
-    if (writes === null) return true;
-    const recent = writes.attempts.slice(this.#settledWrites);
-    const lastId = recent.at(-1)?.id ?? '';
-    this.#settledWrites = writes.attempts.length;
+    const { writes, signal } = this.#options;
+    const { expectation } = this;
+    const recent = writes?.log.requests.slice(this.#settledWrites) ?? [];
+    const last = recent.findLast(({ isAcknowledged }) => isAcknowledged);
+    this.#settledWrites += recent.length;
+    if (writes === null || expectation === null || last === undefined) return true;
 
-    let waitMs = backlogMs;
-    let missingIds: readonly string[] | null = null;
-    while (!(await writes.waitUntilStored(lastId, waitMs, () => this.hasExited()))) {
-      await writes.readBack(missingIds ?? listIds(recent));
-      const { lostIds } = writes.tally(recent);
-      if (missingIds !== null && lostIds.length >= missingIds.length) return false;
-      missingIds = lostIds;
+    await expectation.waitForWork(last, signal);
+    const countMissing = async (): Promise<number> => {
+      if (!writes.hasRead) return recent.filter((request) => expectation.hasStoredNothing(request)).length;
+      await writes.readBack(listIds(recent));
+      return writes.tally(recent).lostIds.length;
+    };
+
+    let waitMs = 0;
+    for (let backlog = Number.POSITIVE_INFINITY; !(await this.#isStored(last, writes, expectation, waitMs)); ) {
+      const missing = await countMissing();
+      if (missing >= backlog) return false;
+      backlog = missing;
       waitMs = timeoutMs + writes.withinMs;
     }
     return true;
+  }
+
+  async #isStored(request: TracedRequest, writes: TestWrites, expectation: Expectation, waitMs: number) {
+    const { signal } = this.#options;
+    if (writes.hasRead) return writes.waitUntilStored(request.id, waitMs, () => this.hasExited());
+    const hasDropped = (): boolean => expectation.compare(request, true).result === 'dropped';
+    const isDone = (): boolean =>
+      !expectation.hasStoredNothing(request) && !(expectation.timing.hasWorker && hasDropped());
+    if (await waitUntil(isDone, { intervalMs: retryIntervalMs, timeoutMs: waitMs, signal })) return true;
+    // Whether a missing part matters is for the judge of the trace to say.
+    return waitMs > 0 && !expectation.hasStoredNothing(request);
   }
 }

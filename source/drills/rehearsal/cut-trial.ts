@@ -1,16 +1,22 @@
 /** Repeats the write, cuts its connection at one point, and watches what the application does. */
+import { formatSeconds } from '../../base/format.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
 import type { TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
-import { type Application, toHealth } from './application.ts';
-import type { LearningContext, WritePath } from './learn.ts';
-import { WriteTrace } from './trace.ts';
+import { listStoredWrites } from '../trace/stored.ts';
+import { toHealth } from './application.ts';
+import { isResent } from './evidence.ts';
+import { type Expectation, listMissing, waitForQuiet } from './expectation.ts';
+import type { TracedRequest } from './request-log.ts';
+import { findLateWaitMs } from './settle.ts';
+import type { Rehearsal } from './state.ts';
+import type { TestWrites } from './writes.ts';
 
 const maxTries = 3;
-const minReachMs = 1_000;
-/** Lets the last statements of the previous request pass, so that they are not taken for this write's. */
+/** Lets the last statements of a read pass, so that they are not taken for this write's. */
 const gapMs = { usual: 30, withTail: 200 };
+const intervalMs = 20;
 
-type CutContext = LearningContext & { readonly application: Application; readonly path: WritePath };
+type CutContext = Rehearsal & { readonly writes: TestWrites; readonly expectation: Expectation };
 
 export async function runCutTrial(context: CutContext, trigger: string): Promise<TrialObservation> {
   let observation = await tryCut(context, trigger);
@@ -20,24 +26,71 @@ export async function runCutTrial(context: CutContext, trigger: string): Promise
 }
 
 async function tryCut(context: CutContext, cutAt: string): Promise<TrialObservation> {
-  const { relays, writes, application, path, signal } = context;
-  await pause(path.hasTail ? gapMs.withTail : gapMs.usual, signal);
+  const { writes, application, expectation, verifyData, signal } = context;
+  const { hasTail } = expectation.timing;
+  if (writes.hasRead || verifyData !== null) await pause(hasTail ? gapMs.withTail : gapMs.usual, signal);
   signal.throwIfAborted();
 
-  const write = writes.start();
-  const trace = new WriteTrace({ ...path, relays, id: write.id, idPrefix: writes.idPrefix, cutAt });
-  const failure = await write.failure;
-  trace.hasResponse = true;
-  await waitUntil(() => trace.hasCut, { intervalMs: 10, timeoutMs: minReachMs + 2 * path.windowMs, signal });
-  trace.stop();
+  const { request, failure: answering } = writes.start(cutAt);
+  const failure = await answering;
+  await waitUntil(() => request.cut !== null, { intervalMs, timeoutMs: expectation.reachMs, signal });
+  if (request.cut === null && failure === null)
+    return { ...application.withExit({ health: 'working', why: null }), contact: 'missed', isAcknowledged: true };
+
+  if (failure === null || listStoredWrites(request).length > 0) await expectation.waitForWork(request, signal);
+  await waitForQuiet(request, signal);
+  const openWork = describeOpenWork(expectation, request);
+  const isTraceable = isLateWorkTraceable(expectation);
+  if (openWork !== null && !isTraceable) await waitForLateWrite(context, request, openWork);
 
   const isHanging = failure?.code === 'app.timeout';
   const health = isHanging ? application.withExit(toHealth(failure)) : await application.checkHealth();
   return {
     ...health,
-    contact: trace.hasCut ? 'met' : 'missed',
+    contact: request.cut === null ? 'missed' : 'met',
     isAcknowledged: failure === null,
-    mayRetryLater: failure === null && trace.hasCut && !trace.hasSentIdAfterCut,
+    mayRetryLater: openWork !== null && isTraceable,
     why: health.why ?? failure?.text ?? null,
   };
+}
+
+/** Names what the application may still send: writes that are missing, or one that it believes to have failed. */
+function describeOpenWork(expectation: Expectation, request: TracedRequest): string | null {
+  const { cut, isAcknowledged } = request;
+  if (cut === null || (!isAcknowledged && !expectation.timing.hasWorker)) return null;
+  const missing = listMissing(expectation.compare(request, isAcknowledged));
+  if (missing.length > 0) return missing.map(({ statement }) => statement).join('\n');
+  if (!isAcknowledged || isResent(request)) return null;
+
+  const important = expectation.writes.filter(({ isJudged, purpose }) => isJudged || purpose === 'transient');
+  const sent = request.statements.filter(({ transaction }) => transaction === cut.transaction);
+  const interrupted = sent.filter(({ text }) => important.some(({ example }) => example.statement.text === text));
+  return interrupted.length === 0 ? null : interrupted.map(({ summary }) => summary).join('\n');
+}
+
+/** A queue's own scripts carry only its job's number, but the work that they lead to is what counts. */
+function isLateWorkTraceable({ writes }: Expectation): boolean {
+  const judged = writes.filter(({ isJudged, isRequired }) => isJudged && isRequired);
+  const visible = judged.filter(({ example }) => example.action !== 'opaque');
+  return judged.some(({ isTraceable }) => isTraceable) && visible.every(({ isTraceable }) => isTraceable);
+}
+
+/** A late write without the id would be taken for the next request's, so none is sent meanwhile. */
+async function waitForLateWrite(context: CutContext, request: TracedRequest, openWork: string): Promise<void> {
+  const { application, expectation, fruitlessWaits, signal, print } = context;
+  const timeoutMs = findLateWaitMs(context);
+  if (fruitlessWaits.has(openWork) || timeoutMs === 0) return;
+
+  print(`    waiting up to ${formatSeconds(timeoutMs)} for a late retry`);
+  const texts = new Set(
+    expectation.writes.filter(({ isJudged }) => isJudged).map(({ example }) => example.statement.text),
+  );
+  const countWrites = (): number =>
+    request.statements.filter(({ text, fate }) => texts.has(text) && fate === 'committed').length;
+  const earlierWrites = countWrites();
+  const isOver = (): boolean =>
+    application.hasExited() || (countWrites() > earlierWrites && expectation.isComplete(request));
+  await waitUntil(isOver, { intervalMs: 5 * intervalMs, timeoutMs, signal });
+  await waitForQuiet(request, signal);
+  if (countWrites() === earlierWrites && !application.hasExited()) fruitlessWaits.add(openWork);
 }

@@ -1,17 +1,14 @@
 /** Holds one fault on a relay, while the application is checked as in a drill. */
 
-import type { AppRequest } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
 import { pause } from '../../base/wait.ts';
 import type { RelayFault, TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
-import { checkApp } from '../app/app.ts';
 import { classifyConnectionUse } from '../app/connection-use.ts';
 import { type AppProbe, measureAppDowntime, waitForHealthyApps } from '../app/probe.ts';
 import type { HeldRelayFault, Relay } from '../relay/relay.ts';
 import { type Application, toHealth } from './application.ts';
 import type { WritePath } from './learn.ts';
-import { type RecoveryCheck, startRecoveryChecks } from './recovery.ts';
-import type { TestWrites } from './writes.ts';
+import { startRecoveryChecks } from './recovery.ts';
 
 const outageMs = 2_000;
 /** Lets an application close the connection of its last request. */
@@ -19,8 +16,6 @@ const closingMs = 150;
 
 type FaultContext = {
   readonly application: Application;
-  readonly checks: readonly AppRequest[];
-  readonly writes: TestWrites | null;
   readonly path: WritePath | null;
   readonly limitMs: number;
   readonly signal: AbortSignal;
@@ -30,7 +25,7 @@ type FaultContext = {
 export async function runFaultTrial(context: FaultContext, relay: Relay, fault: RelayFault): Promise<TrialObservation> {
   const { application, limitMs, signal } = context;
   const options = { limitMs, signal, hasExited: () => application.hasExited() };
-  const { probes, waitForAnswers, waitForRecovery, stop } = startRecoveryChecks(listChecks(context), options);
+  const { probes, waitForAnswers, waitForRecovery, stop } = startRecoveryChecks(application.checks, options);
   let held: HeldRelayFault | undefined;
   try {
     await requireHealthy(probes, signal);
@@ -81,12 +76,6 @@ function explainUnmetFault(
 ): TrialObservation['contact'] {
   if (connectsPerRequest) return 'no-connection';
   return path === null || path.written.has(relay) ? 'missed' : 'no-writes';
-}
-
-function listChecks({ checks, writes, limitMs }: FaultContext): RecoveryCheck[] {
-  const healthChecks = checks.map((request) => ({ request, send: () => checkApp(request, limitMs) }));
-  if (writes === null) return healthChecks;
-  return [...healthChecks, { request: writes.request, send: () => writes.start().failure }];
 }
 
 async function requireHealthy(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {

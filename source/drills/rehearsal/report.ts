@@ -1,23 +1,34 @@
 import type { TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { judgeDrill } from '../judge/judge.ts';
+import type { RehearsedFault } from '../judge/rehearsal.ts';
 import { listFixes } from './fixes.ts';
 import { identifyLibraries } from './libraries.ts';
-import { type RehearsalOptions, runRehearsal } from './rehearsal.ts';
+import { runRehearsal } from './rehearsal.ts';
+import type { RehearsalOptions } from './state.ts';
 
 export const rehearsalId = 'rehearse';
 
-/** Runs a rehearsal, has it judged, and builds its report. `formatRepeat` returns the command for one trial. */
+const unmeasured = { measurements: [], apps: [], limits: {} };
+
+/**
+ * Runs a rehearsal, has it judged, and builds its report. `formatRepeat` returns the command for one trial. `onTrials`
+ * gets the provisional results after each trial.
+ */
 export async function reportRehearsal(
   options: RehearsalOptions,
   formatRepeat: (id: string) => string,
+  onTrials?: (trials: readonly TrialResult[], total: number) => void,
 ): Promise<DrillReport> {
   const { relays, argv, signal } = options;
   const startedAt = new Date().toISOString();
-  const { fault, error } = await runRehearsal(options);
+  function reportProgress(evidence: RehearsedFault, total: number): void {
+    onTrials?.(judgeDrill({ ...unmeasured, stopped: false, fault: evidence }).rehearsal?.trials ?? [], total);
+  }
+  const { fault, error } = await runRehearsal(options, onTrials && reportProgress);
   const stopped = signal.aborted;
   const ending = error === null ? { stopped } : { stopped, error: { code: error.code, text: error.message } };
-  const { verdict, why, codes, rehearsal } = judgeDrill({ ...ending, fault, measurements: [], apps: [], limits: {} });
+  const { verdict, why, codes, rehearsal } = judgeDrill({ ...ending, ...unmeasured, fault });
   if (rehearsal === undefined) throw new Error('the rehearsal was not judged');
   const { trials } = rehearsal;
 

@@ -1,55 +1,54 @@
-/** The final read. A queue or a timer may repeat a write long after a cut, and so repair a loss or make a duplicate. */
+/** A queue or a timer may repeat a write long after a cut, and so repair a loss or make a duplicate. */
 import { formatSeconds } from '../../base/format.ts';
-import { pause, waitUntil } from '../../base/wait.ts';
-import type { TrialObservation, TrialSubject } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { WriteAttempt } from '../../systems/kit/drills/types.ts';
-import { defaultReadWaits } from '../app/read-back.ts';
-import { listIds, type TestWrites } from './writes.ts';
+import { waitUntil } from '../../base/wait.ts';
+import { compareRun } from './evidence.ts';
+import { listMissing } from './expectation.ts';
+import type { Rehearsal, TrialRun } from './state.ts';
 
-/** A trial whose writes are still to be read back. */
-export type OpenTrial = TrialSubject &
-  TrialObservation & { readonly attempts: readonly WriteAttempt[]; readonly endedAt: number };
+const intervalMs = 250;
 
-type SettleContext = {
-  readonly writes: TestWrites;
-  /** Null if the application has no worker. */
-  readonly settleMs: number | null;
-  readonly limitMs: number;
-  readonly signal: AbortSignal;
-  readonly print: (line: string) => void;
-};
+/** Returns for how long after a trial the application may still write. A command that has ended cannot. */
+export function findLateWaitMs({ launcher, path, writes, settleMs, limitMs }: Rehearsal): number {
+  if (path?.expectation.timing.hasWorker) return settleMs + (writes?.withinMs ?? 0);
+  return launcher === null ? 0 : limitMs;
+}
 
-const intervalMs = 500;
+/** Waits until nothing more is to be expected from these trials, or the application exits. */
+export async function settle(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+  const { application, writes, path, signal, print } = rehearsal;
+  if (writes === null || path === null) return;
+  const { hasWorker } = path.expectation.timing;
+  const waitMs = findLateWaitMs(rehearsal);
+  const listLostIds = (run: TrialRun) => writes.tally(run.requests).lostIds;
 
-export async function settleAndReadBack(trials: readonly OpenTrial[], context: SettleContext): Promise<void> {
-  const { writes, settleMs, limitMs, signal, print } = context;
-  const lastRepeatable = trials.findLast((trial) =>
-    settleMs === null ? trial.mayRetryLater : trial.statement !== undefined,
-  );
-  const retryMs = Math.max(defaultReadWaits.missingMs, lastRepeatable === undefined ? 0 : limitMs);
-  const waitMs = (settleMs ?? retryMs) + writes.withinMs;
-  const measureRemainingMs = (trial: OpenTrial | undefined): number =>
-    trial === undefined ? 0 : Math.max(0, trial.endedAt + waitMs - performance.now());
-  const listMissing = (trial: OpenTrial) => (trial.health === 'working' ? writes.tally(trial.attempts).lostIds : []);
-  const hasFailed = ({ health, attempts }: OpenTrial): boolean =>
-    health !== 'working' || writes.tally(attempts).duplicatedIds.length > 0;
+  function isIncomplete(run: TrialRun): boolean {
+    const data = compareRun(rehearsal, run);
+    return listLostIds(run).length > 0 || (data !== null && listMissing(data).length > 0);
+  }
+  const hasFailed = (run: TrialRun): boolean =>
+    run.observation.health !== 'working' ||
+    writes.tally(run.requests).duplicatedIds.length > 0 ||
+    compareRun(rehearsal, run)?.result === 'repeated';
 
   // Only a pass needs the whole wait.
-  const redeliveryMs = trials.some(hasFailed) ? 0 : measureRemainingMs(lastRepeatable);
-  const missingMs = measureRemainingMs(trials.findLast((trial) => listMissing(trial).length > 0));
-  const longestMs = Math.max(redeliveryMs, missingMs);
-  const awaited = settleMs === null ? 'late retries' : 'jobs that the queue delivers again (--settle)';
-  if (longestMs > 0) print(`waiting up to ${formatSeconds(longestMs)} for ${awaited}`);
-
-  async function areAllStored(): Promise<boolean> {
-    await writes.readBack(trials.flatMap(listMissing));
-    return trials.flatMap(listMissing).length === 0;
+  const mayPass = !rehearsal.runs.some(hasFailed);
+  function isOpen(run: TrialRun): boolean {
+    const { observation, planned, endedAt } = run;
+    if (performance.now() >= endedAt + waitMs || hasFailed(run)) return false;
+    if (planned.point === undefined) return isIncomplete(run);
+    return (hasWorker || observation.mayRetryLater === true) && (mayPass || isIncomplete(run));
   }
-  await Promise.all([
-    pause(redeliveryMs, signal),
-    waitUntil(areAllStored, { intervalMs, timeoutMs: missingMs, signal }),
-  ]);
 
-  print('reading all writes back');
-  await writes.readBack(listIds(trials.flatMap(({ attempts }) => attempts)));
+  const last = runs.findLast(isOpen);
+  if (last === undefined) return;
+  const timeoutMs = last.endedAt + waitMs - performance.now();
+  const awaited = hasWorker ? 'jobs that the queue delivers again (--settle)' : 'late retries';
+  print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);
+
+  const isSettled = async (): Promise<boolean> => {
+    await writes.readBack(runs.flatMap(listLostIds));
+    return application.hasExited() || !runs.some(isOpen);
+  };
+  await waitUntil(isSettled, { intervalMs, timeoutMs, signal });
+  signal.throwIfAborted();
 }

@@ -1,99 +1,137 @@
-/** The test writes of a rehearsal, and what the application's read has said about each. */
-import type { WritingApp } from '../../base/app.ts';
+/** The test writes of a rehearsal: their traces, and what the application's read has said about each. */
+import { type AppRead, hasIdPlaceholder, type WritingApp } from '../../base/app.ts';
 import { pause } from '../../base/wait.ts';
 import type { TrialReadBack } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { WriteAttempt } from '../../systems/kit/drills/types.ts';
 import { redactedAppName } from '../app/app.ts';
-import { createAppLedger } from '../app/app-ledger.ts';
-import { interpretAnswer, type ReadAnswer, readFromApp } from '../app/read.ts';
-import { defaultReadWaits, proveRead } from '../app/read-back.ts';
+import { type AppLedger, createAppLedger } from '../app/app-ledger.ts';
+import type { FailedRead, ReadAnswer, Reading } from '../app/read.ts';
+import { type AppReader, defaultReadWaits, proveRead, readAllIds, readId } from '../app/read-back.ts';
+import type { AppClient } from './app-client.ts';
+import { RequestLog, type TracedRequest } from './request-log.ts';
 
 const firstReadIntervalMs = 20;
 const maxReadIntervalMs = 400;
-const maxFailedReads = 3;
 
-export type TestWrites = ReturnType<typeof createTestWrites>;
+export class TestWrites {
+  readonly app: WritingApp;
+  readonly ledger: AppLedger;
+  readonly log: RequestLog;
+  readonly hasId: boolean;
+  /** A read without `{id}` is a counter, which the verifier follows instead. */
+  readonly hasRead: boolean;
+  readonly withinMs: number;
+  countsCopies = false;
+  readonly #client: AppClient;
+  readonly #signal: AbortSignal;
+  readonly #mostCopies = new Map<string, number>();
+  /** The result of each id's latest read. An id whose read failed is absent. */
+  readonly #copies = new Map<string, number>();
+  #absent: ReadAnswer | null = null;
 
-export function createTestWrites(app: WritingApp, timeoutMs: number, signal: AbortSignal) {
-  const { read } = app;
-  // The ledger gets no read, because it would send one while the statements of the write are being traced.
-  const ledger = createAppLedger({ write: app.write }, timeoutMs);
-  /** The most copies ever seen, or 0 if the only copy has vanished. */
-  const copiesById = new Map<string, number>();
-  let absent: ReadAnswer | null = null;
-  let countsCopies = false;
-  let firstStoredId: string | null = null;
+  constructor(app: WritingApp, client: AppClient, limitMs: number, signal: AbortSignal) {
+    this.app = app;
+    // The ledger gets no read, because it would send one while the statements of the write are being traced.
+    this.ledger = createAppLedger({ write: app.write }, limitMs, (request) => client.send(request));
+    this.log = new RequestLog(this.ledger.idPrefix);
+    this.hasId = hasIdPlaceholder(app.write);
+    this.hasRead = app.read !== undefined && hasIdPlaceholder(app.read.request);
+    this.withinMs = app.read?.withinMs ?? 0;
+    this.#client = client;
+    this.#signal = signal;
+  }
+
+  /** The request leaves only after the caller has yielded. `failure` resolves with null for an acknowledgement. */
+  start(cutAt: string | null = null) {
+    const answering = this.ledger.write();
+    const request = this.log.begin(this.ledger.log.attempts.at(-1)?.id ?? '', cutAt);
+    const failure = answering.then((reason) => {
+      request.respondedAt = performance.now();
+      request.isAcknowledged = reason === null;
+      return reason;
+    });
+    return { request, failure };
+  }
+
+  describeLastAnswer(): string {
+    return this.#client.describeLastAnswer();
+  }
+
+  /** Call it after an acknowledged write. @throws StackError `precondition` */
+  async proveRead(): Promise<void> {
+    const { read } = this.app;
+    if (read === undefined || !this.hasRead) return;
+    const name = `${redactedAppName(this.app)} (answered with ${this.describeLastAnswer()})`;
+    this.#absent = await this.log.check(() => proveRead(this.#createReader(read), name));
+  }
 
   /** Returns null if the read failed. */
-  async function countCopies(id: string): Promise<number | null> {
-    signal.throwIfAborted();
-    if (read === undefined || absent === null) return null;
-    const reading = interpretAnswer(await readFromApp(read, id), absent, read);
-    if ('why' in reading) {
-      // That it was missing earlier does not show that it still is.
-      if (copiesById.get(id) === 0) copiesById.delete(id);
-      return null;
+  async countCopies(id: string): Promise<number | null> {
+    this.#signal.throwIfAborted();
+    const reader = this.#findProvenReader();
+    if (reader !== null) this.#record(id, await this.log.check(() => readId(reader, id)));
+    return this.#copies.get(id) ?? null;
+  }
+
+  async waitUntilStored(id: string, waitMs: number, isHopeless = (): boolean => false): Promise<boolean> {
+    const deadline = performance.now() + waitMs;
+    for (let intervalMs = firstReadIntervalMs; !(await this.countCopies(id)); intervalMs *= 1.5) {
+      if (performance.now() >= deadline || isHopeless()) return false;
+      await pause(Math.min(intervalMs, maxReadIntervalMs), this.#signal);
     }
-    countsCopies ||= reading.isCounted;
-    if (reading.copies > 0) firstStoredId ??= id;
-    const earlierCopies = copiesById.get(id) ?? 0;
-    const hasVanished = reading.copies === 0 && earlierCopies === 1 && (await keepsOlderWrite(id));
-    copiesById.set(id, hasVanished ? 0 : Math.max(reading.copies, earlierCopies));
-    return reading.copies;
+    return true;
   }
 
-  /** An application may remove data on purpose, at its start or by expiry. Its first write then goes too. */
-  async function keepsOlderWrite(id: string): Promise<boolean> {
-    return firstStoredId !== null && firstStoredId !== id && Boolean(await countCopies(firstStoredId));
+  /** A first look, which ends at the first failure. */
+  async readBack(ids: readonly string[]): Promise<void> {
+    for (const id of ids) if ((await this.countCopies(id)) === null) return;
   }
 
-  /** Without a read, the acknowledgement has to do. */
-  const isStored = async (id: string): Promise<boolean> => absent === null || Boolean(await countCopies(id));
+  /** The drills' final read. It replaces all earlier results, so that only it can prove a pass. */
+  async readAllBack(): Promise<void> {
+    const reader = this.#findProvenReader();
+    if (reader === null) return;
+    const waits = { ...reader.waits, catchUpMs: [reader.waits.missingMs] };
+    const readings = await this.log.check(() => readAllIds({ ...reader, waits }));
+    this.forgetReadings();
+    if ('why' in readings) return;
+    for (const [id, reading] of readings) this.#record(id, reading);
+  }
 
-  return {
-    request: app.write,
-    idPrefix: ledger.idPrefix,
-    attempts: ledger.log.attempts,
-    hasRead: read !== undefined,
-    withinMs: read?.withinMs ?? 0,
-    countsCopies: (): boolean => countsCopies,
-    countCopies,
-    isStored,
-    /** The request leaves only after the caller has yielded. `failure` resolves with null for an acknowledgement. */
-    start() {
-      const failure = ledger.write();
-      return { id: ledger.log.attempts.at(-1)?.id ?? '', failure };
-    },
-    /** Call it after an acknowledged write. @throws StackError `precondition` */
-    async proveRead(): Promise<void> {
-      if (read !== undefined)
-        absent = await proveRead({ read, ledger, waits: defaultReadWaits, signal }, redactedAppName(app));
-    },
-    async waitUntilStored(id: string, waitMs: number, isHopeless = (): boolean => false): Promise<boolean> {
-      const deadline = performance.now() + waitMs;
-      for (let intervalMs = firstReadIntervalMs; !(await isStored(id)); intervalMs *= 1.5) {
-        if (performance.now() >= deadline || isHopeless()) return false;
-        await pause(Math.min(intervalMs, maxReadIntervalMs), signal);
-      }
-      return true;
-    },
-    async readBack(ids: readonly string[]): Promise<void> {
-      let failures = 0;
-      for (const id of ids) {
-        const copies = (await countCopies(id)) ?? (await countCopies(id));
-        failures = copies === null ? failures + 1 : 0;
-        if (failures >= maxFailedReads) return;
-      }
-    },
-    tally(attempts: readonly WriteAttempt[]): TrialReadBack {
-      const acknowledged = attempts.filter(({ outcome }) => outcome === 'acked');
-      return {
-        lostIds: listIds(acknowledged).filter((id) => copiesById.get(id) === 0),
-        duplicatedIds: listIds(attempts).filter((id) => (copiesById.get(id) ?? 0) > 1),
-        unread: attempts.filter(({ id }) => !copiesById.has(id)).length,
-      };
-    },
-  };
+  /** Duplicates remain known. */
+  forgetReadings(): void {
+    this.#copies.clear();
+  }
+
+  tally(requests: readonly TracedRequest[]): TrialReadBack {
+    if (!this.hasRead) return { lostIds: [], duplicatedIds: [], unread: 0 };
+    // An application may remove data on purpose, at its start or by expiry. Its first write then goes too.
+    const [firstStoredId = ''] = this.#mostCopies.keys();
+    const removesData = this.#copies.get(firstStoredId) === 0;
+    const isLost = (id: string): boolean => this.#copies.get(id) === 0 && !(removesData && this.#mostCopies.has(id));
+    return {
+      lostIds: listIds(requests.filter(({ isAcknowledged }) => isAcknowledged)).filter(isLost),
+      duplicatedIds: listIds(requests).filter((id) => (this.#mostCopies.get(id) ?? 0) > 1),
+      unread: requests.filter(({ id }) => !this.#copies.has(id)).length,
+    };
+  }
+
+  #record(id: string, reading: Reading | FailedRead): void {
+    this.#copies.delete(id);
+    if ('why' in reading) return;
+    this.countsCopies ||= reading.isCounted;
+    this.#copies.set(id, reading.copies);
+    if (reading.copies > (this.#mostCopies.get(id) ?? 0)) this.#mostCopies.set(id, reading.copies);
+  }
+
+  #createReader(read: AppRead): AppReader {
+    const request = this.#client.fill(read.request);
+    return { read: { ...read, request }, ledger: this.ledger, waits: defaultReadWaits, signal: this.#signal };
+  }
+
+  #findProvenReader() {
+    const { read } = this.app;
+    return read === undefined || this.#absent === null ? null : { ...this.#createReader(read), absent: this.#absent };
+  }
 }
 
-export const listIds = (attempts: readonly WriteAttempt[]): string[] => attempts.map(({ id }) => id);
+export const listIds = (requests: readonly TracedRequest[]): string[] => requests.map(({ id }) => id);

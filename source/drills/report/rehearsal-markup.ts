@@ -3,11 +3,14 @@ import { sanitizeLine } from '../../base/format.ts';
 import type { RehearsalResult, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { escapeMarkdown, escapeMarkup } from './markup.ts';
-import { formatOutcome, listRemarks, listTrialProblems, listTrialTables } from './rehearsal-view.ts';
+import { formatOutcome, listHeadlines, listRemarks, listTrialProblems, listTrialTables } from './rehearsal-view.ts';
 
 export function formatRehearsalMarkdown({ verdict }: DrillReport, rehearsal: RehearsalResult): string {
   const formatRow = (cells: readonly string[]): string => `| ${cells.map(escapeMarkdown).join(' | ')} |`;
-  const blocks = [`### Rehearsal: ${verdict}`];
+  const blocks = [
+    `### Rehearsal: ${verdict}`,
+    ...listHeadlines(rehearsal).map((fact) => escapeMarkdown(fact.join(': '))),
+  ];
   for (const { titles, rows } of listTrialTables(rehearsal)) {
     const body = rows.map(({ name, trials }) => [name, ...trials.map(formatOutcome)]);
     blocks.push([titles, titles.map(() => '---'), ...body].map(formatRow).join('\n'));
@@ -25,6 +28,11 @@ function renderCell(trial: TrialResult | undefined): string {
   return trial?.verdict === 'failed' ? `<td><strong class="bad">${text}</strong></td>` : `<td>${text}</td>`;
 }
 
+function renderFacts(facts: ReturnType<typeof listHeadlines>): string {
+  const entries = facts.map(([label, text]) => `<dt>${label}</dt><dd>${escapeMarkup(text)}</dd>`);
+  return `<dl class="notes">${entries.join('')}</dl>`;
+}
+
 export function renderRehearsalHtml(rehearsal: RehearsalResult | undefined, heading: 'h2' | 'h3'): string {
   if (rehearsal === undefined) return '';
   const tables = listTrialTables(rehearsal).map(({ titles, rows }) => {
@@ -35,10 +43,10 @@ export function renderRehearsalHtml(rehearsal: RehearsalResult | undefined, head
     return `<table><thead><tr>${head}</tr></thead><tbody>${body.join('')}</tbody></table>`;
   });
   const problems = listTrialProblems(rehearsal).map(({ title, facts, output, repeat }) => {
-    const entries = facts.map(([label, text]) => `<dt>${label}</dt><dd>${escapeMarkup(text)}</dd>`);
     const lines = escapeMarkup([`$ ${repeat}`, ...output].join('\n'));
     const code = `<pre style="overflow-x: auto"><code>${lines}</code></pre>`;
-    return `<${heading}>${escapeMarkup(title)}</${heading}><dl class="notes">${entries.join('')}</dl>${code}`;
+    return `<${heading}>${escapeMarkup(title)}</${heading}>${renderFacts(facts)}${code}`;
   });
-  return [...tables, ...problems].map((content) => `<section class="system">${content}</section>`).join('');
+  const sections = [renderFacts(listHeadlines(rehearsal)), ...tables, ...problems];
+  return sections.map((content) => `<section class="system">${content}</section>`).join('');
 }

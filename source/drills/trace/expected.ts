@@ -27,7 +27,7 @@ export type ExpectedWrite = {
   readonly isTraceable: boolean;
 };
 
-const activityName = /updat|modif|last|seen|touch|access|activ|heartbeat|expir/i;
+const activityName = /updat|modif|last|seen|touch|access|activity|heartbeat|expir/i;
 
 /** A pattern is a table or a key, in which `*` stands for any text. A table also matches without its schema. */
 function isAccepted({ target, exactKey }: Write, patterns: readonly string[]): boolean {
@@ -38,11 +38,17 @@ function isAccepted({ target, exactKey }: Write, patterns: readonly string[]): b
   });
 }
 
+/** Whether it sets nothing but times such as `last_seen`. */
+export const recordsActivity = ({ action, columns, values }: Write): boolean =>
+  action === 'set' &&
+  columns.length > 0 &&
+  values.length > 0 &&
+  columns.every((column) => activityName.test(column)) &&
+  values.every((value) => value.startsWith(timeValue));
+
 function isBookkeeping(write: Write, isConstant: boolean): boolean {
-  const { action, columns, values } = write;
-  if (action !== 'set' || !values.some((value) => value.includes(timeValue))) return false;
-  const setsOnlyTimes = values.every((value) => value.startsWith(timeValue));
-  if (setsOnlyTimes && columns.length > 0 && columns.every((column) => activityName.test(column))) return true;
+  if (recordsActivity(write)) return true;
+  if (write.action !== 'set' || !write.values.some((value) => value.includes(timeValue))) return false;
   return isConstant && !listAllValues(write).some((value) => value.includes(idValue) || value === computedValue);
 }
 

@@ -12,7 +12,15 @@ export type TrialSubject = {
   readonly system: string;
   readonly kind: CutKind | RelayFault;
   /** Absent for a fault. `number` is its place among the statements of one write, and `text` has no values. */
-  readonly statement?: { readonly number: number; readonly text: string };
+  readonly statement?: {
+    readonly number: number;
+    readonly text: string;
+    /** The text without its list of columns. */
+    readonly summary?: string;
+    /** The statements of one transaction have the same number. */
+    readonly transaction?: number;
+    readonly isRead?: boolean;
+  };
 };
 
 export type TrialObservation = {
@@ -21,11 +29,11 @@ export type TrialObservation = {
    * only reads from this server, so a demotion changes nothing.
    */
   readonly contact: 'met' | 'missed' | 'no-connection' | 'no-writes';
-  /** `stalled`: it acknowledges writes, but they do not become readable. */
+  /** `stalled`: it acknowledges writes, but does not store them. */
   readonly health: 'working' | 'exited' | 'hanging' | 'failing' | 'stalled';
   /** For a cut: whether the application acknowledged the write that was cut. */
   readonly isAcknowledged?: boolean;
-  /** For a cut: the application acknowledged the write without sending its id again, so it may do that later. */
+  /** For a cut: the application acknowledged the write without sending the statement again, so it may do that later. */
   readonly mayRetryLater?: boolean;
   /** For a fault: the time from its start, or from the end of an outage, until requests succeeded steadily. */
   readonly recoveryMs?: number | null;
@@ -56,6 +64,26 @@ export type WriteComparison = {
   readonly differences: readonly WriteDifference[];
 };
 
+type DamagedData = WriteComparison & { readonly result: 'partial' | 'dropped' | 'repeated' };
+export const isDamaged = (data: WriteComparison | null | undefined): data is DamagedData =>
+  data?.result === 'partial' || data?.result === 'dropped' || data?.result === 'repeated';
+
+/** The result of `--app-verify`, or of a read of a counter. `skipped`: an earlier trial had already made it fail. */
+export type TrialCheck = { readonly result: 'passed' | 'failed' | 'unknown' | 'skipped'; readonly why?: string };
+
+type TrialData = {
+  /** The `{id}` of the request that was cut. */
+  readonly writeId?: string;
+  /** For a cut: the statement was sent again, and committed. */
+  readonly isResent?: boolean;
+  readonly data?: WriteComparison;
+  /** For damaged data: a second run of the trial damaged it too. */
+  readonly isConfirmed?: boolean;
+  /** For data that the relay cannot judge: the read can. */
+  readonly isCoveredByRead?: boolean;
+  readonly check?: TrialCheck;
+};
+
 export type TrialReadBack = {
   readonly lostIds: readonly string[];
   readonly duplicatedIds: readonly string[];
@@ -63,15 +91,20 @@ export type TrialReadBack = {
   readonly unread: number;
 };
 
-export type Trial = TrialSubject & TrialObservation & TrialReadBack;
+export type Trial = TrialSubject & TrialObservation & TrialReadBack & TrialData;
 
 export type TrialOutcome =
   | Exclude<TrialObservation['health'], 'working'>
   | 'duplicated'
   | 'lost'
+  | DamagedData['result']
+  | 'check-failed'
+  | 'unverified'
+  | 'unconfirmed'
   | 'not-reached'
   | 'unread'
   | 'retried'
+  | 'stored'
   | 'error'
   | 'recovered'
   | 'unaffected';
@@ -87,8 +120,12 @@ export type TrialResult = Trial & {
 
 export type RehearsalResult = {
   readonly trials: readonly TrialResult[];
-  /** What the ids of the test writes begin with; null if nothing was written. */
+  /** What the ids of the test writes begin with; null if none was written. */
   readonly idPrefix: string | null;
+  /** The number of test writes that may have left data. */
+  readonly requests?: number;
+  /** False if it ended early, or could not test some writes. */
+  readonly isComplete?: boolean;
   /** The findings that belong to no trial, and what was not checked. */
   readonly remarks: readonly string[];
 };

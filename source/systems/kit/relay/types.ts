@@ -17,12 +17,6 @@ export type RelayedStatement = {
   readonly results: CommandResult[];
 };
 
-export type StatementShape = {
-  /** The statement without its values, which is the same for each execution. */
-  readonly text: string;
-  readonly effect: 'begin' | 'write' | 'other';
-};
-
 /** `bytes` are the beginning of a message, and valid only during the call. */
 export type StatementObserver = {
   shouldCutBefore(statement: RelayedStatement, bytes: Buffer): boolean;

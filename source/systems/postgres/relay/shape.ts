@@ -1,6 +1,5 @@
 import { redactSql } from '../../../base/redact/sql.ts';
 import { type SqlToken, tokenizeSql } from '../../../base/redact/sql-tokens.ts';
-import type { StatementShape } from '../../kit/relay/types.ts';
 
 /** Libraries make up a new name for each savepoint, cursor and prepared statement. */
 const generatedName = /^(savepoint|release|rollback to|deallocate|declare|fetch|close) .*/i;
@@ -11,12 +10,11 @@ function hideValue({ kind, text }: SqlToken): string {
   return isValue ? '?' : text;
 }
 
-export function toSqlShape(sql: string): StatementShape {
+/** Returns the statement without its values. The ids of trials depend on this text. */
+export function toSqlShape(sql: string): { readonly text: string } {
   const withoutValues = tokenizeSql(sql).map(hideValue).join('').replace(/ +/g, ' ').trim();
   // The length of a list may depend on the data.
   const withoutLists = withoutValues.replace(/-?\?(?: ?, ?-?\?)*/g, '?').replace(/\(\?\)(?: ?, ?\(\?\))+/g, '(?)');
   const text = redactSql(withoutLists.replace(generatedName, '$1 ?').replace(/ ?;$/, '')) || '(empty query)';
-
-  if (/^(begin|start transaction)\b[^;]*$/i.test(text)) return { text, effect: 'begin' };
-  return { text, effect: /\b(insert|update|delete|merge|copy|call)\b/i.test(text) ? 'write' : 'other' };
+  return { text };
 }

@@ -1,0 +1,58 @@
+/** Reads what to rehearse from the flags, and from the project file where they are silent. */
+import process from 'node:process';
+import { durationPattern, parseDurationMs } from '../../base/duration.ts';
+import { StackError } from '../../base/errors.ts';
+import type { ProjectFile } from '../../config/project-file.ts';
+import type { RehearsalSettings } from '../../drills/rehearsal/state.ts';
+import { projectFileIn } from '../../systems/find/project-config.ts';
+import { parseAppFlags } from '../drill/app-flags.ts';
+import { type Flags, invalidValueError } from '../flags.ts';
+
+/** Returns the file of `--config`, or else that of the current folder. @throws StackError `usage` */
+export async function loadRehearsalFile(flags: Flags, env: NodeJS.ProcessEnv): Promise<ProjectFile | null> {
+  const path = flags.config ?? projectFileIn(process.cwd());
+  if (path === null) return null;
+  const { readText } = await import('../../config/text-file.ts');
+  const { parseProjectFile } = await import('../../config/project-file.ts');
+  return parseProjectFile(await readText(path), path, env);
+}
+
+function parseDuration(flag: string, text: string): number {
+  if (!durationPattern.test(text)) throw invalidValueError(`${flag} must be a duration, such as 10s or 2m`);
+  return parseDurationMs(text);
+}
+
+/** @throws StackError `usage` */
+export function parseRehearsalSettings(flags: Flags, file: ProjectFile | null): RehearsalSettings {
+  const given = parseAppFlags(flags, 'optional');
+  const apps = given.length > 0 ? given : (file?.apps ?? []);
+  if (apps.length === 0)
+    throw new StackError(
+      'usage.missing-argument',
+      'rehearse requires --app-write or --app, or "app" in .paws-top.yaml',
+    );
+  if (apps.filter((app) => 'write' in app).length > 1)
+    throw invalidValueError('the project file has several writes, but a rehearsal tests one; give it with --app-write');
+
+  const only = flags.only?.split(',') ?? [];
+  if (!only.every((name) => /^[\w:-]+$/.test(name)))
+    throw invalidValueError('--only must list ids or kinds of trials, such as writes,postgres:outage');
+
+  const setup = flags.appSetup ?? file?.rehearse?.setup ?? null;
+  if (setup === null && /(?<!\$)\{setup\}/.test(JSON.stringify(apps)))
+    throw new StackError(
+      'usage.missing-argument',
+      '{setup} requires --app-setup, whose last line of output replaces it',
+    );
+
+  return {
+    apps,
+    setup,
+    verify: flags.appVerify ?? file?.rehearse?.verify ?? null,
+    accepted: file?.rehearse?.accept ?? [],
+    only,
+    limitMs: flags.timeout,
+    settleMs: parseDuration('--settle', flags.settle),
+    workerDelayMs: parseDuration('--worker-delay', flags.workerDelay ?? '0s'),
+  };
+}

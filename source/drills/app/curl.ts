@@ -1,0 +1,25 @@
+/** A command that is one call of curl, as a browser's "Copy as cURL" gives it. curl exits with 0 for any HTTP status. */
+
+const statusMarker = 'paws-top-status:';
+const curlPattern = /^\s*curl(?=\s)/;
+const quotedText = /\$'(?:\\.|[^'\\])*'|'[^']*'|"(?:\\.|[^"\\])*"|\\./gs;
+
+/** Returns the command with which curl reports the status. A pipeline or a list decides its own exit code. */
+export function addCurlStatus(command: string): string {
+  const unquoted = command.replace(quotedText, '').trim();
+  if (!curlPattern.test(command) || /[|;\n]|&&/.test(unquoted)) return command;
+  // Only the last --write-out counts. %{stderr} exists since curl 7.63 (its manual page).
+  if (!/\s(-[a-z]*w|--write-out)\b/i.test(unquoted))
+    return command.replace(curlPattern, `curl -sS -w '%{stderr}${statusMarker}%{http_code}'`);
+  return unquoted.includes('--fail') ? command : command.replace(curlPattern, 'curl --fail');
+}
+
+/** Browsers quote with `$'…'`, which Debian's sh does not know. */
+export const chooseShell = (command: string): string | true =>
+  curlPattern.test(command) && command.includes(" $'") ? 'bash' : true;
+
+/** Returns 0 for the status if there was no answer, or the command was not curl. */
+export function splitCurlStatus(stderr: string): { readonly message: string; readonly status: number } {
+  const [message = '', ...statuses] = stderr.split(statusMarker);
+  return { message, status: Number.parseInt(statuses.at(-1) ?? '0', 10) };
+}

@@ -1,0 +1,88 @@
+/** The rules for one trial. An honest error is fine; damaged data, a hang and an application that stays down are not. */
+import { clip } from '../../base/format.ts';
+import {
+  isDamaged,
+  type Trial,
+  type TrialOutcome,
+  type TrialResult,
+} from '../../systems/kit/drills/rehearsal-types.ts';
+import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import { systemTitle } from '../../systems/systems.ts';
+
+export type ClassifiedTrial = Omit<TrialResult, 'verdict'>;
+
+const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure: boolean }>>> = {
+  duplicated: { isFailure: true, code: 'drill.app-duplicates', text: 'A write is stored twice' },
+  repeated: { isFailure: true, code: 'drill.app-duplicates', text: 'A write is applied twice' },
+  lost: { isFailure: true, code: 'drill.app-data-loss', text: 'An acknowledged write is missing' },
+  dropped: { isFailure: true, code: 'drill.app-data-loss', text: 'An acknowledged request drops a write' },
+  partial: { isFailure: true, code: 'drill.app-partial-write', text: 'A failed request is partly stored' },
+  'check-failed': { isFailure: true, code: 'drill.app-check-failed', text: 'The check of the data fails' },
+  exited: { isFailure: true, code: 'drill.app-exited', text: 'The application exits' },
+  hanging: { isFailure: true, code: 'drill.app-hangs', text: 'A request is never answered' },
+  failing: { isFailure: true, code: 'drill.app-down', text: 'The application keeps failing' },
+  stalled: { isFailure: true, code: 'drill.app-down', text: 'New writes are no longer stored' },
+  unread: { isFailure: false, code: 'drill.app-loss-unknown', text: 'It is unknown whether writes survive' },
+  unverified: { isFailure: false, code: 'drill.app-loss-unknown', text: 'The relay cannot tell what is stored' },
+  unconfirmed: { isFailure: false, code: 'drill.not-confirmed', text: 'Only one run showed damage' },
+  'not-reached': { isFailure: false, code: 'drill.not-reached', text: 'No request showed what happens' },
+};
+
+/** Returns what is wrong with the data, or unknown about it; null if it is intact. The read's finding comes first. */
+export function classifyData(trial: Trial): TrialOutcome | null {
+  const { duplicatedIds, lostIds, unread, data, check, isConfirmed, isCoveredByRead, health } = trial;
+  if (duplicatedIds.length > 0) return 'duplicated';
+  if (lostIds.length > 0 && health === 'working') return 'lost';
+  if (isDamaged(data) && isConfirmed !== false) return data.result;
+  if (check?.result === 'failed') return 'check-failed';
+  if (isConfirmed === false) return 'unconfirmed';
+  if (unread > 0 || lostIds.length > 0 || check?.result === 'unknown') return 'unread';
+  const isVouchedFor = check?.result === 'passed' || isCoveredByRead === true;
+  return trial.data?.result === 'unknown' && !isVouchedFor ? 'unverified' : null;
+}
+
+export const isFailure = (outcome: TrialOutcome | null): boolean =>
+  outcome !== null && problems[outcome]?.isFailure === true;
+
+function classifyTrial(trial: Trial): TrialOutcome {
+  const { health, contact, isAcknowledged, isResent } = trial;
+  const dataProblem = classifyData(trial);
+  if (health !== 'working' && dataProblem !== 'duplicated') return health;
+  if (contact === 'missed' && !isFailure(dataProblem)) return 'not-reached';
+  if (dataProblem !== null) return dataProblem;
+  if (contact !== 'met') return 'unaffected';
+  if (isAcknowledged === undefined) return 'recovered';
+  if (!isAcknowledged) return 'error';
+  return isResent ? 'retried' : 'stored';
+}
+
+export function judgeTrial(observed: Trial): {
+  trial: ClassifiedTrial;
+  failures: DrillReason[];
+  doubts: DrillReason[];
+} {
+  const trial = { ...observed, outcome: classifyTrial(observed) };
+  const problem = problems[trial.outcome];
+  if (problem === undefined) return { trial, failures: [], doubts: [] };
+
+  const { code } = problem;
+  const reasons = [{ code, text: describeTrial(trial) }];
+  return {
+    trial: { ...trial, code },
+    failures: problem.isFailure ? reasons : [],
+    doubts: problem.isFailure ? [] : reasons,
+  };
+}
+
+/** Returns a sentence such as "A write is stored twice if the answer to COMMIT is lost". */
+export function describeTrial({ outcome, kind, system, statement }: ClassifiedTrial): string {
+  const text = clip(statement?.summary ?? statement?.text ?? '', 48);
+  const conditions = {
+    'cut-before': `if the connection is cut before ${text}`,
+    'answer-lost': `if the answer to ${text} is lost`,
+    outage: `after an outage of ${systemTitle(system)}`,
+    demotion: `after a demotion of ${systemTitle(system)}`,
+    blackhole: `if the open connections to ${systemTitle(system)} go silent`,
+  };
+  return `${problems[outcome]?.text ?? 'The application works correctly'} ${conditions[kind]}`;
+}

@@ -1,0 +1,73 @@
+/** Sends a rehearsal's requests with the login that `--app-setup` obtained, and remembers the last answer. */
+import { type AppRequest, fillRequest } from '../../base/app.ts';
+import { StackError } from '../../base/errors.ts';
+import { clip, sanitizeLine } from '../../base/format.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import { type AppFailure, type AppResponse, sendAppRequest } from '../app/app.ts';
+
+const maxQuotedColumns = 300;
+
+export class AppClient {
+  lastAnswer: AppResponse | AppFailure | null = null;
+  readonly #env: NodeJS.ProcessEnv;
+  readonly #timeoutMs: number;
+  #setupValue: string | null = null;
+
+  /** `env` is the application's, and has the secrets to redact. */
+  constructor(env: NodeJS.ProcessEnv, timeoutMs: number) {
+    this.#env = env;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** @throws StackError `precondition` */
+  fill(request: AppRequest): AppRequest {
+    const value = this.#setupValue;
+    if (value === null || !JSON.stringify(request).includes('{setup}')) return request;
+    // The value may become part of a header, of JSON, or of a shell's quoted word.
+    if (/^[ -~]+$/.test(value) && !/["'`$\\]/.test(value)) return fillRequest(request, value, 'setup');
+    const problem = 'its last line is empty, or has a quote, a backslash, a dollar sign or a non-ASCII character';
+    throw new StackError(
+      'precondition.app-setup',
+      `Cannot use the output of --app-setup: ${problem}; print only the token`,
+    );
+  }
+
+  async send(request: AppRequest): Promise<AppResponse | AppFailure> {
+    this.lastAnswer = await sendAppRequest(this.fill(request), this.#timeoutMs);
+    return this.lastAnswer;
+  }
+
+  async check(request: AppRequest): Promise<DrillReason | null> {
+    const answer = await this.send(request);
+    return 'failure' in answer ? answer.failure : null;
+  }
+
+  /** The last line of its output replaces `{setup}` from then on. */
+  async runSetup(command: string): Promise<DrillReason | null> {
+    const answer = await this.send({ command });
+    if ('failure' in answer) return answer.failure;
+    this.#setupValue = answer.body.trim().split('\n').at(-1)?.trim() ?? '';
+    return null;
+  }
+
+  /** Returns a text such as `HTTP 422: Tracker cannot be blank`. */
+  describeLastAnswer(): string {
+    const answer = this.lastAnswer;
+    if (answer === null) return 'no answer yet';
+    if (!('failure' in answer)) {
+      // The query of a redirect may hold a token.
+      const redirect = answer.location === undefined ? '' : `, a redirect to ${answer.location.replace(/[?#].*/s, '')}`;
+      return answer.status === null ? 'exit code 0' : this.#quote(`HTTP ${answer.status}${redirect}`);
+    }
+    const body = this.#quote(answer.body ?? '');
+    return body === '' ? answer.failure.text : `${answer.failure.text}: ${body}`;
+  }
+
+  #quote(body: string): string {
+    const redact = createLogRedactor(this.#env, this.#setupValue ? [this.#setupValue] : []);
+    const visible = body.slice(Math.max(0, body.indexOf('<body'))).replace(/<[^<>]*>/g, ' ');
+    const text = visible.replace(/\s+/g, ' ').trim();
+    return clip(redact(sanitizeLine(text)), maxQuotedColumns);
+  }
+}

@@ -1,0 +1,262 @@
+/**
+ * Decides, while statements pass, which test request has caused each of them.
+ *
+ *     it, or its transaction, carries an id ─────► that id's request, however late
+ *     the idle application sends it too ─────────► none, unless its answer delivers the job
+ *     otherwise ─────────────────────────────────► the request in progress
+ *
+ * The same rules apply while learning and while cutting, so a *trigger*, such as "the second COMMIT that this request
+ * causes", means the same moment in both.
+ */
+import { StackError } from '../../base/errors.ts';
+import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { RelayedStatement } from '../../systems/kit/relay/types.ts';
+import type { TraceListener } from '../trace/record.ts';
+import type { RequestTrace } from '../trace/stored.ts';
+import { type TracedStatement, toStatementKey } from '../trace/types.ts';
+import { Background } from './background.ts';
+
+const maxRequestStatements = 2_000;
+const maxRunStatements = 500_000;
+
+type Transaction = {
+  /** The request whose id it carries. */
+  named?: TracedRequest;
+  /** The request during which it did something that the idle application does not. */
+  caused?: TracedRequest;
+  readonly writes: LoggedStatement[];
+};
+
+export type LoggedStatement = {
+  readonly statement: TracedStatement;
+  readonly transaction: Transaction;
+  request: TracedRequest | null;
+  triggers: Partial<Record<CutKind, string>>;
+  /** As far as triggers are concerned: the data of a COPY comes too late for them. */
+  mentionsId: boolean;
+  hasData: boolean;
+  /** False for a blocking command that is still waiting for the next job. */
+  isComplete: boolean;
+  isAfterResponse: boolean;
+  /** It came after its request had been closed, and not during a read or a check. */
+  isLate: boolean;
+};
+
+export class TracedRequest implements RequestTrace {
+  readonly id: string;
+  /** The trigger at which to cut the connection. */
+  readonly cutAt: string | null;
+  readonly logged = new Set<LoggedStatement>();
+  readonly eventCounts = new Map<string, number>();
+  cut: TracedStatement | null = null;
+  respondedAt: number | null = null;
+  isAcknowledged = false;
+  lastActivityAt = performance.now();
+
+  constructor(id: string, cutAt: string | null) {
+    this.id = id;
+    this.cutAt = cutAt;
+  }
+
+  get statements(): readonly TracedStatement[] {
+    return [...this.logged].map(({ statement }) => statement);
+  }
+}
+
+/** The last group of a UUID. */
+const serialDigits = 12;
+
+/** Drivers send a UUID as text, without its hyphens, or as 16 bytes. Returns the newest id in the bytes. */
+function createIdSearch(prefix: string): (bytes: Buffer) => string | undefined {
+  const hex = prefix.replaceAll('-', '');
+  const forms = [
+    { start: Buffer.from(prefix), encoding: 'latin1', length: serialDigits },
+    { start: Buffer.from(hex), encoding: 'latin1', length: serialDigits },
+    { start: Buffer.from(hex, 'hex'), encoding: 'hex', length: serialDigits / 2 },
+  ] as const;
+
+  return (bytes) => {
+    let newest = '';
+    for (const { start, encoding, length } of forms) {
+      for (let at = bytes.indexOf(start); at >= 0; at = bytes.indexOf(start, at + 1)) {
+        const serial = bytes.toString(encoding, at + start.length, at + start.length + length);
+        if (serial > newest && /^\d{12}$/.test(serial)) newest = serial;
+      }
+    }
+    return newest === '' ? undefined : prefix + newest;
+  };
+}
+
+export class RequestLog implements TraceListener {
+  readonly requests: TracedRequest[] = [];
+  readonly background = new Background();
+  readonly #findId: ReturnType<typeof createIdSearch>;
+  readonly #byId = new Map<string | undefined, TracedRequest>();
+  readonly #logged = new WeakMap<TracedStatement, LoggedStatement>();
+  readonly #transactions = new WeakMap<object, Transaction>();
+  #current: TracedRequest | null = null;
+  #isIdle = false;
+  #runningChecks = 0;
+  #statementCount = 0;
+  #isOverLimit = false;
+
+  constructor(idPrefix: string) {
+    this.#findId = createIdSearch(idPrefix);
+  }
+
+  /** The request is in progress until the next one, a check, or `close`. */
+  begin(id: string, cutAt: string | null = null): TracedRequest {
+    this.#current = new TracedRequest(id, cutAt);
+    this.#byId.set(id, this.#current);
+    this.requests.push(this.#current);
+    return this.#current;
+  }
+
+  close(): void {
+    this.#current = null;
+  }
+
+  /** Runs a read or a check, whose statements belong to no request. */
+  async check<T>(run: () => Promise<T>): Promise<T> {
+    this.close();
+    this.#runningChecks++;
+    return run().finally(() => this.#runningChecks--);
+  }
+
+  async learnBackground(wait: () => Promise<void>): Promise<void> {
+    this.close();
+    this.#isIdle = true;
+    await wait();
+    this.#isIdle = false;
+  }
+
+  /** @throws StackError `precondition` */
+  requireWithinLimits(): void {
+    if (!this.#isOverLimit) return;
+    const limits = `${maxRequestStatements} statements for a request, or ${maxRunStatements} for a run`;
+    const message = `The trace is incomplete, because it is limited to ${limits}; use a smaller request, or --only`;
+    throw new StackError('precondition.trace-too-long', message);
+  }
+
+  onRequest(statement: TracedStatement, relayed: RelayedStatement, bytes: Buffer): boolean {
+    const logged = this.#add(statement, relayed);
+    const { transaction } = logged;
+    const request = this.#current;
+    if (this.#isIdle) this.background.addRequest(statement);
+
+    // The bytes of a prepared statement are only its parameters.
+    const named = this.#byId.get(this.#findId(bytes) ?? this.#findId(Buffer.from(relayed.text)));
+    logged.mentionsId = named !== undefined && named === request;
+    if (named !== undefined) this.#name(logged, named);
+    const owner = named ?? transaction.named ?? request;
+    if (owner === null) return false;
+    if (owner !== request) {
+      if (statement.role === 'write') this.#assign(logged, owner);
+      return false;
+    }
+
+    const hasResponse = request.respondedAt !== null;
+    const isCaused =
+      transaction.caused !== undefined || logged.mentionsId || !this.background.includes(statement, hasResponse);
+    // Nothing but its time tells a request's BEGIN from a poller's, so it says nothing about what follows.
+    const isBegin = statement.role === 'begin';
+    if (isCaused && !isBegin) transaction.caused = request;
+    if (!isCaused && (!isBegin || hasResponse)) return false;
+    return this.#reach(logged, request, 'request');
+  }
+
+  onCopyData(statement: TracedStatement, bytes: Buffer): void {
+    const logged = this.#logged.get(statement);
+    const named = statement.carriesId ? undefined : this.#byId.get(this.#findId(bytes));
+    if (logged !== undefined && named !== undefined) this.#name(logged, named);
+  }
+
+  onAnswer(statement: TracedStatement, bytes: Buffer, hasData: boolean): boolean {
+    if (this.#isIdle) this.background.addAnswer(statement, hasData);
+    const logged = this.#logged.get(statement);
+    const request = this.#current;
+    if (logged === undefined) return false;
+    const isFirstPart = !logged.isComplete;
+    logged.isComplete = true;
+
+    const isCaused = request !== null && logged.request === request && logged.triggers['cut-before'] !== undefined;
+    if (isCaused && isFirstPart && this.#reach(logged, request, 'answer')) return true;
+    if (!hasData || logged.hasData || statement.carriesId) return false;
+    return this.#onData(logged, bytes, isCaused);
+  }
+
+  /** A poll or a blocking command belongs to a request if it returns the job. Only that answer is worth losing. */
+  #onData(logged: LoggedStatement, bytes: Buffer, isCaused: boolean): boolean {
+    const { statement, transaction } = logged;
+    const request = this.#current;
+    const named = this.#byId.get(this.#findId(bytes));
+    if (named !== undefined && named !== request && !isCaused && statement.role === 'write') this.#name(logged, named);
+    if (request === null || (named ?? transaction.named ?? request) !== request) return false;
+    if (named === undefined && this.background.findsData(statement)) return false;
+
+    logged.mentionsId = named !== undefined;
+    logged.hasData = true;
+    transaction.caused = request;
+    if (named !== undefined) this.#name(logged, named);
+    return this.#reach(logged, request, 'data');
+  }
+
+  #add(statement: TracedStatement, relayed: RelayedStatement): LoggedStatement {
+    const transaction = this.#transactions.get(relayed.transaction) ?? { writes: [] };
+    const logged: LoggedStatement = {
+      statement,
+      transaction,
+      request: null,
+      triggers: {},
+      mentionsId: false,
+      hasData: false,
+      isComplete: relayed.isQueued,
+      isAfterResponse: false,
+      isLate: false,
+    };
+    if (statement.role === 'write' && transaction.writes.length < maxRequestStatements) transaction.writes.push(logged);
+    this.#transactions.set(relayed.transaction, transaction);
+    this.#logged.set(statement, logged);
+    return logged;
+  }
+
+  /** An id also claims the earlier writes of its transaction. The id of the request in progress takes precedence. */
+  #name({ statement, transaction }: LoggedStatement, request: TracedRequest): void {
+    statement.carriesId = true;
+    if (transaction.named === request || (transaction.named !== undefined && request !== this.#current)) return;
+    transaction.named = request;
+    for (const write of transaction.writes) {
+      if (write.statement === statement || !write.statement.carriesId) this.#assign(write, request);
+    }
+  }
+
+  #assign(logged: LoggedStatement, request: TracedRequest): void {
+    request.lastActivityAt = performance.now();
+    if (logged.request === request) return;
+    this.#isOverLimit ||= request.logged.size >= maxRequestStatements || this.#statementCount >= maxRunStatements;
+    if (this.#isOverLimit) return;
+
+    this.#statementCount++;
+    logged.request?.logged.delete(logged);
+    logged.request = request;
+    logged.triggers = {};
+    logged.isAfterResponse = request.respondedAt !== null;
+    logged.isLate = request !== this.#current && this.#runningChecks === 0;
+    request.logged.add(logged);
+  }
+
+  /** Returns whether to cut here. The ids of trials are digests of the triggers, so their text must not change. */
+  #reach(logged: LoggedStatement, request: TracedRequest, moment: 'request' | 'answer' | 'data'): boolean {
+    this.#assign(logged, request);
+    if (this.#isOverLimit) return false;
+    // A statement with the id is counted apart, so that one without it cannot take its turn.
+    const event = `${moment} ${logged.mentionsId} ${toStatementKey(logged.statement)}`;
+    const count = (request.eventCounts.get(event) ?? 0) + 1;
+    request.eventCounts.set(event, count);
+
+    const trigger = `${count} ${event}`;
+    logged.triggers[moment === 'request' ? 'cut-before' : 'answer-lost'] = trigger;
+    if (trigger === request.cutAt) request.cut = logged.statement;
+    return trigger === request.cutAt;
+  }
+}
