@@ -1,7 +1,7 @@
 /** Runs the doctor's checks, lists each problem once, and turns those that the project file accepts into notes. */
 import type { ProbedMember } from '../model/by-system.ts';
 import { conditionOf, describeCode, type Finding, fixOf } from '../model/finding.ts';
-import { groupByCause, kindOf } from '../stack/causes.ts';
+import { groupByCause, idOf, isLoggedAbout, kindOf } from '../stack/causes.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/kit/check.ts';
@@ -69,11 +69,13 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
   const toEntry = (result: Result): DoctorEntry =>
     isFromVerdict(result) ? toVerdictEntry(result) : toCheckEntry(result, facts);
 
-  function takeEntries(finding: Finding): readonly DoctorEntry[] {
-    const taken = [...remaining].filter(({ reasons }) => reasons.includes(finding));
+  function take(isWanted: (result: Result) => boolean): readonly DoctorEntry[] {
+    const taken = [...remaining].filter(isWanted);
     for (const item of taken) remaining.delete(item);
     return taken.map(toEntry);
   }
+
+  const takeEntries = (finding: Finding) => take(({ reasons }) => reasons.includes(finding));
 
   // What causes an outage is bad, even if it would only be a warning by itself.
   const related = groupByCause(verdict).map(({ level, roots, consequences }): readonly DoctorEntry[] => {
@@ -81,14 +83,20 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
       .flatMap(takeEntries)
       .map((entry): DoctorEntry => (level === 'down' ? { ...entry, level: 'bad' } : entry));
     // JSON gives every entry a fix. That of a consequence is its cause's.
+    const toEffect = (entry: DoctorEntry, cause: Finding['cause']): DoctorEntry => ({
+      ...entry,
+      ...(cause && { cause }),
+      mend: causes[0]?.mend ?? entry.mend,
+    });
     const effects = consequences.flatMap((finding) =>
-      takeEntries(finding).map((entry) => ({
-        ...entry,
-        ...(finding.cause && { cause: finding.cause }),
-        mend: causes[0]?.mend ?? entry.mend,
-      })),
+      takeEntries(finding).map((entry) => toEffect(entry, finding.cause)),
     );
-    return [...causes, ...effects];
+    const logged = [...roots, ...consequences].flatMap((finding) =>
+      take((result) => result.reasons.length === 0 && isLoggedAbout(result.finding, finding)).map((entry) =>
+        toEffect(entry, idOf(finding)),
+      ),
+    );
+    return [...causes, ...effects, ...logged];
   });
   const unrelated = [...remaining].map((result) => [toEntry(result)]);
   const groups = [...related, ...unrelated];

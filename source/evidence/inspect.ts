@@ -32,6 +32,7 @@ import {
   type Recurrence,
   recurringLineReasons,
 } from './judge/recurring-lines.ts';
+import { listClusterLeaders } from './leaders.ts';
 import { LinkInspection } from './links/links.ts';
 import { type DiskSpace, findOnlyVolume, hasRoom, readLocalDiskSpace, runDf, toDiskGauge } from './observe/disk.ts';
 import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './observe/entry-points.ts';
@@ -323,11 +324,6 @@ type LogResult<Line> = { readonly recurrences: readonly Line[]; readonly finding
 
 const isQuiet = ({ recurrences, findings }: LogResult<Recurrence>): boolean =>
   recurrences.length + findings.length === 0;
-
-export const listClusterLeaders = (report: Report, system: SystemName): readonly string[] =>
-  clustersIn(report, system)
-    .map((cluster) => (systems[system] as System).leader?.(cluster.report))
-    .filter((leader) => leader != null);
 
 /** A member that answers the poll with an error is probed all the same, to show what that error means for clients. */
 function createKnownProblemCheck({ verdict }: Report): Context['hasKnownProblem'] {

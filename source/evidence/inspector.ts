@@ -14,14 +14,9 @@ import { systemNames } from '../systems/by-system.ts';
 import { describeLosses, type Inventory } from '../systems/kit/inspection.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import {
-  createStackInspection,
-  type InspectionOptions,
-  type Inspections,
-  listClusterLeaders,
-  loadInspections,
-} from './inspect.ts';
+import { createStackInspection, type InspectionOptions, type Inspections, loadInspections } from './inspect.ts';
 import { createDeadlineTracker } from './judge/deadlines.ts';
+import { listClusterLeaders } from './leaders.ts';
 import { ClientWatch } from './watch.ts';
 
 /** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */

@@ -1,4 +1,5 @@
 /** Decides when to observe the clients' work, and passes the observations to the judges. */
+
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -7,9 +8,7 @@ import type { ErrorRow } from '../model/errors.ts';
 import type { Finding } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
 import type { Platform } from '../platform/platform.ts';
-import { clustersIn } from '../stack/clusters.ts';
 import { isConnectionError, isRoutineError } from '../systems/kit/client-errors/classify.ts';
-import { systemByName } from '../systems/systems.ts';
 import type { ClassifiedLog } from './classify/classified-log.ts';
 import type { ErrorCollector } from './classify/collector.ts';
 import type { ErrorGroup } from './classify/error-list.ts';
@@ -17,6 +16,7 @@ import type { Inspections } from './inspect.ts';
 import { findFailingCommands, mayCommandFail, minCommandFailures } from './judge/commands.ts';
 import { isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts';
 import { findWait, judgeRequests, judgeWait, type Period } from './judge/symptoms.ts';
+import { findLeaderOf } from './leaders.ts';
 import { hasAddress } from './links/stack.ts';
 import { type CommandSeries, readStatementWork, Series, type StatementSeries } from './observe/work.ts';
 
@@ -196,11 +196,8 @@ function findServerToAsk(
   if (own === undefined) return undefined;
 
   const { system } = own.member;
-  const cluster = clustersIn(report, system).find(({ report }) =>
-    report.members.some(({ name }) => name === origin.member),
-  );
-  const leader = cluster && systemByName(system)?.leader?.(cluster.report);
-  const name = last.kind === 'read-only' ? leader : origin.member;
+  const isWrite = last.kind === 'read-only' || /^\s*(?:insert|update|delete)\b/i.test(last.statement ?? '');
+  const name = isWrite ? findLeaderOf(report, system, origin.member) : origin.member;
   const members: readonly ProbedMember<unknown>[] = snapshot[system] ?? [];
   const isResponding = members.some((member) => member.name === name && member.reading.status === 'ok');
   return access.find(({ member }) => isResponding && member.system === system && member.name === name);

@@ -1,4 +1,5 @@
 /** Keeps the clients' part of the evidence up to date between inspections, which are too rare for that. */
+
 import type { ErrorRow } from '../model/errors.ts';
 import type { Evidence } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
@@ -9,8 +10,9 @@ import { acceptFindings } from '../stack/verdict.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { ErrorCollector } from './classify/collector.ts';
 import { isFailure } from './classify/error-list.ts';
-import { type Inspections, listClusterLeaders } from './inspect.ts';
+import type { Inspections } from './inspect.ts';
 import { judgeClients } from './judge/clients.ts';
+import { listClusterLeaders } from './leaders.ts';
 import type { ReadLog } from './observe/log-source.ts';
 import { OutcomeWatch } from './outcomes.ts';
 

@@ -153,10 +153,8 @@ const linkIsCut: Explains = (cause, effect) =>
   effect.finding.dependsOn !== undefined &&
   isSameContainer(cause, effect);
 /** The server's log has the error that a client's finding quotes and repairs. */
-const clientHasSameError: Explains = ({ finding }, effect) => {
-  const error = findQuotedError(finding);
-  return error !== undefined && finding.fix !== undefined && effect.finding.text.includes(error);
-};
+const clientHasSameError: Explains = ({ kind, finding }, effect) =>
+  kind === 'failing' && finding.fix !== undefined && isLoggedAbout(effect.finding, finding);
 /** Compose creates all containers, and then starts none that depends on one that has failed. */
 const dependencyHasFailed: Explains = ({ container }, effect) =>
   effect.container?.state === 'created' &&
@@ -412,6 +410,13 @@ const hasEvidence = ({ evidence = [] }: Finding): boolean => evidence.length > 0
 /** Returns the same findings, each root cause before its consequences. */
 export const orderByCause = (findings: readonly Finding[]): readonly Finding[] =>
   groupByCause(findings).flatMap(({ roots, consequences }) => [...roots, ...consequences]);
+
+/** Whether a recurring line, which the doctor lists even if the verdict does not, belongs to a problem that has a quote. */
+export function isLoggedAbout(line: Finding, problem: Finding): boolean {
+  if (conditionOf(line.code) !== 'recurring-error' || problem.level === 'ok' || !hasEvidence(problem)) return false;
+  const error = findQuotedError(problem);
+  return error === undefined ? line.member === problem.member : line.text.includes(error);
+}
 
 const findQuotedError = ({ code, evidence }: Finding): string | undefined =>
   code === 'containers.client-errors' ? evidence?.[0]?.replace(/^\S+ (?:logs|answers): /, '') : undefined;

@@ -1,4 +1,5 @@
 /** Quotes a client's error, and says what repairs it. An error without a known cause gets no fix. */
+
 import { sanitizeLine } from '../../base/format.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Evidence, Explanation } from '../../model/evidence.ts';
@@ -7,6 +8,7 @@ import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { classifyError } from '../../systems/kit/client-errors/classify.ts';
 import { listServingSystems } from '../../systems/kit/client-errors/servers.ts';
+import { findLeaderOf } from '../leaders.ts';
 
 /** The state has the results of polling only. */
 export type ClientContext = StackState & {
@@ -72,7 +74,7 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
   if (error.outcome?.cause !== undefined) return error.outcome.cause.fix;
 
   const known = classifyError(error.text);
-  if (known?.fix === undefined) return null;
+  if (known?.fix === undefined) return error.kind === 'read-only' ? adviseLeader(error, context) : null;
 
   const isRedisDefault =
     error.protocol !== 'postgres' && links.length > 0 && links.every(({ login }) => login === null);
@@ -80,4 +82,14 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
   const [role = 'ROLE', database = 'NAME'] = login?.split(/@(?=[^@]*$)/) ?? [];
   const names = { role, database, member: member ?? 'SERVICE', client: error.client ?? 'the client' };
   return sanitizeLine(known.fix({ ...names, name: known.match[1] ?? '' }));
+}
+
+function adviseLeader({ client, member, protocol }: ErrorRow, { report }: ClientContext): string | null {
+  const leader = listServingSystems(protocol)
+    .map((system) => findLeaderOf(report, system, member))
+    .find(Boolean);
+  if (!leader || leader === member) return null;
+  return sanitizeLine(
+    `${member} is a replica. Connect ${client ?? 'the client'} to the primary, ${leader}, or to an address that follows a failover.`,
+  );
 }

@@ -70,7 +70,9 @@ export const isUndecided = (input: OutcomeInput): boolean => decide(input) === u
 function decide(input: OutcomeInput): ErrorOutcome {
   const { group, samples } = input;
   const { session, cause } = samples.at(-1) ?? {};
-  if (session && consolePattern.test(session.application))
+  // In a container of the stack, psql is a script's.
+  const isScript = session?.application === 'psql' && input.clients.some(({ name }) => name === input.client);
+  if (session && !isScript && consolePattern.test(session.application))
     return { result: 'typed', text: `it comes from ${session.application}` };
 
   const failed = findCoincidingAnswers(input, 'failed');

@@ -6,6 +6,7 @@ export type ApplicationCase = {
   readonly sql?: string;
   /** Handles a request, with `query(sql, ...values)`, `redis`, `response` and the request's number `n`. */
   readonly work?: string;
+  readonly host?: 'standby';
   /** In place of a web server. */
   readonly script?: string;
   /** It has an access log. Otherwise it logs nothing. */
@@ -90,6 +91,12 @@ export const applicationCases = {
     logsRequests: true,
     expected: /requests-failing/,
   },
+  'writes-to-standby': { sql: orders, work: insert, host: 'standby', expected: /to the primary, db/ },
+  'failing-commit': {
+    sql: `${orders} create table tenants (id int primary key); alter table orders add tenant int default 1 references tenants initially deferred`,
+    work: `const client = await pool.connect(); await client.query('begin; insert into orders default values'); await client.query('commit').finally(() => client.release())`,
+    expected: /orders_tenant_fkey/,
+  },
   'wrong-key-type': { work: `await redis.set('jobs', 1); await redis.lpush('jobs', n)`, expected: /WRONGTYPE.*LPUSH/ },
   'waits-forever': { script: keepLogging('Waiting for the database'), expected: /client-waiting.*Waiting for the/ },
 
@@ -118,7 +125,7 @@ export const applicationCases = {
   'idle-worker': { script: keepLogging('Waiting for jobs from Redis'), expected: null },
 } satisfies Record<string, ApplicationCase>;
 
-export function toService({ work, script, logsRequests }: ApplicationCase) {
+export function toService({ work, script, logsRequests, host }: ApplicationCase) {
   const server = `const query = (sql, ...values) => pool.query(sql, values);
 const redis = ${work?.includes('redis.')} && new (require('ioredis'))('redis://cache');
 let n = 0;
@@ -130,5 +137,11 @@ require('http').createServer(async (request, response) => {
 }).listen(3000);
 setInterval(() => require('http').get('http://127.0.0.1:3000/orders', (response) => response.resume()).on('error', () => {}), 700);`;
   // Compose would take a single dollar sign for a variable.
-  return { ...applicationService((script ?? server).replaceAll('$', () => '$$')), profiles: ['later'] };
+  return {
+    ...applicationService(
+      (script ?? server).replaceAll('$', () => '$$'),
+      host,
+    ),
+    profiles: ['later'],
+  };
 }

@@ -13,7 +13,7 @@ import type { Report } from '../../../source/model/report.ts';
 import { defineForeignStack } from '../../helpers/foreign-stack.ts';
 import { project as includedProject } from '../../helpers/stack.ts';
 import { rolesOf, runChange } from '../changes.ts';
-import { postgresService } from '../errors/application.ts';
+import { postgresService, standbyService } from '../errors/application.ts';
 import { reportedFaults } from '../reported-faults.ts';
 import { type ApplicationCase, applicationCases, toService } from './applications.ts';
 import { inspectProject, recordProject } from './observe.ts';
@@ -56,6 +56,7 @@ async function recordApplication(name: string, application: ApplicationCase): Pr
   const db = { ...postgresService(), healthcheck: { disable: true } };
   const services = {
     db,
+    standby: { ...standbyService, depends_on: [], profiles: ['later'] },
     web: { ...toService(application), depends_on: [] },
     ...(application.work?.includes('redis.') && { cache }),
   };
@@ -65,6 +66,7 @@ async function recordApplication(name: string, application: ApplicationCase): Pr
   try {
     await stack.start();
     await runSql(`alter database shop owner to shop; set role shop; ${application.sql ?? ''}`);
+    if (application.host) await stack.compose('up', '--wait', application.host);
     await stack.compose('up', '--detach', 'web');
     await sleep(warmUpMs);
     const { verdict } = await record(name, project);

@@ -1,0 +1,82 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { levelRanks } from '../../../source/base/levels.ts';
+import { problemsOf } from '../../../source/model/finding.ts';
+import { createReason } from '../../../source/model/member-reasons.ts';
+import { applicationCases } from './applications.ts';
+import { listRecordings, loadRecording, type Recording } from './recording.ts';
+import { replay } from './replay.ts';
+
+const applications = Object.entries(applicationCases).map(([name, { expected }]) => ({ name, expected }));
+const failing = applications.filter(({ expected }) => expected !== null);
+const healthy = [
+  ...applications.filter(({ expected }) => expected === null).map(({ name }) => name),
+  ...listRecordings().filter((name) => name.startsWith('healthy-')),
+];
+
+test.for(listRecordings().filter((name) => !healthy.includes(name)))(
+  '%s keeps what its baseline found',
+  async (name) => {
+    const recording = loadRecording(name);
+    const { verdict } = await replay(recording);
+    expect(levelRanks[verdict.level]).toBeGreaterThanOrEqual(levelRanks[recording.baseline.level]);
+    expect(problemsOf(verdict).map(({ code }) => code)).toEqual(expect.arrayContaining([...recording.baseline.codes]));
+    expect(verdict.reasons.filter(({ cause, fix }) => cause !== undefined && fix !== undefined)).toEqual([]);
+  },
+);
+
+test.for(healthy)('%s raises no alarm', async (name) => {
+  expect(problemsOf((await replay(loadRecording(name))).verdict)).toEqual([]);
+});
+
+test.for(failing)('$name has one root cause', async ({ name, expected }) => {
+  const { verdict } = await replay(loadRecording(name));
+  const roots = problemsOf(verdict).filter(({ cause }) => cause === undefined);
+  expect(roots).toMatchObject([{ member: 'web', level: 'degraded' }]);
+  expect(roots.map(({ code, text, evidence, fix }) => [code, text, evidence, fix]).join()).toMatch(expected ?? '');
+});
+
+function replaceErrors(recording: Recording, words: string): Recording {
+  // For a COMMIT, the table's name decides which counters were recorded.
+  const keepTable = (text: string) => words + (/ on table "\w+"/.exec(text)?.[0] ?? '');
+  const replace = (line: string) => line.replace(/(?<=(?:ERROR|FATAL|DETAIL|HINT): {2}|[Ee]rror: ).*/, keepTable);
+  const logs = Object.fromEntries(Object.entries(recording.logs).map(([id, lines]) => [id, lines.map(replace)]));
+  const readings = JSON.parse(JSON.stringify(recording.readings).replaceAll('WRONGTYPE', words.toUpperCase()));
+  return { ...recording, logs, readings };
+}
+
+test.for(failing)('$name is not OK, whatever the words of its error', async ({ name }) => {
+  const recording = loadRecording(name);
+  const property = fc.asyncProperty(fc.lorem({ maxCount: 8 }), async (words) => {
+    expect((await replay(replaceErrors(recording, words))).verdict.level).toBe('degraded');
+  });
+  await fc.assert(property, { numRuns: 3 });
+});
+
+test('an error whose outcome cannot be read is quoted in a note, and listed as not checked', async () => {
+  const { verdict, evidence } = await replay({ ...loadRecording('rejecting-trigger'), readings: {} });
+  expect(verdict.reasons).toMatchObject([
+    { code: 'containers.outcome-unknown', evidence: [expect.stringContaining('the books are closed')] },
+  ]);
+  expect(evidence?.unchecked).toContainEqual(expect.stringContaining('was not recorded'));
+});
+
+test.for([
+  { code: 'postgres.clock-skew', accepted: ['postgres.clock-skew'], level: 'degraded', cause: undefined },
+  { code: 'postgres.clock-skew', accepted: [], level: 'degraded', cause: undefined },
+  { code: 'postgres.clock-skew', accepted: ['containers.client-errors'], level: 'ok', cause: undefined },
+  { code: 'postgres.lock-wait', accepted: [], level: 'degraded', cause: 'postgres.lock-wait' },
+] as const)(
+  'beside $code, with $accepted accepted, a failing client is $level',
+  async ({ code, accepted, level, cause }) => {
+    const recording = loadRecording('short-statement-timeout');
+    const probed = { ...recording.probed, reasons: [createReason(code, 'degraded', 'db', 'a problem')] };
+    const { verdict } = await replay({ ...recording, probed, snapshot: { ...recording.snapshot, accepted } });
+    const finding = verdict.reasons.find((reason) => reason.code === 'containers.client-errors');
+    expect([finding?.level, finding?.cause?.code, finding?.fix === undefined]).toEqual([
+      level,
+      cause,
+      cause !== undefined,
+    ]);
+  },
+);

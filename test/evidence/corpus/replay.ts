@@ -1,0 +1,78 @@
+/** Diagnoses a recording on a simulated clock. Only the engine and the servers' answers are replaced. */
+import { vi } from 'vitest';
+import { createStackInspection, type Inspections, loadInspections } from '../../../source/evidence/inspect.ts';
+import { ClientWatch } from '../../../source/evidence/watch.ts';
+import type { MemberAccess } from '../../../source/model/access.ts';
+import type { Report } from '../../../source/model/report.ts';
+import type { StackState } from '../../../source/model/view.ts';
+import type { LogRange, Platform } from '../../../source/platform/platform.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
+import { systemNames } from '../../../source/systems/by-system.ts';
+import type { SystemInspection } from '../../../source/systems/kit/inspection.ts';
+import type { Recording } from './recording.ts';
+
+function createPlatform({ logs, listeners }: Recording): Platform {
+  const platform = {
+    skew: async () => ({ ms: 0 }),
+    listeningPorts: async ({ id }: { id: string }) => listeners[id],
+    async logs(id: string, { since, tail = Infinity }: LogRange) {
+      const from = new Date(Number(since) * 1_000 - 1).toISOString();
+      const until = new Date().toISOString();
+      const lines = (logs[id] ?? []).filter((line) => line >= from && line <= until).slice(-tail);
+      return { stream: [Buffer.from(`${lines.join('\n')}\n`)], framed: false };
+    },
+  };
+  return platform as unknown as Platform;
+}
+
+async function loadReplayedInspections(state: StackState, { readings }: Recording): Promise<Inspections> {
+  async function read<Value>(key: string): Promise<Value> {
+    const reading = readings[key]?.findLast(({ at }) => at <= Date.now()) ?? readings[key]?.[0];
+    if (reading === undefined) throw new Error(`${key} was not recorded`);
+    return reading.value as Value;
+  }
+
+  const inspections = new Map(await loadInspections(state));
+  for (const [system, { log, steps, loadStatementWork, countCommands }] of inspections) {
+    const work = await loadStatementWork?.();
+    const replayed: SystemInspection = {
+      log,
+      ...(steps && { steps }),
+      ...(countCommands && { countCommands: ({ member }) => read(member.name) }),
+      ...(work && {
+        loadStatementWork: async () => ({ ...work, read: ({ member }, { table }) => read(`${member.name} ${table}`) }),
+      }),
+    };
+    inspections.set(system, replayed);
+  }
+  return inspections;
+}
+
+export async function replay(recording: Recording): Promise<Report> {
+  const { snapshot, containers, probed } = recording;
+  const state = { snapshot, report: assessSnapshot(snapshot) };
+  const inspections = await loadReplayedInspections(state, recording);
+  const platform = createPlatform(recording);
+  const access = systemNames.flatMap((system) =>
+    (snapshot[system] ?? []).map((member) => ({ member: { ...member, system } }) as unknown as MemberAccess),
+  );
+  const now = () => Date.now();
+  const getState = () => ({ platform, details: containers, view: snapshot.engine, discovered: { access } as never });
+  const watch = new ClientWatch({ isContinuous: false, getState, now, onEvidence() {}, emit() {} }, () => {});
+  const inspect = createStackInspection({ now, readFailovers: async () => [] });
+
+  vi.useFakeTimers({ now: snapshot.at, toFake: ['Date', 'setTimeout', 'clearTimeout'] });
+  try {
+    watch.follow(state);
+    const fromLogs = await inspect(
+      { ...state, platform, containers, access, logins: [], readLog: watch.readLog },
+      inspections,
+    );
+    await Promise.all([watch.collect(inspections), vi.runAllTimersAsync()]);
+    watch.setEvidence({ ...fromLogs, ...probed, reasons: [...probed.reasons, ...fromLogs.reasons] });
+    return assessSnapshot({ ...snapshot, ...watch.read() });
+  } finally {
+    watch.stop();
+    vi.useRealTimers();
+  }
+}
