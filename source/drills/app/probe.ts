@@ -327,7 +327,7 @@ function findExcuse(failing: Interval, { isStopped, databaseOutages = [] }: Dril
 }
 
 /** The share leaves room for the check that the outage's end overtakes, and for a stray timeout. */
-const unnoticed = { minChecks: 5, minShare: 0.8 };
+const unnoticed = { minChecks: 3, minShare: 0.8 };
 
 /** A check that succeeds while the database is down does not depend on it. One that waits for the database does. */
 function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: DrillTimes): AppObservations {
