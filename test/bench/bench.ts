@@ -22,6 +22,7 @@ const names = [
   'downtime',
   'clients',
   'rehearse',
+  'trace',
 ];
 const args = process.argv.slice(2);
 const name = args[0] === undefined || args[0].startsWith('-') ? 'screen' : (args.shift() ?? '');

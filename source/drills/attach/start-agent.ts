@@ -21,7 +21,7 @@ export type Agent = {
   close(): void;
 };
 
-type AcceptTunnelled = (system: string, sockets: { client: RelaySocket; server: RelaySocket }) => void;
+export type AcceptTunnelled = (system: string, sockets: { client: RelaySocket; server: RelaySocket }) => void;
 
 /** @throws StackError */
 export async function startAgent(file: URL, prepared: PreparedAttachment, accept?: AcceptTunnelled): Promise<Agent> {

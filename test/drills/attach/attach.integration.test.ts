@@ -6,7 +6,7 @@ import { startLiveTrace } from '../../../source/drills/attach/live-trace.ts';
 import { planAttachment } from '../../../source/drills/attach/plan.ts';
 import type { LiveStatement, TraceListener } from '../../../source/drills/attach/types.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
-import { patience, startTrace } from './shop.ts';
+import { patience, startTrace } from './start-trace.ts';
 import { shopForFile } from './shop-for-file.ts';
 
 const project = 'paws-attach';

@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { openTerminal } from '../../helpers/pty.ts';
-import { patience, startTrace } from './shop.ts';
+import { patience, startTrace } from './start-trace.ts';
 import { shopForFile } from './shop-for-file.ts';
 
 const project = 'paws-attach-endings';

@@ -5,7 +5,8 @@ import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { plainEnvironment } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
-import { createShopFiles, patience } from './shop.ts';
+import { createShopFiles } from './shop-files.ts';
+import { patience } from './start-trace.ts';
 
 /** Starts the shop for the tests of a file, and checks after each that no helper and no journal entry is left. */
 export async function shopForFile(project: string) {

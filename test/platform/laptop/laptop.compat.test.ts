@@ -4,6 +4,7 @@ import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { formatTraceScript } from '../../drills/attach/trace-script.ts';
 import { resolveImage } from '../images/stand-ins.ts';
 import { createLaptop, type Laptop, startOwnServers } from './laptop.ts';
 
@@ -16,7 +17,7 @@ let listOwnServersRequests: () => Promise<string[]>;
 
 beforeAll(async () => {
   const [postgres, etcd] = await Promise.all([resolveImage('postgres:17'), resolveImage('coreos/etcd:v3.5.21')]);
-  const included = ['etcd', 'patroni', 'redis', 'backend', 'nettools'].map((name) => `paws-top/${name}:latest`);
+  const included = ['etcd', 'patroni', 'redis', 'backend', 'nettools', 'relay'].map((name) => `paws-top/${name}:latest`);
   laptop = await createLaptop([...included, postgres, etcd]);
   listOwnServersRequests = await startOwnServers(laptop);
   await laptop.sh(`mkdir shop; cp /opt/paws-top/test/platform/laptop/shop.yaml shop/compose.yaml
@@ -77,6 +78,11 @@ test('links are judged with and without a published port, and a member without a
     expect(postgres?.members).toMatchObject([{ via: 'exec' }]);
     expect(verdict.reasons.map(({ code }) => code)).toContain('etcd.member-unreachable');
   }, longPoll);
+});
+
+test('trace shows the statements to a server that publishes no port, and leaves no helper', async () => {
+  await laptop.sh(`cd shop; ${formatTraceScript('web', 'docker compose exec -T web sh -c \'psql "$DATABASE_URL" -c "show port"\'', 'show port')}`);
+  expect(await laptop.sh('docker ps --all --quiet --filter label=paws-top.helper')).toBe('');
 });
 
 test('break finds its target by the address on the laptop', async () => {

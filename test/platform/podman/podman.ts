@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { formatTraceScript } from '../../drills/attach/trace-script.ts';
 import { createMachine, ensurePackageLayer, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
 import { docker } from '../../helpers/stack.ts';
 import { contractScript } from '../contract-command.ts';
@@ -115,7 +116,7 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
     const sh = (script: string): Promise<string> => machine.run(...plainShell(script, user));
 
     beforeAll(async () => {
-      await startService(machine, user, /^paws-top\/(etcd|redis):latest$/);
+      await startService(machine, user, /^paws-top\/(etcd|redis|relay):latest$/);
       await sh(`mkdir ~/shop ~/other; cd ~/shop; cat >compose.yaml <<'END'${shop}END
         sed s/cache/absent/ compose.yaml >~/other/compose.yaml
         podman-compose --file compose.yaml up --detach`);
@@ -130,6 +131,11 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
     test('can be drilled without a published port', async () => {
       const report: DrillReport = JSON.parse(await sh('paws-top drill etcd-leader-kill --yes --json'));
       expect(report).toMatchObject({ verdict: 'passed', healed: true });
+    });
+
+    test('can be traced, and no helper is left', async () => {
+      await sh(formatTraceScript('talker', 'podman exec shop_talker_1 redis-cli -h cache incr visits', 'INCR visits'));
+      expect(await sh('podman ps --all --quiet --filter label=paws-top.helper')).toBe('');
     });
 
     test('log lines with the same second as timestamp arrive once each across a restart', async () => {

@@ -2,6 +2,7 @@
 
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readDrillHistory } from '../../../source/drills/report/history.ts';
+import { startTrace } from '../../drills/attach/start-trace.ts';
 import { expectSameDowntime, startIndependentClient } from '../../drills/independent-client.ts';
 import { findDrillLeftovers, resultOf, usePrivateStateDir } from '../../helpers/drill.ts';
 import { prepareLeaseExpiry } from '../../helpers/patroni-cluster.ts';
@@ -14,6 +15,8 @@ test('a Patroni leader that is killed from the screen is replaced without data l
   usePrivateStateDir(); // a failed drill of an earlier test would keep the failover from counting as verified
   const client = await startIndependentClient();
   onTestFinished(() => client.remove());
+  const trace = startTrace(['backend', '--project', project]);
+  await trace.waitForStep();
   // stack/cascade.e2e.test.ts and stack/proxies.e2e.test.ts measure a failover that waits for the whole lease.
   const expireLeaseAfterKill = await prepareLeaseExpiry();
 
@@ -52,6 +55,11 @@ test('a Patroni leader that is killed from the screen is replaced without data l
   expect(after.evidence?.failovers).toContainEqual(
     expect.objectContaining({ member: leaderAfter, result: 'verified', drill: 'patroni-leader-kill' }),
   );
+
+  // The attached backend follows the leader, and finds Redis through the Sentinels.
+  const listWritten = () => trace.statements().filter(({ text, fate }) => /^(insert|SET) /.test(text) && fate === 'committed').map(({ member }) => member);
+  await expect.poll(listWritten).toEqual(expect.arrayContaining([leaderBefore, leaderAfter, expect.stringMatching(/^redis/)]));
+  expect(await trace.stop()).toBe(130);
 
   expect(outageMs).toBeGreaterThan(250);
   const injectedAt = Date.parse(report.injectedAt ?? '');

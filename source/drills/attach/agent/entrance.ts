@@ -10,11 +10,10 @@ import { getAttachedProtocol } from '../../../systems/attached-protocols.ts';
 import type { ClientLogin } from '../../../systems/kit/relay/attach-support.ts';
 import type { AttachedProtocol } from '../../../systems/kit/relay/attached.ts';
 import { plainConnectionHint, type Route } from '../agent-types.ts';
+import { TlsRequests } from './tls-requests.ts';
 
 const connectTimeoutMs = 5_000;
 const probeIntervalMs = 200;
-/** For sslmode=prefer, pgx opens a second connection where libpq goes on with the first (pgconn/config.go). */
-const fallbackMs = 1_000;
 
 /** The client's socket is paused. */
 export type SocketPair = Readonly<{ route: Route; login: ClientLogin; client: Socket; server: Socket }>;
@@ -31,10 +30,8 @@ export class Entrance {
   readonly #protocol: AttachedProtocol;
   readonly #listener = createServer({ allowHalfOpen: true, noDelay: true }, (client) => void this.#accept(client));
   readonly #sockets = new Set<Socket>();
+  readonly #tls = new TlsRequests(() => this.#failForTls());
   #port = 0;
-  #fallbackTimer: NodeJS.Timeout | undefined;
-  /** The client has asked for TLS on a connection of its own, so its plain ones would have been encrypted. */
-  #prefersTls = false;
   #isClosed = false;
 
   constructor(route: Route, events: EntranceEvents) {
@@ -70,28 +67,18 @@ export class Entrance {
   }
 
   async #accept(client: Socket): Promise<void> {
-    const greeting = await this.#protocol.greet(this.#track(client));
-    if (greeting.kind === 'plain') {
-      clearTimeout(this.#fallbackTimer);
-      this.#fallbackTimer = undefined;
-      const server = await this.#connect(greeting.asksForTls || this.#prefersTls);
-      if (server === null) client.resetAndDestroy();
-      else if (client.destroyed) server.destroy();
-      else this.#events.onPair({ route: this.route, login: greeting.login, client, server });
+    const greeting = await this.#protocol.greet(this.#track(client), () => this.#tls.noteDeclined(client));
+    if (greeting.kind !== 'plain') {
+      client.destroy();
+      if (greeting.kind === 'tls') this.#failForTls();
+      else this.#tls.noteLeft(client);
       return;
     }
 
-    client.destroy();
-    const fail = () =>
-      this.#fail(
-        'precondition.attach-tls',
-        `the client requires TLS to ${this.route.member}, which the relay cannot read`,
-      );
-    if (greeting.kind === 'tls') fail();
-    else if (greeting.asksForTls) {
-      this.#prefersTls = true;
-      this.#fallbackTimer ??= setTimeout(fail, fallbackMs);
-    }
+    const server = await this.#connect(this.#tls.noteContinued(client) === 'wants-tls');
+    if (server === null) client.resetAndDestroy();
+    else if (client.destroyed) server.destroy();
+    else this.#events.onPair({ route: this.route, login: greeting.login, client, server });
   }
 
   async #connect(asksForTls: boolean): Promise<Socket | null> {
@@ -127,6 +114,11 @@ export class Entrance {
     const socket = this.#track(connect(this.route.port, this.route.address));
     const connected = once(socket, 'connect', { signal: AbortSignal.timeout(5 * probeIntervalMs) });
     return connected.then(() => true, ignoreError('probe the server', false)).finally(() => socket.destroy());
+  }
+
+  #failForTls(): void {
+    const why = `the client requires TLS to ${this.route.member}, which the relay cannot read`;
+    this.#fail('precondition.attach-tls', why);
   }
 
   #fail(code: ErrorCode, why: string): void {

@@ -102,7 +102,7 @@ function tick(): void {
   silentTicks++;
   if (silentTicks < maxSilentTicks) return;
   if (tracer !== null) tracer.setFault(null);
-  else void end(new StackError('closed.relay-ended', 'the relay has ended, because paws-top was suspended'));
+  else void end(new StackError('precondition.suspended', 'the relay has ended, because paws-top was suspended'));
 }
 
 setInterval(tick, tickMs);

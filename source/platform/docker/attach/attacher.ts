@@ -1,7 +1,7 @@
 /** Attaches relays to the containers of one Docker or Podman engine. */
 import { randomUUID } from 'node:crypto';
 import type Docker from 'dockerode';
-import { StackError } from '../../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { displayName } from '../../../base/replicas.ts';
 import { type ClientAttacher, withoutAttachingHint } from '../../attach/attacher.ts';
 import type { ContainerDetails } from '../../container.ts';
@@ -40,8 +40,9 @@ export function createEngineAttacher(docker: Docker, engine: ContainerPlatform):
         },
         async startClient(work) {
           await control.start(id);
-          await control.pause(id);
-          await work().finally(() => control.unpause(id));
+          // A rootless engine cannot freeze a container without a cgroup from systemd.
+          const isFrozen = await control.pause(id).then(() => true, fallbackOnStackError(false));
+          await work().finally(() => isFrozen && control.unpause(id));
         },
       };
     },

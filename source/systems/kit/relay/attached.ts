@@ -3,18 +3,17 @@ import type { Socket } from 'node:net';
 import type { ClientLogin } from './attach-support.ts';
 import type { HostAndPort, RelayTarget } from './types.ts';
 
-/** How a connection began. `asksForTls`: the client asked, and the relay declined. `tls`: it began a handshake unasked. */
+/** How a connection began. `tls`: the client began a handshake unasked. */
 export type Greeting =
-  | { readonly kind: 'plain'; readonly asksForTls: boolean; readonly login: ClientLogin }
-  | { readonly kind: 'left'; readonly asksForTls: boolean }
-  | { readonly kind: 'tls' };
+  | { readonly kind: 'plain'; readonly login: ClientLogin }
+  | { readonly kind: 'left' | 'tls' };
 
 export type ProtocolReader = Pick<RelayTarget, 'startSession' | 'describe'>;
 
 /** It also runs in the helper container, on Node.js 20 and without any client library. */
 export type AttachedProtocol = {
   /** Leaves the socket paused, and its first request unread. */
-  greet(client: Socket): Promise<Greeting>;
+  greet(client: Socket, onTlsDeclined: () => void): Promise<Greeting>;
   /** Connects without logging in. `onSocket` receives each new socket at once. */
   connect(server: HostAndPort, asksForTls: boolean, onSocket: (socket: Socket) => void): Promise<Socket>;
   /** Returns the server's words if its first answer rejects the kind of connection, as opposed to a password. */

@@ -13,19 +13,18 @@ import { PostgresRelaySession } from './session.ts';
 /** The length and the code with which each first message begins. A request for encryption has nothing else. */
 const startBytes = 8;
 
-async function greet(client: Socket): Promise<Greeting> {
+async function greet(client: Socket, onTlsDeclined: () => void): Promise<Greeting> {
   for (let declined = 0; declined <= encryptionRequests.length; declined++) {
-    const asksForTls = declined > 0;
     const start = await peek(client, startBytes);
-    if (start === null) return { kind: 'left', asksForTls };
+    if (start === null) return { kind: 'left' };
     if (start[0] === tlsHandshakeByte) return { kind: 'tls' };
-    // Terminate, which node-postgres sends before it gives up, is shorter.
     if (!encryptionRequests.includes(start.readUInt32BE(4)))
-      return { kind: 'plain', asksForTls, login: readLogin(start) };
+      return { kind: 'plain', login: readLogin(start) };
     client.read(startBytes);
+    onTlsDeclined();
     client.write('N');
   }
-  return { kind: 'left', asksForTls: false };
+  return { kind: 'left' };
 }
 
 function readLogin(startup: Buffer): ClientLogin {

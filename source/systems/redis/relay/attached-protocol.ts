@@ -9,9 +9,9 @@ import { RedisRelaySession } from './session.ts';
 export const attachedRedis: AttachedProtocol = {
   async greet(client) {
     const start = await peek(client, 1);
-    if (start === null) return { kind: 'left', asksForTls: false };
+    if (start === null) return { kind: 'left' };
     if (start[0] === tlsHandshakeByte) return { kind: 'tls' };
-    return { kind: 'plain', asksForTls: false, login: { user: null, database: null } };
+    return { kind: 'plain', login: { user: null, database: null } };
   },
   async connect(server, _asksForTls, onSocket) {
     const socket = connect({ ...server, noDelay: true });

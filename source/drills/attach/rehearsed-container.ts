@@ -1,0 +1,103 @@
+/** A client's container during a rehearsal. It gets a new agent whenever it is restarted. */
+import { text } from 'node:stream/consumers';
+import { ignoreError } from '../../base/debug.ts';
+import { errorCodeOf, fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { waitUntil } from '../../base/wait.ts';
+import type { ContainerEvent } from '../../platform/container.ts';
+import { readFramedOutput } from '../../platform/demux.ts';
+import { requireCapability } from '../../platform/platform.ts';
+import { createOutputTail } from '../workload/output.ts';
+import type { AttachContext, AttachTarget } from './plan.ts';
+import { renewConnections } from './renew.ts';
+import { listRoutes } from './servers.ts';
+import { type AcceptTunnelled, type Agent, startAgent } from './start-agent.ts';
+
+/** How long the engine may take to report an exit. */
+const exitReportMs = 2_000;
+const logTimeoutMs = 2_000;
+const readLogLines = 200;
+const maxLogBytes = 1024 * 1024;
+const shownLogLines = 20;
+
+type Options = {
+  readonly context: AttachContext;
+  readonly target: AttachTarget;
+  readonly accept: AcceptTunnelled;
+  readonly signal: AbortSignal;
+  /** The agent has ended although its client has not, so further results would say nothing about the client. */
+  onRelayLost(error: StackError): void;
+};
+
+export class RehearsedContainer {
+  /** Set from its exit until `restart`, even if its restart policy has started it again. */
+  exit: { readonly why: string; readonly output: readonly string[] } | null = null;
+  readonly #options: Options;
+  #agent: Agent | null = null;
+  #explainingEnd: Promise<void> = Promise.resolve();
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** A client that does not survive the renewal of its connections is restarted behind the relay. */
+  async attach(): Promise<void> {
+    const { target, signal } = this.#options;
+    const { call } = await this.#startAgent();
+    const renewal = renewConnections(call, target.servers, signal);
+    await renewal.catch(fallbackOnStackError(null));
+    await ((await this.#waitForExit()) ? this.restart() : renewal);
+  }
+
+  async restart(): Promise<void> {
+    const { prepared } = this.#options.target;
+    await this.release();
+    await prepared.stopClient();
+    await prepared.startClient(async () => {
+      const { call } = await this.#startAgent();
+      this.exit = null;
+      await call('renew', { busy: [], minQuietMs: 0 });
+    });
+  }
+
+  async release(): Promise<void> {
+    await this.#explainingEnd;
+    this.#agent?.close();
+    this.#agent = null;
+  }
+
+  async handleEvent({ containerId, type, exitCode }: ContainerEvent): Promise<void> {
+    const { plan } = this.#options.target;
+    if (containerId !== plan.containerId || type !== 'exited' || this.#agent === null) return;
+    const output = await this.#readLog().catch(ignoreError('read the log of a client', []));
+    this.exit ??= { why: `exited with ${exitCode ?? 'an unknown code'} (${plan.client})`, output };
+  }
+
+  async #startAgent(): Promise<Agent> {
+    const { context, target, accept, onRelayLost } = this.#options;
+    const agent = await startAgent(context.agentFile, target.prepared, accept);
+    this.#agent = agent;
+    void agent.ended.then((reason) => {
+      if (this.#agent !== agent) return;
+      const report = () => onRelayLost(new StackError(errorCodeOf(reason), reason.message));
+      // An agent that refuses has caused whatever happens to its client.
+      if (reason.kind === 'precondition') return report();
+      this.#explainingEnd = this.#waitForExit().then((hasExited) => (hasExited ? undefined : report()));
+    });
+    await agent.call('redirect', listRoutes(target.servers));
+    return agent;
+  }
+
+  #waitForExit(): Promise<boolean> {
+    return waitUntil(() => this.exit !== null, { intervalMs: 20, timeoutMs: exitReportMs });
+  }
+
+  async #readLog(): Promise<readonly string[]> {
+    const { context, target } = this.#options;
+    const openLog = requireCapability(context.platform, 'logs');
+    const { stream, framed } = await openLog(target.plan.containerId, { tail: readLogLines }, AbortSignal.timeout(logTimeoutMs));
+    const withTimes = await (framed ? readFramedOutput(stream, maxLogBytes) : text(stream));
+    const tail = createOutputTail();
+    tail.add(withTimes.replace(/^\S+ /gm, ''));
+    return tail.read(target.details.env, [], shownLogLines);
+  }
+}
