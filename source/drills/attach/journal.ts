@@ -50,6 +50,7 @@ export async function journalAttachments(
   });
 
   return async () => {
+    if (!targets.some(({ prepared }) => prepared.isUndoNeeded())) return journal.remove(id);
     await healJournals({
       env,
       journals: [journal],

@@ -13,6 +13,8 @@ export type HelperProcess = {
 export type PreparedAttachment = {
   /** Must be in the journal before `startHelper` is called. */
   readonly undo: DetachUndo;
+  /** False while no helper has been created. An engine that rejects one would reject the undo's too. */
+  isUndoNeeded(): boolean;
   /** `program` is the source of a CommonJS module for Node.js 20. */
   startHelper(program: Buffer): Promise<HelperProcess>;
   /** Stops the client, and its helper. */

@@ -77,7 +77,6 @@ export function createContainerControl(docker: Docker): ContainerControl {
         Labels: { [helperContainerLabel]: project, [createdAtLabel]: String(Date.now()) },
         Healthcheck: { Test: ['NONE'] },
         HostConfig: {
-          NetworkMode: id === 'host' ? id : `container:${id}`,
           CapDrop: ['ALL'],
           CapAdd: ['NET_ADMIN', 'NET_RAW'],
           AutoRemove: true, // removes the helper even if this process crashes
@@ -85,7 +84,7 @@ export function createContainerControl(docker: Docker): ContainerControl {
           LogConfig: { Type: 'json-file' },
         },
       };
-      const { Id = '' } = (await post('create helper', '/containers/create', { body })) as { Id?: string };
+      const Id = await createHelper(docker, id, body);
       try {
         // Ask for the output and the exit code before the start, because the helper is removed as soon as it exits.
         const query = { stream: true, stdout: true, stderr: true };
@@ -187,6 +186,27 @@ function readOutput(what: string, stream: Readable, timeoutMs: number): Promise<
     signal.addEventListener('abort', () => stream.destroy(), { once: true });
     return readFramedOutput(stream, outputLimit);
   });
+}
+
+/** Creates a container in the network namespace of container `id`, or of the `host`. Returns its ID. */
+export async function createHelper(docker: Docker, id: string, config: { readonly HostConfig: object }, query: Query = {}): Promise<string> {
+  const call = { operation: 'create helper', timeoutMs };
+  async function create(NetworkMode: string): Promise<string> {
+    const body = { ...config, HostConfig: { ...config.HostConfig, NetworkMode } };
+    const created = await sendMutatingRequest(docker, { ...call, method: 'POST', path: '/containers/create', query, body });
+    return (created as { Id?: string }).Id ?? '';
+  }
+
+  try {
+    return await create(id === 'host' ? id : `container:${id}`);
+  } catch (error) {
+    // podman-compose puts its containers in a pod, and Podman 5.4 lets no container outside the pod depend on them.
+    if (!engineMessageOf(error).includes('part of a pod')) throw asNotRunning(error, call.operation);
+    const response = await getJson(docker, { ...call, path: `/containers/${encodeURIComponent(id)}/json` });
+    const namespace = (response as { NetworkSettings?: { SandboxKey?: string } }).NetworkSettings?.SandboxKey;
+    if (!namespace) throw error;
+    return create(`ns:${namespace}`);
+  }
 }
 
 /** Removes a container. It is not an error if the container is already removed or being removed. */

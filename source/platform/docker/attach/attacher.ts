@@ -10,7 +10,7 @@ import type { DetachUndo } from '../../faults/undo-steps.ts';
 import type { ContainerPlatform } from '../../platform.ts';
 import { helperContainerLabel } from '../details.ts';
 import { detach, endHelper } from './detach.ts';
-import { alreadyAttachedError, helperNameOf, relayImage, startHelper } from './helper.ts';
+import { alreadyAttachedError, createRelayHelper, helperNameOf, relayImage, startHelper } from './helper.ts';
 
 export function createEngineAttacher(docker: Docker, engine: ContainerPlatform): ClientAttacher {
   const { control } = engine;
@@ -28,11 +28,20 @@ export function createEngineAttacher(docker: Docker, engine: ContainerPlatform):
         startedAt: startedAt ?? 0,
       };
 
+      let isUndoNeeded = false;
+
       return {
         undo,
+        isUndoNeeded: () => isUndoNeeded,
         async startHelper(program) {
           if ((await engine.inspect(helperNameOf(id))) !== null) throw alreadyAttachedError(name);
-          return startHelper(docker, undo, project, program);
+          const helper = await createRelayHelper(docker, undo, project, program).catch((error: unknown) => {
+            // An engine that has not answered may yet create it.
+            isUndoNeeded ||= !(error instanceof StackError && error.kind === 'rejected');
+            throw error;
+          });
+          isUndoNeeded = true;
+          return startHelper(docker, helper, program);
         },
         async stopClient() {
           await control.stop(id);

@@ -5,6 +5,7 @@ import type { HelperProcess } from '../../attach/attacher.ts';
 import { clearRelayRulesScript, relayGroupId } from '../../attach/rules.ts';
 import { demuxExecStream } from '../../demux.ts';
 import type { DetachUndo } from '../../faults/undo-steps.ts';
+import { createHelper } from '../control.ts';
 import { helperContainerLabel } from '../details.ts';
 import { postForConnection, sendMutatingRequest } from '../request.ts';
 
@@ -33,12 +34,12 @@ wait; wait
 exec >&2
 ${clearRelayRulesScript}`;
 
-export async function startHelper(
+export function createRelayHelper(
   docker: Docker,
   undo: DetachUndo,
   project: string,
   program: Buffer,
-): Promise<HelperProcess> {
+): Promise<string> {
   const body = {
     Image: relayImage,
     Entrypoint: ['sh'],
@@ -49,7 +50,6 @@ export async function startHelper(
     OpenStdin: true,
     StdinOnce: true,
     HostConfig: {
-      NetworkMode: `container:${undo.container}`,
       CapDrop: ['ALL'],
       CapAdd: ['NET_ADMIN', 'NET_RAW'],
       AutoRemove: true,
@@ -57,12 +57,13 @@ export async function startHelper(
       LogConfig: { Type: 'none' },
     },
   };
-  const name = helperNameOf(undo.container);
-  const call = { method: 'POST', operation: 'start the relay', timeoutMs } as const;
-  await sendMutatingRequest(docker, { ...call, path: '/containers/create', query: { name }, body });
+  return createHelper(docker, undo.container, body, { name: helperNameOf(undo.container) });
+}
 
+export async function startHelper(docker: Docker, id: string, program: Buffer): Promise<HelperProcess> {
+  const call = { method: 'POST', operation: 'start the relay', timeoutMs } as const;
   const query = { stream: true, stdin: true, stdout: true, stderr: true };
-  const connection = await postForConnection(docker, { ...call, path: `/containers/${name}/attach`, query });
+  const connection = await postForConnection(docker, { ...call, path: `/containers/${id}/attach`, query });
   let errors = '';
   const stream = demuxExecStream(connection, {
     onStderr(text) {
@@ -73,7 +74,7 @@ export async function startHelper(
     errors += message;
   });
   try {
-    await sendMutatingRequest(docker, { ...call, path: `/containers/${name}/start` });
+    await sendMutatingRequest(docker, { ...call, path: `/containers/${id}/start` });
   } catch (error) {
     stream.destroy();
     throw error;
