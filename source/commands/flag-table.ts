@@ -153,6 +153,12 @@ export const flagTable = {
     placeholder: 'URL',
     description: 'health-check this URL during the drill (repeatable)',
   },
+  attach: {
+    type: 'string',
+    isMultiple: true,
+    placeholder: 'SERVICE',
+    description: 'rehearse this running service instead of CMD (repeatable)',
+  },
   appCommand: {
     type: 'string',
     placeholder: 'CMD',

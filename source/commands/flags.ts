@@ -14,6 +14,7 @@ type ParsedFlags = {
   readonly level: LogLevel | undefined;
   readonly notify: readonly string[];
   readonly app: readonly string[];
+  readonly attach: readonly string[];
   readonly appHeader: readonly string[];
   readonly archiveSize: number;
   readonly logBytes: number;
@@ -35,6 +36,7 @@ export const defaultFlags = {
   ),
   timeout: 120_000,
   app: [],
+  attach: [],
   appHeader: [],
   notify: [],
   archiveSize: 2 ** 30,

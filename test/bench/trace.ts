@@ -13,7 +13,10 @@ import { quantile } from './quantile.ts';
 
 const project = 'paws-bench-trace';
 const roundSeconds = 10;
-const stack = defineForeignStack(project, await createShopFiles(await resolveImage('postgres:17'), [await freePort(), await freePort()]));
+const stack = defineForeignStack(
+  project,
+  await createShopFiles(await resolveImage('postgres:17'), [await freePort(), await freePort()]),
+);
 const runInClient = (script: string) => stack.compose('exec', '-T', 'tools', 'sh', '-ec', script);
 
 function printResult(name: string, value: number, unit: string, goal = Number.POSITIVE_INFINITY): void {
@@ -25,7 +28,10 @@ function printResult(name: string, value: number, unit: string, goal = Number.PO
 /** Returns each statement's latency in ms. The third column of pgbench's log includes the seventh, the delay of its start. */
 async function runPgbench(seconds: number): Promise<number[]> {
   const log = await runInClient(`cd $(mktemp -d); pgbench -n -S -c4 -R2000 -T${seconds} -l >&2; cat pgbench_log.*`);
-  const rows = log.trim().split('\n').map((line) => line.split(' '));
+  const rows = log
+    .trim()
+    .split('\n')
+    .map((line) => line.split(' '));
   return rows.map((columns) => (Number(columns[2]) - Number(columns[6])) / 1_000);
 }
 
@@ -40,7 +46,10 @@ async function findAgentPid(): Promise<number> {
 
 async function measureCommand(): Promise<void> {
   const direct = await runPgbench(roundSeconds);
-  const trace = execa(process.execPath, [cli, 'trace', 'tools', '--project', project, '--yes', '--json'], { buffer: false, reject: false });
+  const trace = execa(process.execPath, [cli, 'trace', 'tools', '--project', project, '--yes', '--json'], {
+    buffer: false,
+    reject: false,
+  });
   let tracedCount = 0;
   let steps = '';
   createInterface(trace.stdout).on('line', (line) => {
@@ -49,7 +58,8 @@ async function measureCommand(): Promise<void> {
   trace.stderr.on('data', (chunk) => {
     steps += chunk;
   });
-  if (!(await waitUntil(() => steps.includes('tracing'), { intervalMs: 100, timeoutMs: 120_000 }))) throw new Error(steps);
+  if (!(await waitUntil(() => steps.includes('tracing'), { intervalMs: 100, timeoutMs: 120_000 })))
+    throw new Error(steps);
   const relayed = await runPgbench(roundSeconds).finally(() => trace.kill('SIGINT'));
   await trace;
 
@@ -63,8 +73,8 @@ async function measureCommand(): Promise<void> {
 async function measureScreen(): Promise<void> {
   const terminal = openTerminal({ args: ['--project', project], columns: 120, rows: 40 });
   try {
-    await terminal.waitFor(/tools/, 60_000);
-    terminal.press('i');
+    await terminal.waitFor(/tools +running/, 60_000);
+    terminal.press(':trace tools\r');
     await terminal.waitFor(/attach to tools/, 60_000);
     terminal.press('Enter');
     await terminal.waitFor(/ATTACHED/, 60_000);
@@ -80,14 +90,19 @@ async function measureScreen(): Promise<void> {
       await sleep(170);
       const isAdding = latencies.length % 2 === 0;
       const pressedAt = terminal.press(isAdding ? 'e' : '\x7f');
-      latencies.push((await terminal.waitFor((screen) => /(filter|\/) ?abalance/.test(screen) === isAdding)) - pressedAt);
+      latencies.push((await terminal.waitFor((screen) => screen.includes('filter abalance') === isAdding)) - pressedAt);
     }
     printResult('rate with the screen', (await load).length / (9 * roundSeconds), 'statements a second');
     printResult('key latency, median', Number(quantile(latencies, 0.5)), 'ms');
     printResult('key latency, p99', Number(quantile(latencies, 0.99)), 'ms', 50);
     for (const [index, [name, pid]] of processes.entries()) {
       printResult(`memory of the ${name}`, Number(before[index]), 'MB');
-      printResult('  after ten times as many statements', readMegabytes(pid), 'MB', Math.round(1.15 * Number(before[index])));
+      printResult(
+        '  after ten times as many statements',
+        readMegabytes(pid),
+        'MB',
+        Math.round(1.15 * Number(before[index])),
+      );
     }
   } finally {
     await terminal.quit();

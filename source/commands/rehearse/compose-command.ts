@@ -1,7 +1,27 @@
 /** Recognises `rehearse -- docker compose up web`, which bypasses the relay, and stops the service when it ends. */
 import { basename } from 'node:path';
-import { StackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
+
+/** With `--listen`, the user has given containers a way to the relay. @throws StackError `usage` */
+export async function rejectComposeUp(dependencies: CommandDependencies): Promise<void> {
+  const { args, flags, env } = dependencies;
+  const words = parseComposeUp(args);
+  if (words === null || flags.listen !== '127.0.0.1') return;
+
+  const { listEngine } = await import('../target/engine-stacks.ts');
+  const { findIntendedProject } = await import('../../systems/find/intended-project.ts');
+  const { recogniseContainerRole } = await import('../../systems/find/recognise.ts');
+  // An address selects a platform without containers.
+  const host = flags.typedAddresses === undefined ? flags.host : undefined;
+  const { all } = await listEngine({ flags: { ...flags, host }, env }).catch(fallbackOnStackError({ all: [] }));
+  const project = flags.project ?? (await findIntendedProject(all, env));
+  const clients = all
+    .filter(({ container }) => container.project === project)
+    .filter((details) => (recogniseContainerRole(details) ?? 'backend') === 'backend');
+  rejectRunningServices(words, clients);
+}
 
 /** Returns the words that may name services; null for any other command. */
 export function parseComposeUp(argv: readonly string[]): readonly string[] | null {
@@ -21,5 +41,8 @@ export function rejectRunningServices(words: readonly string[], clients: readonl
 
   const flags = [...new Set(services)].sort().map((service) => `--attach ${service}`);
   const why = 'a service that Compose starts would bypass the relay';
-  throw new StackError('usage.attach-required', `${why}; leave it running, and replace the command with ${flags.join(' ')}`);
+  throw new StackError(
+    'usage.attach-required',
+    `${why}; leave it running, and replace the command with ${flags.join(' ')}`,
+  );
 }

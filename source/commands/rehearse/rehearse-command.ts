@@ -1,15 +1,17 @@
 import process from 'node:process';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import type { RehearsalRequest } from '../../drills/attach/rehearse.ts';
 import { createProcessLauncher } from '../../drills/rehearsal/launcher.ts';
 import { rehearsalId, reportRehearsal } from '../../drills/rehearsal/report.ts';
-import type { Relay } from '../../drills/relay/relay.ts';
 import { buildRelayVariables } from '../../drills/relay/variables.ts';
+import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { removeInternalVariables } from '../drill/app-flags.ts';
 import { drillExitCodes, printDrillResults } from '../drill/drill-results.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import { rejectComposeUp } from './compose-command.ts';
 import { openSelectedRelays } from './open-relays.ts';
 import { formatRepeatCommand } from './repeat-command.ts';
 import { loadRehearsalFile, parseRehearsalSettings } from './settings.ts';
@@ -19,31 +21,45 @@ const generalErrorKinds = ['usage', 'no-engine', 'not-permitted'];
 
 /** Implements `paws-top rehearse`. `args` is the command that starts the application. Returns the exit code. */
 export async function rehearseCommand(dependencies: CommandDependencies): Promise<number> {
-  const { flags, env, stdout, stderr } = dependencies;
+  const { flags, stdout, stderr } = dependencies;
   const settings = await loadSettings(dependencies);
   const signal = dependencies.createMutationSignal();
-  const addresses = flags.typedAddresses ?? [];
+  const env = removeInternalVariables(dependencies.env);
+  const request: RehearsalRequest = {
+    settings,
+    env,
+    signal,
+    print: (line) => void stderr.write(`${sanitizeLine(line)}\n`),
+    formatRepeat: (id) => formatRepeatCommand(process.argv.slice(2), env, id),
+  };
 
-  let relays: readonly Relay[];
+  let report: DrillReport;
   try {
-    relays = await runUntilAborted(signal, () => openSelectedRelays(dependencies, addresses));
+    const rehearse = flags.attach.length > 0 ? (await import('./attach.ts')).rehearseServices : rehearseProcess;
+    report = await rehearse(dependencies, request);
   } catch (error) {
-    if (signal.aborted) return shellExitCodes.interrupted;
+    if (signal.aborted && error === signal.reason) return shellExitCodes.interrupted;
     if (!(error instanceof StackError) || generalErrorKinds.includes(error.kind)) throw error;
     await dependencies.printError(error);
-    return drillExitCodes['not-run'];
+    return signal.aborted ? shellExitCodes.interrupted : drillExitCodes['not-run'];
   }
+  const results = { name: rehearsalId, runs: [report], stepFailures: [], runnable: true, stopped: signal.aborted };
+  return printDrillResults(results, flags, stdout);
+}
 
-  const print = (line: string): void => void stderr.write(`${sanitizeLine(line)}\n`);
+async function rehearseProcess(dependencies: CommandDependencies, request: RehearsalRequest): Promise<DrillReport> {
+  const { flags, args: argv } = dependencies;
+  const { settings, env: userEnv, signal, print } = request;
+  const addresses = flags.typedAddresses ?? [];
+  await runUntilAborted(signal, () => rejectComposeUp(dependencies));
+  const relays = await runUntilAborted(signal, () => openSelectedRelays(dependencies, addresses));
+
   for (const { name, address } of relays) print(`relaying port ${address.port} to ${name}`);
-  const userEnv = removeInternalVariables(env);
-  const appEnv = { ...userEnv, ...buildRelayVariables(relays, { ...userEnv, ...flags.envFileVariables }, addresses) };
-  const launcher = settings.argv.length === 0 ? null : createProcessLauncher(settings.argv, appEnv, signal);
-  const options = { ...settings, launcher, relays, areRelaysNamed: addresses.length > 0, env: appEnv, signal, print };
+  const env = { ...userEnv, ...buildRelayVariables(relays, { ...userEnv, ...flags.envFileVariables }, addresses) };
+  const launcher = argv.length === 0 ? null : createProcessLauncher(argv, env, signal);
+  const options = { ...settings, argv, launcher, relays, areRelaysNamed: addresses.length > 0, env, signal, print };
   try {
-    const report = await reportRehearsal(options, (id) => formatRepeatCommand(process.argv.slice(2), userEnv, id));
-    const results = { name: rehearsalId, runs: [report], stepFailures: [], runnable: true, stopped: signal.aborted };
-    return await printDrillResults(results, flags, stdout);
+    return await reportRehearsal(options, request.formatRepeat);
   } finally {
     for (const relay of relays) relay.close();
   }
@@ -52,11 +68,15 @@ export async function rehearseCommand(dependencies: CommandDependencies): Promis
 /** @throws StackError `usage` */
 async function loadSettings({ flags, args, env }: CommandDependencies) {
   if (flags.markdown && flags.json) throw conflictingFlagsError('cannot use both --markdown and --json');
+  const isAttached = flags.attach.length > 0;
+  if (isAttached && (args.length > 0 || flags.typedAddresses !== undefined))
+    throw conflictingFlagsError('--attach uses a running container and its servers; remove the command or the address');
   const settings = parseRehearsalSettings(flags, await loadRehearsalFile(flags, env));
-  if (args.length > 0) return { ...settings, argv: args };
+  if (isAttached || args.length > 0) return settings;
 
   const isCommand = settings.apps.some((app) => 'write' in app && 'command' in app.write);
-  if (isCommand) return { ...settings, argv: [] };
-  const hint = 'as in: -- npm start. A script or a test needs none, and is given as --app-write CMD';
+  if (isCommand) return settings;
+  const hint =
+    'as in: -- npm start, or --attach SERVICE. A script or a test needs none, and is given as --app-write CMD';
   throw new StackError('usage.missing-argument', `rehearse requires the application's command, ${hint}`);
 }

@@ -1,22 +1,49 @@
 /** Attaching, for the screen. */
-import { StackError } from '../../base/errors.ts';
 import { startLiveTrace } from '../../drills/attach/live-trace.ts';
-import { planAttachment } from '../../drills/attach/plan.ts';
+import { planAttachment, planAttachments } from '../../drills/attach/plan.ts';
 import type { AttachController } from '../../drills/attach/types.ts';
-import { openAttachContext } from './attach-context.ts';
+import { loadStackProjectFile } from '../../systems/find/project-config.ts';
+import { openAttachContext } from '../attach-context.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 
 /** A plan is made again after its confirmation, for the very container that was confirmed. */
 export async function openAttachController(
-  ...options: Parameters<typeof openAttachContext>
+  options: Pick<CommandDependencies, 'flags' | 'env' | 'program'>,
+  findProject: () => string | null,
 ): Promise<AttachController> {
-  const context = await openAttachContext(...options);
+  const context = await openAttachContext(options, findProject);
+
+  async function loadProjectFile() {
+    const all = await context.platform.list();
+    const inStack = all.filter(({ container }) => container.project === findProject());
+    return loadStackProjectFile(inStack, all);
+  }
+
   return {
     plan: async (client, purpose) => (await planAttachment(context, client, purpose)).plan,
     async attach({ containerId }, listener, signal) {
       const target = await planAttachment(context, containerId, 'trace');
       return startLiveTrace(context, target, listener, signal);
     },
-    canRehearse: async () => false,
-    rehearse: () => Promise.reject(new StackError('usage.missing-argument', 'the project file has no app.write')),
+    canRehearse: async () => (await loadProjectFile())?.apps.some((app) => 'write' in app) === true,
+    async rehearse({ client, containerId }, { onStep, onTrials }, signal) {
+      const { rehearseAttached } = await import('../../drills/attach/rehearse.ts');
+      const { parseArguments } = await import('../arguments.ts');
+      const { removeInternalVariables } = await import('../drill/app-flags.ts');
+      const { parseRehearsalSettings } = await import('../rehearse/settings.ts');
+      // The command has its own defaults, such as that of --timeout.
+      const command = parseArguments(['rehearse'], () => '');
+      if ('text' in command) throw new Error('rehearse was not parsed as a command');
+
+      const targets = await planAttachments(context, [containerId], 'rehearsal');
+      return rehearseAttached(context, targets, {
+        settings: parseRehearsalSettings(command.flags, await loadProjectFile()),
+        env: removeInternalVariables(options.env),
+        signal,
+        print: onStep,
+        formatRepeat: (id) => `paws-top rehearse --attach ${client} --only ${id}`,
+        onTrials,
+      });
+    },
   };
 }

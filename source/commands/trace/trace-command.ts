@@ -5,9 +5,9 @@ import { whenAborted } from '../../base/wait.ts';
 import { startLiveTrace } from '../../drills/attach/live-trace.ts';
 import { type AttachContext, type AttachTarget, planAttachment } from '../../drills/attach/plan.ts';
 import type { TraceListener } from '../../drills/attach/types.ts';
+import { openAttachContext, planAndConfirm } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';
-import { openAttachContext, planAndConfirm } from './attach-context.ts';
 import { createStatementQueue, formatJsonLines, formatTextLines } from './trace-output.ts';
 
 /** How long statements wait for the end of their transaction before they are printed. */

@@ -10,7 +10,7 @@ import { RehearsedContainer } from './rehearsed-container.ts';
 import { createAttachedRelays } from './relays.ts';
 import { listRoutes } from './servers.ts';
 
-type AttachedRehearsal = {
+export type RehearsalRequest = {
   readonly settings: RehearsalSettings;
   /** For the user's commands, which run on this machine. */
   readonly env: NodeJS.ProcessEnv;
@@ -21,7 +21,11 @@ type AttachedRehearsal = {
 };
 
 /** @throws StackError if a relay is lost, or cannot be removed */
-export async function rehearseAttached(context: AttachContext, targets: AttachTargets, rehearsal: AttachedRehearsal): Promise<DrillReport> {
+export async function rehearseAttached(
+  context: AttachContext,
+  targets: AttachTargets,
+  rehearsal: RehearsalRequest,
+): Promise<DrillReport> {
   const { settings, env, print } = rehearsal;
   const [{ project, attacher, details }] = targets;
   const failure = new AbortController();

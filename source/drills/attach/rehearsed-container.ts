@@ -94,7 +94,11 @@ export class RehearsedContainer {
   async #readLog(): Promise<readonly string[]> {
     const { context, target } = this.#options;
     const openLog = requireCapability(context.platform, 'logs');
-    const { stream, framed } = await openLog(target.plan.containerId, { tail: readLogLines }, AbortSignal.timeout(logTimeoutMs));
+    const { stream, framed } = await openLog(
+      target.plan.containerId,
+      { tail: readLogLines },
+      AbortSignal.timeout(logTimeoutMs),
+    );
     const withTimes = await (framed ? readFramedOutput(stream, maxLogBytes) : text(stream));
     const tail = createOutputTail();
     tail.add(withTimes.replace(/^\S+ /gm, ''));

@@ -43,7 +43,8 @@ export type RehearsedFault = {
 
 const bypassHint =
   'export the variables that hold its address or use --env-file, and stop any other instance of it. If the address is in a file, use --listen PORT, and put that port there';
-const unseenWorkerText = 'Writes become readable late, but no worker uses the relay; start it in the same command';
+const unseenWorkerText =
+  'Writes become readable late, but no worker uses the relay; start it in the same command, or add its --attach';
 const unseenIdText =
   'No statement carries the id, so the write may bypass the relay; if the application does not store the id unchanged, omit {id}';
 const twoPhaseText =

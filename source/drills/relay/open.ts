@@ -12,7 +12,7 @@ import { resolveListedMemberAccess } from '../../systems/find/listed-members.ts'
 import type { HostAndPort, RelaySource, RelaySupport } from '../../systems/kit/relay/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { type Relay, startRelay } from './relay.ts';
+import { type ListeningRelay, startRelay } from './relay.ts';
 
 type RelayOptions = {
   readonly env: NodeJS.ProcessEnv;
@@ -33,9 +33,12 @@ export function listRelaySupport(): readonly (RelaySupport & { readonly system: 
 const findSupport = (scheme: string) => listRelaySupport().find(({ schemes }) => schemes.includes(scheme));
 
 /** @throws StackError */
-export async function openRelays(addresses: readonly string[], options: RelayOptions): Promise<readonly Relay[]> {
+export async function openRelays(
+  addresses: readonly string[],
+  options: RelayOptions,
+): Promise<readonly ListeningRelay[]> {
   const { host, port } = options.listenAt;
-  const relays: Relay[] = [];
+  const relays: ListeningRelay[] = [];
   try {
     for (const text of new Set(addresses)) {
       const listenAt = { host, port: port === 0 ? 0 : port + relays.length };
@@ -48,7 +51,7 @@ export async function openRelays(addresses: readonly string[], options: RelayOpt
   return relays;
 }
 
-async function openRelay(text: string, { env, listenAt, allowsRemote }: RelayOptions): Promise<Relay> {
+async function openRelay(text: string, { env, listenAt, allowsRemote }: RelayOptions): Promise<ListeningRelay> {
   const address = parseStartAddress(text);
   const support = findSupport(address.scheme);
   if (support === undefined) {

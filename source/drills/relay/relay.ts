@@ -24,8 +24,8 @@ export type HeldRelayFault = {
   release(): void;
 };
 
-export type Relay = Awaited<ReturnType<typeof startRelay>>;
-export type RelayCore = ReturnType<typeof createRelay>;
+export type ListeningRelay = Awaited<ReturnType<typeof startRelay>>;
+export type Relay = ReturnType<typeof createRelay>;
 
 /** @throws StackError `precondition` */
 export async function startRelay(system: string, target: RelayTarget, listenAt: HostAndPort) {

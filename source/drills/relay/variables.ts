@@ -8,9 +8,11 @@ import { type Env, listGroupOptions, namePortVariable, readClientSettings } from
 import { joinHostPort } from '../../systems/find/ports.ts';
 import type { HostAndPort } from '../../systems/kit/relay/types.ts';
 import { redirectString } from './redirect-string.ts';
-import type { Relay } from './relay.ts';
+import type { ListeningRelay } from './relay.ts';
 
-type RelayAccess = Pick<Relay, 'system' | 'address' | 'variables'> & { readonly target: { server: HostAndPort } };
+type RelayAccess = Pick<ListeningRelay, 'system' | 'address' | 'variables'> & {
+  readonly target: { server: HostAndPort };
+};
 
 /** Returns the changes to `env`. An undefined variable must be unset. */
 export function buildRelayVariables(

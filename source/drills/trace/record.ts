@@ -1,7 +1,7 @@
 /** Turns what passes through the relays into traced statements. It keeps none; the listener decides what to keep. */
 import type { Change, CommandResult } from '../../systems/kit/relay/effects.ts';
 import type { RelayedStatement } from '../../systems/kit/relay/types.ts';
-import type { RelayCore } from '../relay/relay.ts';
+import type { Relay } from '../relay/relay.ts';
 import type { TracedChange, TracedStatement } from './types.ts';
 import { normalizeValues } from './values.ts';
 
@@ -50,13 +50,13 @@ function applyResults({ traced, commands }: Entry, results: readonly CommandResu
 }
 
 /** Returns the function that ends the recording. A relay has one recording at a time. */
-export function recordStatements(relays: readonly RelayCore[], listener: TraceListener): () => void {
+export function recordStatements(relays: readonly Relay[], listener: TraceListener): () => void {
   const entries = new WeakMap<RelayedStatement, Entry>();
   const numberConnection = createNumbering();
   const numberTransaction = createNumbering();
   let count = 0;
 
-  function begin(relay: RelayCore, relayed: RelayedStatement, bytes: Buffer): TracedStatement {
+  function begin(relay: Relay, relayed: RelayedStatement, bytes: Buffer): TracedStatement {
     const effect = relay.target.describe(relayed.text, bytes);
     const commands = effect.commands.map((changes) => changes.map(toTracedChange));
     const traced: TracedStatement = {

@@ -189,11 +189,22 @@ function readOutput(what: string, stream: Readable, timeoutMs: number): Promise<
 }
 
 /** Creates a container in the network namespace of container `id`, or of the `host`. Returns its ID. */
-export async function createHelper(docker: Docker, id: string, config: { readonly HostConfig: object }, query: Query = {}): Promise<string> {
+export async function createHelper(
+  docker: Docker,
+  id: string,
+  config: { readonly HostConfig: object },
+  query: Query = {},
+): Promise<string> {
   const call = { operation: 'create helper', timeoutMs };
   async function create(NetworkMode: string): Promise<string> {
     const body = { ...config, HostConfig: { ...config.HostConfig, NetworkMode } };
-    const created = await sendMutatingRequest(docker, { ...call, method: 'POST', path: '/containers/create', query, body });
+    const created = await sendMutatingRequest(docker, {
+      ...call,
+      method: 'POST',
+      path: '/containers/create',
+      query,
+      body,
+    });
     return (created as { Id?: string }).Id ?? '';
   }
 

@@ -111,12 +111,16 @@ test('connections are refused for as long as the server refuses them', async () 
 });
 
 const encode = (...commands: string[]): string =>
-  commands.map((command) => command.split(' ')).map((words) => `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`).join('');
+  commands
+    .map((command) => command.split(' '))
+    .map((words) => `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`)
+    .join('');
 
 /** Its server answers every command with OK. */
 async function openTracer() {
   const tracer = new Tracer({ redis: null });
-  const serve = (socket: Socket) => socket.on('data', (chunk) => socket.write('+OK\r\n'.repeat(String(chunk).split('*').length - 1)));
+  const serve = (socket: Socket) =>
+    socket.on('data', (chunk) => socket.write('+OK\r\n'.repeat(String(chunk).split('*').length - 1)));
   const { send } = await openEntrance('redis', serve, (pair) => tracer.accept(pair));
   const run = async (...commands: string[]) => buffer((await send(encode(...commands))).end());
   return { tracer, run };

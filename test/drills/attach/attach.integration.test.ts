@@ -1,13 +1,15 @@
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { openAttachContext } from '../../../source/commands/attach-context.ts';
 import { defaultFlags } from '../../../source/commands/flags.ts';
-import { openAttachContext } from '../../../source/commands/trace/attach-context.ts';
 import { startLiveTrace } from '../../../source/drills/attach/live-trace.ts';
 import { planAttachment } from '../../../source/drills/attach/plan.ts';
 import type { LiveStatement, TraceListener } from '../../../source/drills/attach/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
-import { patience, startTrace } from './start-trace.ts';
 import { shopForFile } from './shop-for-file.ts';
+import { patience, startTrace } from './start-trace.ts';
 
 const project = 'paws-attach';
 const shop = await shopForFile(project);
@@ -80,4 +82,20 @@ test('a cut strikes once, and a fault holds for this client alone', async () => 
     { cut: 'cut-before', fate: 'rolled-back' },
     { cut: null, fate: 'committed' },
   ]);
+});
+
+test('rehearse finds a write that is applied twice, and a service that exits runs afterwards', async () => {
+  const services = ['--attach', 'fragile', '--attach', 'web', '--project', project];
+  const trials = ['--app-write', shop.urlOf('fragile', 'order/{id}'), '--only', 'answer-lost,postgres:outage'];
+  const { stdout, stderr, code } = await runCli(['rehearse', ...services, ...trials, '--yes', '--json'], {
+    timeoutMs: 170_000,
+  });
+  expect(code, stderr + stdout).toBe(1);
+  const { rehearsal }: DrillReport = JSON.parse(stdout);
+  expect(rehearsal?.trials.filter(({ verdict }) => verdict !== 'passed')).toMatchObject([
+    { kind: 'answer-lost', outcome: 'duplicated' },
+    { kind: 'outage', outcome: 'exited', output: expect.arrayContaining([expect.stringContaining('Error')]) },
+  ]);
+  await shop.expectToWork('fragile');
+  await shop.expectToWork('web');
 });

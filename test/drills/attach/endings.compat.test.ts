@@ -3,8 +3,8 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { openTerminal } from '../../helpers/pty.ts';
-import { patience, startTrace } from './start-trace.ts';
 import { shopForFile } from './shop-for-file.ts';
+import { patience, startTrace } from './start-trace.ts';
 
 const project = 'paws-attach-endings';
 const shop = await shopForFile(project);
@@ -84,6 +84,57 @@ test('a client that crashes when its connections are renewed is started again', 
   await vi.waitFor(() => request('fragile', 'order/0'), patience);
   expect(await trace('fragile').readErrorCode()).toBe('not-running.client-exited');
   await shop.expectToWork('fragile');
+});
+
+test('a rehearsal that is suspended lets its client go, and gives no verdict', async () => {
+  const args = [
+    'rehearse',
+    '--attach',
+    'web',
+    '--project',
+    project,
+    '--yes',
+    '--app-write',
+    shop.urlOf('web', 'order/{id}'),
+  ];
+  const terminal = openTerminal({ args });
+  onTestFinished(terminal.close);
+  await terminal.waitFor(/learning/, patience.timeout);
+  terminal.signal('SIGSTOP');
+  await shop.expectToWork('web');
+  terminal.signal('SIGCONT');
+  expect((await terminal.exit).code).toBe(2);
+});
+
+test('rehearsing "docker compose up web" names --attach, and leaves the service alone', async () => {
+  const args = ['rehearse', '--project', project, '--app', shop.urlOf('web', 'count/0')];
+  const { code, stderr } = await runCli([...args, '--', 'docker', 'compose', '-p', project, 'up', 'web'], {
+    cwd: await shop.folder(),
+  });
+  expect([code, stderr]).toEqual([64, expect.stringContaining('--attach web')]);
+  await shop.expectToWork('web');
+});
+
+test('a screen that is suspended releases its fault, and a shell from it does not stop the client', async () => {
+  const terminal = openTerminal({ args: ['--project', project] });
+  onTestFinished(terminal.quit);
+  async function press(keys: string, shown: RegExp): Promise<void> {
+    terminal.press(keys);
+    await terminal.waitFor(shown, patience.timeout);
+  }
+  await terminal.waitFor(/web +running/, patience.timeout);
+  await press(':outage web\r', /hold the outage/);
+  await press('Enter', /OUTAGE/);
+  await expect(request('web', 'count/0')).rejects.toThrow();
+  terminal.signal('SIGSTOP');
+  await shop.expectToWork('web').finally(() => terminal.signal('SIGCONT'));
+
+  await press(':shell web\r', /\/app\$/);
+  await request('web', 'order/1');
+  await press('exit\r', /ATTACHED/);
+  terminal.hangUp();
+  await terminal.exit;
+  await shop.expectToWork('web');
 });
 
 async function setHba(...rules: string[]): Promise<void> {

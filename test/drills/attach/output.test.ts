@@ -3,8 +3,25 @@ import { createStatementQueue, formatJsonLines, formatTextLines } from '../../..
 import type { LiveStatement } from '../../../source/drills/attach/types.ts';
 
 const statement = (number: number, fields: Partial<LiveStatement> = {}): LiveStatement => ({
-  number, connection: 1, transaction: number, server: 0, system: 'postgres', member: 'db', user: 'app', database: 'shop', role: 'read',
-  text: 'SELECT ?', summary: 'SELECT ?', sql: "SELECT 'private'", changes: [], sentAt: 0, durationMs: 1, rows: 1, error: null, fate: 'committed', cut: null,
+  number,
+  connection: 1,
+  transaction: number,
+  server: 0,
+  system: 'postgres',
+  member: 'db',
+  user: 'app',
+  database: 'shop',
+  role: 'read',
+  text: 'SELECT ?',
+  summary: 'SELECT ?',
+  sql: "SELECT 'private'",
+  changes: [],
+  sentAt: 0,
+  durationMs: 1,
+  rows: 1,
+  error: null,
+  fate: 'committed',
+  cut: null,
   ...fields,
 });
 
@@ -20,8 +37,15 @@ test('each statement is printed once and in order: when its transaction ends, or
 });
 
 test('repeats are folded, an error is not, and no value or control character is printed', () => {
-  const statements = [statement(1), statement(2), statement(3, { error: '57014' }), statement(4, { text: 'TABLE "\x1b[2J\n"' })];
+  const statements = [
+    statement(1),
+    statement(2),
+    statement(3, { error: '57014' }),
+    statement(4, { text: 'TABLE "\x1b[2J\n"' }),
+  ];
   const text = formatTextLines(statements, ['db']);
-  expect(text.trimEnd().split('\n')).toEqual([/2\.0 ms +2 rows +×2 SELECT/, /57014/, /TABLE/].map((line) => expect.stringMatching(line)));
+  expect(text.trimEnd().split('\n')).toEqual(
+    [/2\.0 ms +2 rows +×2 SELECT/, /57014/, /TABLE/].map((line) => expect.stringMatching(line)),
+  );
   for (const hidden of ['private', '\x1b']) expect(text + formatJsonLines(statements)).not.toContain(hidden);
 });

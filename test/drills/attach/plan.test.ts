@@ -32,10 +32,21 @@ const member = (name: string, system: SystemName, more: Partial<MemberAccess> = 
   tls: false,
   ...more,
 });
-const configured = { writes: { port: 5000, servers: { db: 'db:5432' } }, site: { port: 80, servers: { web: 'web:3000' } } };
-const access = [member('db', 'patroni'), member('cache', 'redis', { tls: true }), member('sentinel', 'sentinel'), member('proxy', 'haproxy', { configured })];
+const configured = {
+  writes: { port: 5000, servers: { db: 'db:5432' } },
+  site: { port: 80, servers: { web: 'web:3000' } },
+};
+const access = [
+  member('db', 'patroni'),
+  member('cache', 'redis', { tls: true }),
+  member('sentinel', 'sentinel'),
+  member('proxy', 'haproxy', { configured }),
+];
 
-async function createContext(clients: readonly ContainerDetails[], traits: Partial<ContainerPlatform> = {}): Promise<AttachContext> {
+async function createContext(
+  clients: readonly ContainerDetails[],
+  traits: Partial<ContainerPlatform> = {},
+): Promise<AttachContext> {
   const all = [...access.map(({ member }, index) => onNetwork(member.name, index + 1)), ...clients];
   const platform: ContainerPlatform = {
     ...(await fakeEngine(all).connect()),
@@ -44,14 +55,27 @@ async function createContext(clients: readonly ContainerDetails[], traits: Parti
     openAttacher: async () => createEngineAttacher({} as Docker, platform),
     ...traits,
   };
-  const containers = all.map(({ container }) => ({ ...container, role: null })).filter(({ project }) => project === 'paws');
+  const containers = all
+    .map(({ container }) => ({ ...container, role: null }))
+    .filter(({ project }) => project === 'paws');
   const topology = { stack: 'paws', profile: null, containers, members: [] };
-  return { platform, host: null, env: {}, program: [], agentFile: new URL(import.meta.url), allowed: [], discover: async () => ({ topology, access }) };
+  return {
+    platform,
+    host: null,
+    env: {},
+    program: [],
+    agentFile: new URL(import.meta.url),
+    allowed: [],
+    discover: async () => ({ topology, access }),
+  };
 }
 
 test('the routes lead to the servers and their proxies, and a namesake in another project is left alone', async () => {
   const withExternalTls = { ...web, env: { REPORTS_URL: 'postgres://reports.example/app?sslmode=require' } };
-  const context = await createContext([withExternalTls, change(web, { id: 'other', name: 'other-web-1', project: 'other' })]);
+  const context = await createContext([
+    withExternalTls,
+    change(web, { id: 'other', name: 'other-web-1', project: 'other' }),
+  ]);
   const { plan, servers } = await planAttachment(context, 'web', 'trace');
   expect(plan.containerId).toBe('web');
   expect(listRoutes(servers)).toEqual([
@@ -74,14 +98,18 @@ test.each<[string, string, ...ContainerDetails[]]>([
   ['--rm', 'volatile-data', { ...web, isAutoRemoved: true }],
   ['no running container', 'container-not-running', change(web, { state: 'paused' })],
 ])('a client with %s is refused as %s', async (_, code, ...clients) => {
-  await expect(planAttachment(await createContext(clients), 'web', 'trace')).rejects.toMatchObject({ code: `precondition.${code}` });
+  await expect(planAttachment(await createContext(clients), 'web', 'trace')).rejects.toMatchObject({
+    code: `precondition.${code}`,
+  });
 });
 
 test('a remote engine is refused, and so is a platform without the capability, such as Kubernetes', async () => {
   const remote = await createContext([web], { local: false });
   await expect(planAttachment(remote, 'web', 'trace')).rejects.toMatchObject({ code: 'precondition.attach-remote' });
   const { openAttacher: _, ...platform } = remote.platform;
-  await expect(planAttachment({ ...remote, platform }, 'web', 'trace')).rejects.toMatchObject({ code: 'precondition.attach-unsupported' });
+  await expect(planAttachment({ ...remote, platform }, 'web', 'trace')).rejects.toMatchObject({
+    code: 'precondition.attach-unsupported',
+  });
 });
 
 test('a rehearsal takes each replica once, and a trace needs one client', async () => {
@@ -92,22 +120,36 @@ test('a rehearsal takes each replica once, and a trace needs one client', async 
     await expect(planAttachment(context, name, 'trace')).rejects.toMatchObject({ code: 'usage.unknown-client' });
 });
 
-test.each([['cert', true], ['ident', true], ['trust', false], ['scram-sha-256', false], ['reject', false]])(
-  "whether %s for the client's address alone rejects only the relay: %s",
-  (auth_method, expected) => {
-    const rule = { type: 'hostssl', database: ['all'], user_name: ['app'], address: '192.0.2.9', netmask: '255.255.255.255', auth_method, error: null };
-    expect(rejectsOnlyRelay([rule], { addresses: ['192.0.2.9'], logins: [{ user: 'app', database: null }] })).toBe(expected);
-  },
-);
+test.each([
+  ['cert', true],
+  ['ident', true],
+  ['trust', false],
+  ['scram-sha-256', false],
+  ['reject', false],
+])("whether %s for the client's address alone rejects only the relay: %s", (auth_method, expected) => {
+  const rule = {
+    type: 'hostssl',
+    database: ['all'],
+    user_name: ['app'],
+    address: '192.0.2.9',
+    netmask: '255.255.255.255',
+    auth_method,
+    error: null,
+  };
+  expect(rejectsOnlyRelay([rule], { addresses: ['192.0.2.9'], logins: [{ user: 'app', database: null }] })).toBe(
+    expected,
+  );
+});
 
-test.each(['docker compose up web', 'sudo /usr/bin/docker-compose -f dev.yaml up --build', 'podman compose restart web'])(
-  'rehearsing "%s" names --attach, unless the service can reach the relay',
-  (command) => {
-    const words = parseComposeUp(command.split(' ')) ?? ['none'];
-    expect(() => rejectRunningServices(words, [web])).toThrow('--attach web');
-    expect(() => rejectRunningServices(words, [change(web, { network: 'host' })])).not.toThrow();
-  },
-);
+test.each([
+  'docker compose up web',
+  'sudo /usr/bin/docker-compose -f dev.yaml up --build',
+  'podman compose restart web',
+])('rehearsing "%s" names --attach, unless the service can reach the relay', (command) => {
+  const words = parseComposeUp(command.split(' ')) ?? ['none'];
+  expect(() => rejectRunningServices(words, [web])).toThrow('--attach web');
+  expect(() => rejectRunningServices(words, [change(web, { network: 'host' })])).not.toThrow();
+});
 
 test.each(['npm start', 'docker compose run -e DATABASE_URL web npm start'])('"%s" can be rehearsed', (command) => {
   expect(parseComposeUp(command.split(' '))).toBeNull();

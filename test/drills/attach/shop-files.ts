@@ -28,4 +28,3 @@ services:
 `;
   return { 'compose.yaml': compose, 'app.cjs': outputFiles[0]?.text ?? '' };
 }
-

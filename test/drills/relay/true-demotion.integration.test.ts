@@ -3,12 +3,12 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openRelays } from '../../../source/drills/relay/open.ts';
-import type { Relay } from '../../../source/drills/relay/relay.ts';
+import type { ListeningRelay } from '../../../source/drills/relay/relay.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { startRedis } from '../measure/servers.ts';
 
-async function openRelay(url: string): Promise<Relay> {
+async function openRelay(url: string): Promise<ListeningRelay> {
   const [relay] = await openRelays([url], { env: {}, listenAt: { host: '127.0.0.1', port: 0 }, allowsRemote: false });
   if (relay === undefined) throw new Error('no relay');
   return relay;
@@ -54,7 +54,7 @@ const queryForms: Readonly<Record<string, (script: readonly string[]) => pg.Quer
 describe('PostgreSQL', () => {
   let primary: PostgresServer;
   let standby: PostgresServer;
-  let relay: Relay;
+  let relay: ListeningRelay;
   const toUrl = ({ port }: PostgresServer) => `postgres://postgres:${postgresPassword}@127.0.0.1:${port}/postgres`;
 
   beforeAll(async () => {
@@ -125,7 +125,7 @@ const redisScripts: readonly (readonly string[])[] = [
 describe.each([2, 3] as const)('Redis with RESP%i', (protocol) => {
   let master: Awaited<ReturnType<typeof startRedis>>;
   let replica: typeof master;
-  let relay: Relay;
+  let relay: ListeningRelay;
 
   beforeAll(async () => {
     master = await startRedis();

@@ -17,7 +17,9 @@ let listOwnServersRequests: () => Promise<string[]>;
 
 beforeAll(async () => {
   const [postgres, etcd] = await Promise.all([resolveImage('postgres:17'), resolveImage('coreos/etcd:v3.5.21')]);
-  const included = ['etcd', 'patroni', 'redis', 'backend', 'nettools', 'relay'].map((name) => `paws-top/${name}:latest`);
+  const included = ['etcd', 'patroni', 'redis', 'backend', 'nettools', 'relay'].map(
+    (name) => `paws-top/${name}:latest`,
+  );
   laptop = await createLaptop([...included, postgres, etcd]);
   listOwnServersRequests = await startOwnServers(laptop);
   await laptop.sh(`mkdir shop; cp /opt/paws-top/test/platform/laptop/shop.yaml shop/compose.yaml
@@ -81,7 +83,9 @@ test('links are judged with and without a published port, and a member without a
 });
 
 test('trace shows the statements to a server that publishes no port, and leaves no helper', async () => {
-  await laptop.sh(`cd shop; ${formatTraceScript('web', 'docker compose exec -T web sh -c \'psql "$DATABASE_URL" -c "show port"\'', 'show port')}`);
+  await laptop.sh(
+    `cd shop; ${formatTraceScript('web', 'docker compose exec -T web sh -c \'psql "$DATABASE_URL" -c "show port"\'', 'show port')}`,
+  );
   expect(await laptop.sh('docker ps --all --quiet --filter label=paws-top.helper')).toBe('');
 });
 

@@ -57,8 +57,14 @@ test('a Patroni leader that is killed from the screen is replaced without data l
   );
 
   // The attached backend follows the leader, and finds Redis through the Sentinels.
-  const listWritten = () => trace.statements().filter(({ text, fate }) => /^(insert|SET) /.test(text) && fate === 'committed').map(({ member }) => member);
-  await expect.poll(listWritten).toEqual(expect.arrayContaining([leaderBefore, leaderAfter, expect.stringMatching(/^redis/)]));
+  const listWritten = () =>
+    trace
+      .statements()
+      .filter(({ text, fate }) => /^(insert|SET) /.test(text) && fate === 'committed')
+      .map(({ member }) => member);
+  await expect
+    .poll(listWritten)
+    .toEqual(expect.arrayContaining([leaderBefore, leaderAfter, expect.stringMatching(/^redis/)]));
   expect(await trace.stop()).toBe(130);
 
   expect(outageMs).toBeGreaterThan(250);

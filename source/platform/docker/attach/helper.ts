@@ -34,12 +34,7 @@ wait; wait
 exec >&2
 ${clearRelayRulesScript}`;
 
-export function createRelayHelper(
-  docker: Docker,
-  undo: DetachUndo,
-  project: string,
-  program: Buffer,
-): Promise<string> {
+export function createRelayHelper(docker: Docker, undo: DetachUndo, project: string, program: Buffer): Promise<string> {
   const body = {
     Image: relayImage,
     Entrypoint: ['sh'],

@@ -4,9 +4,7 @@ import type { ClientLogin } from './attach-support.ts';
 import type { HostAndPort, RelayTarget } from './types.ts';
 
 /** How a connection began. `tls`: the client began a handshake unasked. */
-export type Greeting =
-  | { readonly kind: 'plain'; readonly login: ClientLogin }
-  | { readonly kind: 'left' | 'tls' };
+export type Greeting = { readonly kind: 'plain'; readonly login: ClientLogin } | { readonly kind: 'left' | 'tls' };
 
 export type ProtocolReader = Pick<RelayTarget, 'startSession' | 'describe'>;
 

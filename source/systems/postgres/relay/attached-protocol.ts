@@ -18,8 +18,7 @@ async function greet(client: Socket, onTlsDeclined: () => void): Promise<Greetin
     const start = await peek(client, startBytes);
     if (start === null) return { kind: 'left' };
     if (start[0] === tlsHandshakeByte) return { kind: 'tls' };
-    if (!encryptionRequests.includes(start.readUInt32BE(4)))
-      return { kind: 'plain', login: readLogin(start) };
+    if (!encryptionRequests.includes(start.readUInt32BE(4))) return { kind: 'plain', login: readLogin(start) };
     client.read(startBytes);
     onTlsDeclined();
     client.write('N');

@@ -1,15 +1,15 @@
 /** What the commands that attach to a client share. */
 import process from 'node:process';
-import { StackError } from '../../base/errors.ts';
-import type { AttachContext, AttachTargets } from '../../drills/attach/plan.ts';
-import { connectPlatform } from '../../platform/connect.ts';
-import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import type { CommandDependencies } from '../command-dependencies.ts';
-import { createTerminalPrompt } from '../drill/drill-confirm.ts';
-import { listAllowedHarms } from '../drill/drill-safety.ts';
-import { announceProject } from '../target/announce.ts';
-import { warnIfOtherProject } from '../target/other-project.ts';
-import { runUntilAborted } from '../until-aborted.ts';
+import { StackError } from '../base/errors.ts';
+import type { AttachContext, AttachTargets } from '../drills/attach/plan.ts';
+import { connectPlatform } from '../platform/connect.ts';
+import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
+import type { CommandDependencies } from './command-dependencies.ts';
+import { createTerminalPrompt } from './drill/drill-confirm.ts';
+import { listAllowedHarms } from './drill/drill-safety.ts';
+import { announceProject } from './target/announce.ts';
+import { warnIfOtherProject } from './target/other-project.ts';
+import { runUntilAborted } from './until-aborted.ts';
 
 /** The caller closes its platform. @throws StackError */
 export async function openAttachContext(

@@ -1,0 +1,24 @@
+/** `paws-top rehearse --attach`. */
+import { planAttachments } from '../../drills/attach/plan.ts';
+import { type RehearsalRequest, rehearseAttached } from '../../drills/attach/rehearse.ts';
+import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import { openAttachContext, planAndConfirm } from '../attach-context.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
+import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';
+
+/** @throws StackError */
+export async function rehearseServices(
+  dependencies: CommandDependencies,
+  rehearsal: RehearsalRequest,
+): Promise<DrillReport> {
+  const context = await openAttachContext(dependencies);
+  const cancelLimit = limitHealingAfterInterrupt(rehearsal.signal);
+  try {
+    const plan = () => planAttachments(context, dependencies.flags.attach, 'rehearsal');
+    const targets = await planAndConfirm(dependencies, plan, rehearsal.signal);
+    return await rehearseAttached(context, targets, rehearsal);
+  } finally {
+    cancelLimit();
+    context.platform.close();
+  }
+}
