@@ -1,11 +1,11 @@
 /** Undoes an attachment. The helper has usually done most of it already. */
 import type Docker from 'dockerode';
-import { StackError } from '../../../base/errors.ts';
-import { pause, pollUntilTrue } from '../../../base/wait.ts';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { pause, pollUntilTrue, retryOnce } from '../../../base/wait.ts';
 import { clearRelayRulesScript } from '../../attach/rules.ts';
 import type { ContainerDetails } from '../../container.ts';
 import type { DetachUndo } from '../../faults/undo-steps.ts';
-import { type ContainerPlatform, isNotFoundError } from '../../platform.ts';
+import type { ContainerPlatform } from '../../platform.ts';
 import { removeHelper } from '../control.ts';
 import { undoEngineFault } from '../faults/undo.ts';
 import { attachmentLabel, helperNameOf, relayImage } from './helper.ts';
@@ -19,18 +19,16 @@ const signalExitCodes = [137, 143];
 
 /** Returns false if the helper belongs to another attachment, and so do the rules. */
 export async function endHelper(docker: Docker, engine: ContainerPlatform, undo: DetachUndo): Promise<boolean> {
-  const helper = await engine.inspect(helperNameOf(undo.container));
+  const helper = await retryOnce(() => engine.inspect(helperNameOf(undo.container)));
   if (helper === null) return true;
   if (helper.labels[attachmentLabel] !== undo.attachment) return false;
 
   const { id } = helper.container;
-  await engine.control.stop(id, helperGraceS).catch((error: unknown) => {
-    const hasEnded = isNotFoundError(error) || (error instanceof StackError && error.kind === 'not-running');
-    if (!hasEnded) throw error;
-  });
-  await removeHelper(docker, `/containers/${id}`);
+  // The engine may be removing it already, which Podman reports as an internal error. Only the outcome counts.
+  await engine.control.stop(id, helperGraceS).catch(fallbackOnStackError(null));
+  await removeHelper(docker, `/containers/${id}`).catch(fallbackOnStackError(null));
   const options = { intervalMs: 50, timeoutMs: 10_000, what: "the relay's container is removed" };
-  await pollUntilTrue(async () => (await engine.inspect(id)) === null, options);
+  await pollUntilTrue(async () => (await engine.inspect(id).catch(fallbackOnStackError(undefined))) === null, options);
   return true;
 }
 
