@@ -12,7 +12,7 @@ import { startupEnvVarNames } from '../../config/startup.ts';
 import { findLastError } from '../../logs/last-error.ts';
 import { signalProcessGroup } from '../../platform/process-groups.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
-import { addCurlStatus, chooseShell, splitCurlStatus } from './curl.ts';
+import { addCurlStatus, chooseShell, curlRefusal, splitCurlStatus } from './curl.ts';
 import { chooseRedirectStep, describeRedirect, isOtherPage } from './redirects.ts';
 
 /** Health-checks an application once. Resolves with a short failure reason, or null if it is healthy. */
@@ -198,9 +198,10 @@ function toCommandAnswer(exit: number | string | null, stdout: string, stderr: s
   const { message, status } = splitCurlStatus(stderr);
   if (exit === 0 && status >= 400) return toWrongStatus(status, stdout);
   if (exit === 0) return { status: null, body: stdout };
+  const isRefused = message.startsWith(curlRefusal);
   const lines = (message.trim() || stdout.trim()).split('\n');
   const body = findLastError(lines) ?? lines.slice(-maxErrorLines).join('\n');
-  return { ...toFailure('app.command-failed', `command exited with ${exit}`), status, body };
+  return { ...toFailure('app.command-failed', `command exited with ${exit}`, isRefused), status, body };
 }
 
 /** Runs the command in its own process group, so that killing it also kills the shell's children. */

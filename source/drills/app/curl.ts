@@ -1,5 +1,7 @@
 /** A command that is one call of curl, as a browser's "Copy as cURL" gives it. curl exits with 0 for any HTTP status. */
 
+/** How its message begins if it could not connect. */
+export const curlRefusal = 'curl: (7)';
 const statusMarker = 'paws-top-status:';
 const curlPattern = /^\s*curl(?=\s)/;
 const quotedText = /\$'(?:\\.|[^'\\])*'|'[^']*'|"(?:\\.|[^"\\])*"|\\./gs;

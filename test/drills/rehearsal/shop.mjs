@@ -127,6 +127,32 @@ const shops = {
       read: async (id) => (await transaction((client) => client.query(count, [id]))).rows[0].count,
     };
   },
+  transfer() {
+    async function move(client) {
+      await client.query('UPDATE accounts SET balance = balance - 10 WHERE id = 1');
+      await client.query('UPDATE accounts SET balance = balance + 10 WHERE id = 2');
+    }
+    return { write: () => (isBuggy ? move(pool) : transaction(move)) };
+  },
+  'late-crash'() {
+    const store = (id) => pool.query('INSERT INTO orders VALUES ($1, $1)', [id]);
+    return { write: (id) => store(id).catch(() => void setTimeout(store, 2_000, id)) };
+  },
+  'varying-text'() {
+    const store = (id) => pool.query(`INSERT INTO orders AS t_${crypto.randomUUID().slice(0, 8)} VALUES ($1)`, [id]);
+    return { write: (id) => pool.query('INSERT INTO jobs VALUES (0, $1)', [id]).then(() => retry(() => store(id))) };
+  },
+  async 'hidden-counter'() {
+    await pool.query('INSERT INTO accounts VALUES ($1)', [port]);
+    return {
+      write: () => retry(() => pool.query(`DO 'BEGIN UPDATE accounts SET balance = balance - 5 WHERE id = ${port}; END'`)),
+      read: async () => (await pool.query('SELECT balance FROM accounts WHERE id = $1', [port])).rows[0].balance,
+    };
+  },
+  'one-row': () => ({
+    write: (id) => pool.query('UPDATE accounts SET token = $1 WHERE id = 1', [id]),
+    read: async (id) => (await pool.query('SELECT FROM accounts WHERE token = $1', [id])).rowCount,
+  }),
   'ten-statements'() {
     async function work(client, id) {
       for (let step = 0; step < 7; step++) await client.query(`SELECT now() AS step_${step}`);
@@ -139,6 +165,11 @@ const shops = {
 const { write, read = async (id) => (await pool.query(count, [id])).rows[0].count } = await shops[name]();
 http
   .createServer((request, response) => {
+    if (request.url === '/login') return response.end(`token-${process.pid}`);
+    const { authorization, 'content-type': type } = request.headers;
+    const isValidForm = authorization === `token-${process.pid}` && type === 'application/x-www-form-urlencoded';
+    if (request.url === '/private' && !isValidForm) return response.writeHead(403).end('<p>Log in first</p>');
+
     const id = request.url.slice(1) || crypto.randomUUID();
     const answer = request.method === 'POST' ? write(id).then(() => '') : read(id);
     answer.then(

@@ -11,12 +11,16 @@ export type ShopServers = Awaited<ReturnType<typeof startShopServers>>;
 
 /** The role is an ordinary one. */
 export async function startShopServers() {
-  const postgres = await startPostgres({ settings: ['max_connections=200'] });
+  const postgres = await startPostgres({ settings: ['max_connections=200', 'max_prepared_transactions=1'] });
   const redis = await startRedis();
   await postgres.query(`create role shop login password '${shopPassword}'`);
   await postgres.query('create database shop owner shop');
   const tables = 'create table orders (id uuid, key uuid unique); create table jobs (queue int, id uuid)';
   await postgres.query(`set role shop; ${tables}; create index on orders (id)`, 'shop');
+  const accounts = `create table accounts (id int primary key, balance int default 1000, token text, seen_at timestamptz);
+    insert into accounts values (1), (2);
+    create function transfer(int) returns void language sql as 'update accounts set balance = balance + $1 where id = 1'`;
+  await postgres.query(`set role shop; ${accounts}`, 'shop');
   return {
     postgres,
     urls: {

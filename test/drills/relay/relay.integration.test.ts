@@ -97,6 +97,14 @@ describe('PostgreSQL', () => {
     expect(await postgres.countCuts()).toBe(3);
   });
 
+  test('a cut matches whole words, and reports its statement', async () => {
+    const client = await openClient();
+    await postgres.loseAnswer('COMMIT');
+    await client.query('BEGIN ISOLATION LEVEL READ COMMITTED');
+    await expect(client.query('COMMIT')).rejects.toThrow();
+    expect(await postgres.lastCut()).toBe('COMMIT');
+  });
+
   test('a black hole never delivers a write, and an outage keeps the port', async () => {
     const client = await openClient();
     const hole = await postgres.hold('blackhole');

@@ -1,0 +1,95 @@
+/** Rehearsals that rest on the trace alone, and the ways to describe their request. */
+import { mkdtemp, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, test } from 'vitest';
+import { runCli } from '../../helpers/cli.ts';
+import { postgresBin } from '../../helpers/postgres-server.ts';
+import { prepareShop, rehearse, rehearseShop, type ShopServers, startShopServers } from './shops.ts';
+
+let servers: ShopServers;
+beforeAll(async () => {
+  servers = await startShopServers();
+}, 300_000);
+afterAll(() => servers?.stop());
+
+const quick = ['--only', 'writes', '--timeout', '6s'];
+const psql = join(postgresBin, 'psql');
+
+/** `ORIGIN` in a flag stands for the shop's. */
+async function run(name: string, version: 'buggy' | 'correct', flags = ['--app-write', 'ORIGIN'], only = quick) {
+  const systems = name === 'redis-queue' ? (['postgres', 'redis'] as const) : (['postgres'] as const);
+  const { start, origin, command } = await prepareShop(servers, { name, systems }, version);
+  return rehearse([...start, ...flags.map((flag) => flag.replace('ORIGIN', origin)), ...only, '--', ...command]);
+}
+
+describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, () => {
+  test.for([
+    ['transfer', 'buggy', ['UPDATE answer-lost partial', 'UPDATE cut-before partial']],
+    ['transfer', 'correct', []],
+    ['late-retry', 'buggy', ['INSERT answer-lost repeated']],
+    ['late-retry', 'correct', []],
+    ['redis-queue', 'buggy', ['BRPOP answer-lost dropped']],
+    ['redis-queue', 'correct', []],
+  ] as const)('judges %s (%s) without an id', async ([name, version, expected], { expect }) => {
+    const { code, findings, report } = await run(name, version);
+    expect({ code, findings }, report.why).toEqual({ code: expected.length === 0 ? 0 : 1, findings: expected });
+  });
+
+  test('names the id of a dropped write, and finds those that an outage drops', async ({ expect }) => {
+    const only = ['--only', 'writes,outage', '--timeout', '3s'];
+    const { trials } = await run('swallowed-error', 'buggy', ['--app-write', 'ORIGIN/{id}'], only);
+    expect(trials).toMatchObject([{ outcome: 'dropped', isConfirmed: true }, { outcome: 'stored' }, { outcome: 'dropped' }]);
+    expect(await servers.postgres.query(`select from orders where id = '${trials[0]?.writeId}'`, 'shop')).toEqual([]);
+  });
+
+  test('does not pass an application that dies while retries are awaited', async ({ expect }) => {
+    const { code, trials } = await rehearseShop(servers, { name: 'late-crash' }, 'buggy', ['--only', 'answer-lost']);
+    expect({ code, trials }).toMatchObject({ code: 1, trials: [{ outcome: 'exited' }] });
+  });
+
+  test('does not pass a write whose text varies', async ({ expect }) => {
+    const { code, report } = await run('varying-text', 'buggy');
+    expect({ code, codes: report.codes }).toEqual({ code: 3, codes: ['drill.write-not-cut'] });
+    expect(report.why).toContain('INSERT INTO orders AS t_');
+  });
+
+  test('follows a counter that the read returns', async ({ expect }) => {
+    const { findings } = await run('hidden-counter', 'buggy', ['--app-write', 'ORIGIN', '--app-read', 'ORIGIN']);
+    expect(findings).toEqual(['DO answer-lost check-failed']);
+  });
+
+  test('is not run if each write replaces the id before it', async ({ expect }) => {
+    const { code, report } = await rehearseShop(servers, { name: 'one-row' }, 'correct');
+    expect({ code, codes: report.codes }).toEqual({ code: 2, codes: ['precondition.app-unsteady'] });
+  });
+
+  test.for(['ORIGIN/private', "curl -d 'a=1&b=2' ORIGIN/private"])('shows why %s is refused', async (write, { expect }) => {
+    const { code, report } = await run('transfer', 'correct', ['--app-write', write]);
+    expect(code).toBe(2);
+    expect(report.why).toContain('HTTP 403: Log in first');
+  });
+
+  test('takes the request, its login and the accepted tables from the project file', async ({ expect }) => {
+    const { start, origin, command } = await prepareShop(servers, { name: 'transfer' }, 'buggy');
+    const cwd = await mkdtemp(join(servers.postgres.folder, 'project'));
+    const app = { write: { url: `${origin}/private`, headers: { authorization: '{setup}' }, body: 'a=1' } };
+    const settings = { setup: `curl -sf ${origin}/login`, accept: ['accounts'] };
+    await writeFile(join(cwd, '.paws-top.yaml'), JSON.stringify({ app, rehearse: settings }));
+    const { code, stdout } = await runCli([...start, ...quick, '--', ...command], { cwd, timeoutMs: 200_000 });
+    expect(code, stdout).toBe(0);
+    expect(stdout).toContain('accounts (accepted)');
+  });
+
+  test.for([
+    ['', null, ['DO answer-lost unverified']],
+    ['', 'a check', ['DO answer-lost check-failed']],
+    [', key', 'a check', []],
+  ] as const)('rehearses a script that hides its write of id%s, with %s', async ([key, check, expected], { expect }) => {
+    const values = key === '' ? "''{id}''" : "''{id}'', ''{id}''";
+    const write = `${psql} -Xc "DO 'BEGIN INSERT INTO orders (id${key}) VALUES (${values}) ON CONFLICT DO NOTHING; END'"`;
+    const verify = `${psql} ${servers.urls.postgres} -Xc "SELECT (SELECT 1 FROM orders WHERE id = '{id}')"`;
+    const flags = ['--app-write', `${write} || ${write}`, ...(check === null ? [] : ['--app-verify', verify])];
+    const { findings, trials, report } = await rehearse(['rehearse', servers.urls.postgres, ...flags]);
+    expect({ findings, trials: trials.length }, report.why).toEqual({ findings: expected, trials: 2 });
+  });
+});

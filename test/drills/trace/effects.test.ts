@@ -1,0 +1,38 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { createSqlDescriber } from '../../../source/systems/postgres/relay/effect.ts';
+
+const describeSql = createSqlDescriber(new Set(['count', 'greatest', 'coalesce', 'in', 'as', 'now', 'from']));
+const none = Buffer.alloc(0);
+
+test.each([
+  ['INSERT INTO public."Orders" AS t_1 (a) VALUES (1)', 'add Orders'],
+  ['insert into s.t (k, n) values (1, 1) on conflict (k) do update set n = t.n + 1', 'adjust s.t'],
+  ['insert into t (k, n) values (1, 1) on conflict (k) do update set n = excluded.n + 1', 'set t'],
+  ['UPDATE ONLY t SET "n" = COALESCE("t"."n", 0) - 1', 'adjust t'],
+  ['update t set starred = not starred', 'adjust t'],
+  ['update t set n = greatest(n, 5), lock_version = lock_version + 1', 'set t'],
+  ['update t set n = (select count(*) from u where u.n = 1)', 'set t'],
+  ["update t set doc = doc || '{}'::jsonb", 'opaque t'],
+  ['with gone as (delete from a returning *) insert into b select * from gone', 'opaque a, add b'],
+  ['select * from billing.charge(1)', 'opaque charge'],
+  ['call charge()', 'opaque charge'],
+  ["select count(*), 'delete' from (select 1) t(a) where a in (1) for update", ''],
+  ['copy (select a from t) to stdout', ''],
+])('%s', (sql, expected) => {
+  const changes = describeSql(sql, none).commands.flat();
+  expect(changes.map(({ action, target }) => `${action} ${target}`).join(', ')).toBe(expected);
+});
+
+test('a summary reaches the table', () => {
+  expect(describeSql('SELECT "id", "repo_id", "type", "config" FROM "unit"', none).summary).toBe('SELECT … FROM "unit"');
+});
+
+test('any text and any Bind message are described', () => {
+  const word = fc.constantFrom(...`with insert into update set select conflict from ( ) , ; = ' $1 $0 t`.split(' '));
+  const property = fc.property(fc.array(word), fc.uint8Array({ max: 9, size: 'medium' }), (words, bytes) => {
+    const bind = Buffer.concat([Buffer.from('B\0\0\0\0\0\0\0\x01\0\x01\0\x02\0\0\0'), bytes]);
+    expect(describeSql(words.join(' '), bind).text).not.toBe('');
+  });
+  fc.assert(property, { examples: [[['select', '('.repeat(8_000)], new Uint8Array()]] });
+});
