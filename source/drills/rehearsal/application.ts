@@ -16,8 +16,8 @@ const minStartTimeoutMs = 60_000;
 const slowStartMs = 5_000;
 const retryIntervalMs = 100;
 const maxRefusals = 3;
-/** A server may listen before it has its routes, and answer 404 meanwhile. */
-const maxNotFoundRefusals = 30;
+/** A proxy may listen for some seconds before it has its routes, as JupyterHub's does, and answer 404 meanwhile. */
+const maxNotFoundRefusals = 120;
 /** These ask the client to try again: a timeout, "too early" and "too many requests". */
 const passingStatuses = [408, 425, 429];
 

@@ -47,6 +47,8 @@ export class TracedRequest implements RequestTrace {
   /** The trigger at which to cut the connection. */
   readonly cutAt: string | null;
   readonly logged = new Set<LoggedStatement>();
+  /** The inserts of later requests that carry its id too. */
+  readonly batches: TracedStatement[] = [];
   readonly eventCounts = new Map<string, number>();
   cut: TracedStatement | null = null;
   respondedAt: number | null = null;
@@ -59,15 +61,17 @@ export class TracedRequest implements RequestTrace {
   }
 
   get statements(): readonly TracedStatement[] {
-    return [...this.logged].map(({ statement }) => statement);
+    const own = [...this.logged].map(({ statement }) => statement);
+    // A single row with two ids only refers to this request.
+    return [...own, ...this.batches.filter(({ rows }) => (rows ?? 0) > 1)];
   }
 }
 
 /** The last group of a UUID. */
 const serialDigits = 12;
 
-/** Drivers send a UUID as text, without its hyphens, or as 16 bytes. Returns the newest id in the bytes. */
-function createIdSearch(prefix: string): (bytes: Buffer) => string | undefined {
+/** Drivers send a UUID as text, without its hyphens, or as 16 bytes. Returns the ids, with the newest first. */
+function createIdSearch(prefix: string): (bytes: Buffer) => readonly string[] {
   const hex = prefix.replaceAll('-', '');
   const forms = [
     { start: Buffer.from(prefix), encoding: 'latin1', length: serialDigits },
@@ -76,21 +80,21 @@ function createIdSearch(prefix: string): (bytes: Buffer) => string | undefined {
   ] as const;
 
   return (bytes) => {
-    let newest = '';
+    const ids = new Set<string>();
     for (const { start, encoding, length } of forms) {
       for (let at = bytes.indexOf(start); at >= 0; at = bytes.indexOf(start, at + 1)) {
         const serial = bytes.toString(encoding, at + start.length, at + start.length + length);
-        if (serial > newest && /^\d{12}$/.test(serial)) newest = serial;
+        if (/^\d{12}$/.test(serial)) ids.add(prefix + serial);
       }
     }
-    return newest === '' ? undefined : prefix + newest;
+    return [...ids].sort().reverse();
   };
 }
 
 export class RequestLog implements TraceListener {
   readonly requests: TracedRequest[] = [];
   readonly background = new Background();
-  readonly #findId: ReturnType<typeof createIdSearch>;
+  readonly #findIds: ReturnType<typeof createIdSearch>;
   readonly #byId = new Map<string | undefined, TracedRequest>();
   readonly #logged = new WeakMap<TracedStatement, LoggedStatement>();
   readonly #transactions = new WeakMap<object, Transaction>();
@@ -101,7 +105,7 @@ export class RequestLog implements TraceListener {
   #isOverLimit = false;
 
   constructor(idPrefix: string) {
-    this.#findId = createIdSearch(idPrefix);
+    this.#findIds = createIdSearch(idPrefix);
   }
 
   /** The request is in progress until the next one, a check, or `close`. */
@@ -145,7 +149,10 @@ export class RequestLog implements TraceListener {
     if (this.#isIdle) this.background.addRequest(statement);
 
     // The bytes of a prepared statement are only its parameters.
-    const named = this.#byId.get(this.#findId(bytes) ?? this.#findId(Buffer.from(relayed.text)));
+    const [id, ...earlierIds] = this.#findIds(Buffer.concat([bytes, Buffer.from(relayed.text)]));
+    if (statement.changes.some(({ action }) => action === 'add'))
+      for (const earlierId of earlierIds) this.#byId.get(earlierId)?.batches.push(statement);
+    const named = this.#byId.get(id);
     logged.mentionsId = named !== undefined && named === request;
     if (named !== undefined) this.#name(logged, named);
     const owner = named ?? transaction.named ?? request;
@@ -167,7 +174,7 @@ export class RequestLog implements TraceListener {
 
   onCopyData(statement: TracedStatement, bytes: Buffer): void {
     const logged = this.#logged.get(statement);
-    const named = statement.carriesId ? undefined : this.#byId.get(this.#findId(bytes));
+    const named = statement.carriesId ? undefined : this.#byId.get(this.#findIds(bytes)[0]);
     if (logged !== undefined && named !== undefined) this.#name(logged, named);
   }
 
@@ -189,7 +196,7 @@ export class RequestLog implements TraceListener {
   #onData(logged: LoggedStatement, bytes: Buffer, isCaused: boolean): boolean {
     const { statement, transaction } = logged;
     const request = this.#current;
-    const named = this.#byId.get(this.#findId(bytes));
+    const named = this.#byId.get(this.#findIds(bytes)[0]);
     if (named !== undefined && named !== request && !isCaused && statement.role === 'write') this.#name(logged, named);
     if (request === null || (named ?? transaction.named ?? request) !== request) return false;
     if (named === undefined && this.background.findsData(statement)) return false;

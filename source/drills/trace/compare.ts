@@ -100,14 +100,10 @@ function listDifferences(
   matching: Matching,
   trace: RequestTrace,
 ): WriteDifference[] {
-  const keysInDoubt = new Set(
-    listWrites(trace)
-      .filter(isInDoubt)
-      .map(({ key }) => key),
-  );
+  const inDoubt = matchWrites(expected, listWrites(trace).filter(isInDoubt)).runs;
   const ofExpected = [...matching.runs].map(([write, runs]) => {
     const difference = findDifference(write, selectComparableRuns(write, runs, trace), trace);
-    const isOpen = keysInDoubt.has(write.example.key) && difference?.kind !== 'repeated';
+    const isOpen = Boolean(inDoubt.get(write)?.length) && difference?.kind !== 'repeated';
     return isOpen ? toDifference(write.example, 'unobserved', weigh(write, 'unknown')) : difference;
   });
   return [
@@ -186,10 +182,11 @@ export function compareTotals(
     const copies = writes.reduce((sum, write) => sum + countCopies(write, runs.get(write) ?? []), 0);
     const possibleCopies = copies + inDoubt.filter((write) => write.key === key).length;
     const accumulates = first.example.action === 'add' || first.example.action === 'adjust';
-    // One DELETE may serve several requests.
+    // One statement may serve several requests.
+    const statements = writes.flatMap((write) => runs.get(write) ?? []).length;
     if (possibleCopies < acknowledged * writes.length && (first.example.action !== 'remove' || copies === 0))
       differences.push(toDifference(first.example, 'missing', weigh(first)));
-    else if (accumulates && copies > traces.length * writes.length)
+    else if (accumulates && Math.min(copies, statements) > traces.length * writes.length)
       differences.push(toDifference(first.example, 'repeated', weigh(first)));
   }
   return { result: decideResult(differences, true, false), committed: [], differences };

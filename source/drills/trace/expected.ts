@@ -65,9 +65,16 @@ function isTransient(writes: readonly Write[]): boolean {
   return isSameItem && removed.statement.number > added.statement.number;
 }
 
+/** A worker takes from a key that only the producer's script can have filled, as BullMQ's does with its marker. */
+function takesFromScript({ action, exactKey, statement }: Write, request: readonly Write[]): boolean {
+  if (action !== 'remove' || exactKey === undefined) return false;
+  const scripts = request.filter((other) => other.action === 'opaque').map((script) => script.statement);
+  return scripts.some(({ server, connection }) => server === statement.server && connection !== statement.connection);
+}
+
 function findPurpose(write: Write, request: readonly Write[], isConstant: boolean): WritePurpose {
   const related = request.filter((other) => nameObject(other) === nameObject(write));
-  if (isTransient(related)) return 'transient';
+  if (isTransient(related) || takesFromScript(write, request)) return 'transient';
   const expires = write.action !== 'add' && related.some((other) => other.expires);
   if (expires || /(^|[^a-z])cache([^a-z]|$)/i.test(write.target)) return 'cache';
   return isBookkeeping(write, isConstant) ? 'bookkeeping' : 'data';

@@ -38,7 +38,11 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
   test('names the id of a dropped write, and finds those that an outage drops', async ({ expect }) => {
     const only = ['--only', 'writes,outage', '--timeout', '3s'];
     const { trials } = await run('swallowed-error', 'buggy', ['--app-write', 'ORIGIN/{id}'], only);
-    expect(trials).toMatchObject([{ outcome: 'dropped', isConfirmed: true }, { outcome: 'stored' }, { outcome: 'dropped' }]);
+    expect(trials).toMatchObject([
+      { outcome: 'dropped', isConfirmed: true },
+      { outcome: 'stored' },
+      { outcome: 'dropped' },
+    ]);
     expect(await servers.postgres.query(`select from orders where id = '${trials[0]?.writeId}'`, 'shop')).toEqual([]);
   });
 
@@ -63,11 +67,14 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
     expect({ code, codes: report.codes }).toEqual({ code: 2, codes: ['precondition.app-unsteady'] });
   });
 
-  test.for(['ORIGIN/private', "curl -d 'a=1&b=2' ORIGIN/private"])('shows why %s is refused', async (write, { expect }) => {
-    const { code, report } = await run('transfer', 'correct', ['--app-write', write]);
-    expect(code).toBe(2);
-    expect(report.why).toContain('HTTP 403: Log in first');
-  });
+  test.for(['ORIGIN/private', "curl -d 'a=1&b=2' ORIGIN/private"])(
+    'shows why %s is refused',
+    async (write, { expect }) => {
+      const { code, report } = await run('transfer', 'correct', ['--app-write', write]);
+      expect(code).toBe(2);
+      expect(report.why).toContain('HTTP 403: Log in first');
+    },
+  );
 
   test('takes the request, its login and the accepted tables from the project file', async ({ expect }) => {
     const { start, origin, command } = await prepareShop(servers, { name: 'transfer' }, 'buggy');
@@ -84,12 +91,15 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
     ['', null, ['DO answer-lost unverified']],
     ['', 'a check', ['DO answer-lost check-failed']],
     [', key', 'a check', []],
-  ] as const)('rehearses a script that hides its write of id%s, with %s', async ([key, check, expected], { expect }) => {
-    const values = key === '' ? "''{id}''" : "''{id}'', ''{id}''";
-    const write = `${psql} -Xc "DO 'BEGIN INSERT INTO orders (id${key}) VALUES (${values}) ON CONFLICT DO NOTHING; END'"`;
-    const verify = `${psql} ${servers.urls.postgres} -Xc "SELECT (SELECT 1 FROM orders WHERE id = '{id}')"`;
-    const flags = ['--app-write', `${write} || ${write}`, ...(check === null ? [] : ['--app-verify', verify])];
-    const { findings, trials, report } = await rehearse(['rehearse', servers.urls.postgres, ...flags]);
-    expect({ findings, trials: trials.length }, report.why).toEqual({ findings: expected, trials: 2 });
-  });
+  ] as const)(
+    'rehearses a script that hides its write of id%s, with %s',
+    async ([key, check, expected], { expect }) => {
+      const values = key === '' ? "''{id}''" : "''{id}'', ''{id}''";
+      const write = `${psql} -Xc "DO 'BEGIN INSERT INTO orders (id${key}) VALUES (${values}) ON CONFLICT DO NOTHING; END'"`;
+      const verify = `${psql} ${servers.urls.postgres} -Xc "SELECT (SELECT 1 FROM orders WHERE id = '{id}')"`;
+      const flags = ['--app-write', `${write} || ${write}`, ...(check === null ? [] : ['--app-verify', verify])];
+      const { findings, trials, report } = await rehearse(['rehearse', servers.urls.postgres, ...flags]);
+      expect({ findings, trials: trials.length }, report.why).toEqual({ findings: expected, trials: 2 });
+    },
+  );
 });

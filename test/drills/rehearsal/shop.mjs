@@ -140,12 +140,16 @@ const shops = {
   },
   'varying-text'() {
     const store = (id) => pool.query(`INSERT INTO orders AS t_${crypto.randomUUID().slice(0, 8)} VALUES ($1)`, [id]);
-    return { write: (id) => pool.query('INSERT INTO jobs VALUES (0, $1)', [id]).then(() => retry(() => store(id))) };
+    return {
+      write: (id) =>
+        retry(() => pool.query('UPDATE accounts SET token = $1 WHERE id = 2', [id])).then(() => retry(() => store(id))),
+    };
   },
   async 'hidden-counter'() {
     await pool.query('INSERT INTO accounts VALUES ($1)', [port]);
     return {
-      write: () => retry(() => pool.query(`DO 'BEGIN UPDATE accounts SET balance = balance - 5 WHERE id = ${port}; END'`)),
+      write: () =>
+        retry(() => pool.query(`DO 'BEGIN UPDATE accounts SET balance = balance - 5 WHERE id = ${port}; END'`)),
       read: async () => (await pool.query('SELECT balance FROM accounts WHERE id = $1', [port])).rows[0].balance,
     };
   },

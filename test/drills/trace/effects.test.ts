@@ -25,7 +25,9 @@ test.each([
 });
 
 test('a summary reaches the table', () => {
-  expect(describeSql('SELECT "id", "repo_id", "type", "config" FROM "unit"', none).summary).toBe('SELECT … FROM "unit"');
+  expect(describeSql('SELECT "id", "repo_id", "type", "config" FROM "unit"', none).summary).toBe(
+    'SELECT … FROM "unit"',
+  );
 });
 
 test('any text and any Bind message are described', () => {

@@ -18,23 +18,40 @@ export function judgeRecording({ clean, cut, isAcknowledged }: Recording, accept
 }
 
 const ignore = () => {};
-const inOrder = (...steps: Program[]): Program => async (clients) => {
-  for (const step of steps) await step(clients);
-};
-const retried = (step: Program): Program => (clients) => step(clients).catch(() => step(clients));
-const ignored = (step: Program): Program => (clients) => step(clients).catch(ignore);
-const undoneBy = (step: Program, undo: Program): Program => (clients) =>
-  step(clients).catch((error) => undo(clients).then(() => Promise.reject(error)));
+const inOrder =
+  (...steps: Program[]): Program =>
+  async (clients) => {
+    for (const step of steps) await step(clients);
+  };
+const retried =
+  (step: Program): Program =>
+  (clients) =>
+    step(clients).catch(() => step(clients));
+const ignored =
+  (step: Program): Program =>
+  (clients) =>
+    step(clients).catch(ignore);
+const undoneBy =
+  (step: Program, undo: Program): Program =>
+  (clients) =>
+    step(clients).catch((error) => undo(clients).then(() => Promise.reject(error)));
 /** `$1` is the id. */
-const run = (text: string): Program => ({ sql, id }) => (text.includes('$1') ? sql(text, id) : sql(text));
+const run =
+  (text: string): Program =>
+  ({ sql, id }) =>
+    text.includes('$1') ? sql(text, id) : sql(text);
 const inTransaction = (...steps: Program[]) => inOrder(run('BEGIN'), ...steps, run('COMMIT'));
 
-const move = (account: number, amount: number): Program => ({ sql }) =>
-  sql('UPDATE accounts SET balance = balance + $1 WHERE id = $2', amount, account);
-const rewrite = (account: number, amount: number): Program => async ({ sql }) => {
-  const { rows } = await sql('SELECT balance FROM accounts WHERE id = $1', account);
-  await sql('UPDATE accounts SET balance = $1, seen_at = now() WHERE id = $2', rows[0].balance + amount, account);
-};
+const move =
+  (account: number, amount: number): Program =>
+  ({ sql }) =>
+    sql('UPDATE accounts SET balance = balance + $1 WHERE id = $2', amount, account);
+const rewrite =
+  (account: number, amount: number): Program =>
+  async ({ sql }) => {
+    const { rows } = await sql('SELECT balance FROM accounts WHERE id = $1', account);
+    await sql('UPDATE accounts SET balance = $1, seen_at = now() WHERE id = $2', rows[0].balance + amount, account);
+  };
 const debit = move(1, -10);
 const credit = move(2, 10);
 const order = run('INSERT INTO orders (id) VALUES ($1)');
@@ -65,30 +82,130 @@ export const cases: readonly Case[] = [
   ['a rolled-back transfer is retried', retried(inTransaction(debit, credit)), 'after UPDATE', 'all'],
   ['a transaction is not committed', inTransaction(order), 'before COMMIT', 'nothing; missing orders'],
   ['a value is read and written back twice', retried(rewrite(1, -10)), 'after UPDATE', 'repeated; repeated accounts'],
-  ['a new token replaces the first', retried(inOrder(run('SELECT 1'), renewToken)), 'after UPDATE', 'all; repeated accounts same-result'],
-  ['an upsert is repeated', retried(run('INSERT INTO orders VALUES ($1, $1) ON CONFLICT (key) DO UPDATE SET id = excluded.id')), 'after INSERT', 'all; repeated orders same-result'],
-  ['a unique key stops the retry', retried(run('INSERT INTO orders VALUES ($1, $1) ON CONFLICT DO NOTHING')), 'after INSERT', 'all'],
-  ['a debit is refunded', inOrder(debit, undoneBy(credit, move(1, 10))), 'before UPDATE', 'nothing; missing accounts; missing accounts; taken-back accounts'],
-  ['a debit is refunded although the credit is stored', inOrder(debit, undoneBy(credit, move(1, 10))), 'after UPDATE', 'partial; missing accounts; taken-back accounts'],
-  ['an old value is restored', inOrder(rewrite(1, -10), undoneBy(order, rewrite(1, 10))), 'before INSERT', 'nothing; missing accounts; missing orders; taken-back accounts'],
-  ['a new row is deleted again', inOrder(order, undoneBy(debit, run('DELETE FROM orders WHERE id = $1'))), 'before UPDATE', 'nothing; missing orders; missing accounts; taken-back orders'],
+  [
+    'a new token replaces the first',
+    retried(inOrder(run('SELECT 1'), renewToken)),
+    'after UPDATE',
+    'all; repeated accounts same-result',
+  ],
+  [
+    'an upsert is repeated',
+    retried(run('INSERT INTO orders VALUES ($1, $1) ON CONFLICT (key) DO UPDATE SET id = excluded.id')),
+    'after INSERT',
+    'all; repeated orders same-result',
+  ],
+  [
+    'a unique key stops the retry',
+    retried(run('INSERT INTO orders VALUES ($1, $1) ON CONFLICT DO NOTHING')),
+    'after INSERT',
+    'all',
+  ],
+  [
+    'a debit is refunded',
+    inOrder(debit, undoneBy(credit, move(1, 10))),
+    'before UPDATE',
+    'nothing; missing accounts; missing accounts; taken-back accounts',
+  ],
+  [
+    'a debit is refunded although the credit is stored',
+    inOrder(debit, undoneBy(credit, move(1, 10))),
+    'after UPDATE',
+    'partial; missing accounts; taken-back accounts',
+  ],
+  [
+    'an old value is restored',
+    inOrder(rewrite(1, -10), undoneBy(order, rewrite(1, 10))),
+    'before INSERT',
+    'nothing; missing accounts; missing orders; taken-back accounts',
+  ],
+  [
+    'a new row is deleted again',
+    inOrder(order, undoneBy(debit, run('DELETE FROM orders WHERE id = $1'))),
+    'before UPDATE',
+    'nothing; missing orders; missing accounts; taken-back orders',
+  ],
   ['only "last seen" is stored', inOrder(touch, order), 'before INSERT', 'nothing; missing orders'],
   ['"last seen" is dropped', inOrder(ignored(touch), order), 'before UPDATE', 'all; missing accounts bookkeeping'],
   ['the only write is constant', ignored(touch), 'before UPDATE', 'dropped; missing accounts'],
-  ['a savepoint undoes a write', retried(inTransaction(order, run('SAVEPOINT a'), debit, run('ROLLBACK TO a'))), 'after COMMIT', 'repeated; repeated orders'],
-  ['the COMMIT of a failed transaction', inOrder(inTransaction(debit, ignored(run('SELECT 1 / 0'))), order), 'before INSERT', 'nothing; missing orders'],
-  ['one query has several commands', retried(run('BEGIN; INSERT INTO jobs VALUES (0); ROLLBACK; INSERT INTO orders DEFAULT VALUES')), 'after BEGIN', 'repeated; repeated orders'],
+  [
+    'a savepoint undoes a write',
+    retried(inTransaction(order, run('SAVEPOINT a'), debit, run('ROLLBACK TO a'))),
+    'after COMMIT',
+    'repeated; repeated orders',
+  ],
+  [
+    'the COMMIT of a failed transaction',
+    inOrder(inTransaction(debit, ignored(run('SELECT 1 / 0'))), order),
+    'before INSERT',
+    'nothing; missing orders',
+  ],
+  [
+    'one query has several commands',
+    retried(run('BEGIN; INSERT INTO jobs VALUES (0); ROLLBACK; INSERT INTO orders DEFAULT VALUES')),
+    'after BEGIN',
+    'repeated; repeated orders',
+  ],
   ['the commit follows a Flush', retried(orderWithFlush), 'after INSERT', 'repeated; repeated orders'],
   ['a COPY is repeated', retried(copy), 'after COPY', 'repeated; repeated orders'],
   ['a function runs twice', retried(run('SELECT transfer(10)')), 'after SELECT', 'unknown; repeated transfer opaque'],
   ['a function is dropped', ignored(run('SELECT transfer(10)')), 'before SELECT', 'unknown; missing transfer opaque'],
-  ['built-in functions run twice', retried(inOrder(run('SELECT coalesce(random(), 0), now()'), order)), 'before INSERT', 'all'],
-  ['a failed read leads to another value', async (clients) => move(1, await clients.sql('SELECT 1').then(() => 5, () => 0))(clients), 'before SELECT', 'unknown; changed accounts'],
-  ['a job is queued twice, and done once', inOrder(retried(job), order, run('DELETE FROM jobs WHERE id = $1')), 'after INSERT INTO jobs', 'all; repeated jobs transient'],
-  ['a cache entry is dropped', inOrder(order, ignored(({ redis, id }) => redis().set(`order:${id}`, 1, 'EX', 60))), 'before SET', 'all; missing order:? cache'],
-  ['a row lacks its message', inOrder(order, ({ redis, id }) => redis().lpush('mail', id)), 'before LPUSH', 'partial; missing mail'],
-  ['MULTI is repeated', retried(({ redis }) => redis().multi().incr('total').set('flag', 1).exec()), 'after EXEC', 'repeated; repeated total; repeated flag same-result'],
-  ['MULTI is not executed', ({ redis }) => redis().multi().incr('total').exec(), 'before EXEC', 'nothing; missing total'],
+  [
+    'built-in functions run twice',
+    retried(inOrder(run('SELECT coalesce(random(), 0), now()'), order)),
+    'before INSERT',
+    'all',
+  ],
+  [
+    'a failed read leads to another value',
+    async (clients) =>
+      move(
+        1,
+        await clients.sql('SELECT 1').then(
+          () => 5,
+          () => 0,
+        ),
+      )(clients),
+    'before SELECT',
+    'unknown; changed accounts',
+  ],
+  [
+    'a job is queued twice, and done once',
+    inOrder(retried(job), order, run('DELETE FROM jobs WHERE id = $1')),
+    'after INSERT INTO jobs',
+    'all; repeated jobs transient',
+  ],
+  [
+    'a cache entry is dropped',
+    inOrder(
+      order,
+      ignored(({ redis, id }) => redis().set(`order:${id}`, 1, 'EX', 60)),
+    ),
+    'before SET',
+    'all; missing order:? cache',
+  ],
+  [
+    'a row lacks its message',
+    inOrder(order, ({ redis, id }) => redis().lpush('mail', id)),
+    'before LPUSH',
+    'partial; missing mail',
+  ],
+  [
+    'MULTI is repeated',
+    retried(({ redis }) => redis().multi().incr('total').set('flag', 1).exec()),
+    'after EXEC',
+    'repeated; repeated total; repeated flag same-result',
+  ],
+  [
+    'MULTI is not executed',
+    ({ redis }) => redis().multi().incr('total').exec(),
+    'before EXEC',
+    'nothing; missing total',
+  ],
   ['the rest of a pipeline still runs', pipeline, 'after INCR first', 'all'],
-  ['a script runs twice', retried(({ redis }) => redis().eval("redis.call('incr', KEYS[1])", 1, 'total')), 'after EVALSHA', 'unknown; repeated total opaque'],
+  [
+    'a script runs twice',
+    retried(({ redis }) => redis().eval("redis.call('incr', KEYS[1])", 1, 'total')),
+    'after EVALSHA',
+    'unknown; repeated total opaque',
+  ],
 ];

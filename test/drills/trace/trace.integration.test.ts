@@ -37,14 +37,20 @@ test.each(cases)('%s', async (name, program, where, expected) => {
   const text = where.replace(/^\w+ /, '');
   const point = points.findLast(({ subject }) => subject.kind === kind && subject.statement?.text.startsWith(text));
   const cut = await tracer.cut(program, point);
-  const recording = { name, clean: clean.map(withoutTimes), cut: withoutTimes(cut), isAcknowledged: cut.isAcknowledged };
+  const recording = {
+    name,
+    clean: clean.map(withoutTimes),
+    cut: withoutTimes(cut),
+    isAcknowledged: cut.isAcknowledged,
+  };
   recordings.push(recording);
   expect(judgeRecording(recording)).toBe(expected);
 });
 
 test('nothing is cut while a transaction is prepared', async () => {
   const program: Program = async ({ sql }) => {
-    for (const text of ['BEGIN', 'INSERT INTO jobs VALUES (0)', "PREPARE TRANSACTION 'a'", "COMMIT PREPARED 'a'"]) await sql(text);
+    for (const text of ['BEGIN', 'INSERT INTO jobs VALUES (0)', "PREPARE TRANSACTION 'a'", "COMMIT PREPARED 'a'"])
+      await sql(text);
   };
   const { clean, points } = await tracer.learn(program);
   const results = [];
@@ -56,7 +62,8 @@ test('nothing is cut while a transaction is prepared', async () => {
 /** Each write has a number of its own, so the tables show how often it took effect. */
 const writers = {
   insert: ({ sql }: Clients, slot: number) => sql(`INSERT INTO entries VALUES (${slot})`),
-  insertOnce: ({ sql, id }: Clients, slot: number) => sql('INSERT INTO entries VALUES ($1, $2) ON CONFLICT DO NOTHING', slot, id),
+  insertOnce: ({ sql, id }: Clients, slot: number) =>
+    sql('INSERT INTO entries VALUES ($1, $2) ON CONFLICT DO NOTHING', slot, id),
   add: ({ sql }: Clients, slot: number) => sql('UPDATE cells SET n = n + 1 WHERE slot = $1', slot),
   set: ({ sql, id }: Clients, slot: number) => sql('UPDATE cells SET ref = $1 WHERE slot = $2', id, slot),
   async rewrite({ sql }: Clients, slot: number) {
@@ -65,7 +72,10 @@ const writers = {
   },
 };
 const anyStep = fc.record({
-  writes: fc.array(fc.constantFrom(...(Object.keys(writers) as (keyof typeof writers)[])), { minLength: 1, maxLength: 2 }),
+  writes: fc.array(fc.constantFrom(...(Object.keys(writers) as (keyof typeof writers)[])), {
+    minLength: 1,
+    maxLength: 2,
+  }),
   scope: fc.constantFrom('autocommit', 'transaction', 'savepoint'),
   onError: fc.constantFrom('fail', 'ignore', 'retry'),
 });
@@ -82,14 +92,16 @@ async function runStep(clients: Clients, { writes, scope }: Step, firstSlot: num
   if (scope !== 'autocommit') await clients.sql('COMMIT');
 }
 
-const toProgram = (steps: readonly Step[]): Program => async (clients) => {
-  for (const [index, step] of steps.entries()) {
-    await runStep(clients, step, 2 * index).catch(async (error) => {
-      if (step.onError === 'fail') throw error;
-      if (step.onError === 'retry') await runStep(clients, step, 2 * index);
-    });
-  }
-};
+const toProgram =
+  (steps: readonly Step[]): Program =>
+  async (clients) => {
+    for (const [index, step] of steps.entries()) {
+      await runStep(clients, step, 2 * index).catch(async (error) => {
+        if (step.onError === 'fail') throw error;
+        if (step.onError === 'retry') await runStep(clients, step, 2 * index);
+      });
+    }
+  };
 
 function judgeTables(effects: readonly number[], isAcknowledged: boolean): string {
   if (effects.some((count) => count > 1)) return 'repeated';

@@ -1,0 +1,118 @@
+import { expect, test } from 'vitest';
+import { judgeDrill } from '../../../source/drills/judge/judge.ts';
+import type { RehearsedFault } from '../../../source/drills/judge/rehearsal.ts';
+import { listHeadlines, listTrialTables } from '../../../source/drills/report/rehearsal-view.ts';
+import type { Trial, WriteComparison } from '../../../source/systems/kit/drills/rehearsal-types.ts';
+
+const data = (result: WriteComparison['result']) => ({ data: { result, committed: [], differences: [] } });
+const trial: Trial = {
+  id: 'insert-0000:answer-lost',
+  system: 'postgres',
+  kind: 'answer-lost',
+  statement: { number: 1, text: 'INSERT' },
+  contact: 'met',
+  health: 'working',
+  isAcknowledged: true,
+  isResent: true,
+  why: null,
+  lostIds: [],
+  duplicatedIds: [],
+  unread: 0,
+  ...data('all'),
+};
+const fault: RehearsedFault = {
+  kind: 'rehearsed',
+  trials: [trial],
+  idPrefix: null,
+  requests: 5,
+  hasWrite: true,
+  hasServer: true,
+  cleanAnswer: 'HTTP 200',
+  isBypassed: false,
+  hasUnseenWrite: false,
+  hasUnseenId: false,
+  hasUnseenWorker: false,
+  hasTwoPhaseCommit: false,
+  uncutWrites: [],
+  lateWrites: [],
+  backgroundTargets: [],
+  negligibleTrials: 0,
+  unusedServers: [],
+  expectsAllServers: true,
+  unmatched: [],
+  limitMs: 1_000,
+  settleMs: null,
+};
+
+function judge(changes: Partial<RehearsedFault>) {
+  const { verdict, codes, rehearsal } = judgeDrill({
+    fault: { ...fault, ...changes },
+    stopped: false,
+    measurements: [],
+    apps: [],
+    limits: {},
+  });
+  if (rehearsal === undefined) throw new Error('the trials were not judged');
+  return { verdict, codes, rehearsal };
+}
+
+test.each<[string, Partial<Trial>]>([
+  ['passed retried', {}],
+  ['passed stored', { isResent: false }],
+  ['passed error', { isAcknowledged: false, ...data('nothing') }],
+  ['failed partial', { isAcknowledged: false, isConfirmed: true, ...data('partial') }],
+  ['failed dropped', { isConfirmed: true, check: { result: 'passed' }, ...data('dropped') }],
+  ['failed repeated', { isConfirmed: true, ...data('repeated') }],
+  ['failed duplicated', { duplicatedIds: ['a'], isConfirmed: false, ...data('repeated') }],
+  ['failed lost', { lostIds: ['a'] }],
+  ['failed exited', { health: 'exited' }],
+  ['failed check-failed', { check: { result: 'failed' } }],
+  ['inconclusive unconfirmed', { isConfirmed: false, ...data('repeated') }],
+  ['inconclusive unread', { unread: 1 }],
+  ['inconclusive unread', { check: { result: 'unknown' } }],
+  ['inconclusive not-reached', { contact: 'missed' }],
+  ['inconclusive unverified', data('unknown')],
+  ['inconclusive unverified', { check: { result: 'skipped' }, ...data('unknown') }],
+  ['passed retried', { check: { result: 'passed' }, ...data('unknown') }],
+  ['passed retried', { isCoveredByRead: true, ...data('unknown') }],
+])('%s: %j', (expected, changes) => {
+  const { verdict, rehearsal } = judge({ trials: [{ ...trial, ...changes }] });
+  expect(`${verdict} ${rehearsal.trials[0]?.outcome}`).toBe(expected);
+});
+
+test.each<[Partial<RehearsedFault>, string]>([
+  [{ isBypassed: true }, 'drill.relay-bypassed'],
+  [{ hasUnseenId: true }, 'drill.relay-bypassed'],
+  [{ hasUnseenWorker: true }, 'drill.relay-bypassed'],
+  [{ unusedServers: ['cache'] }, 'drill.relay-bypassed'],
+  [{ hasUnseenWrite: true }, 'drill.app-loss-unknown'],
+  [{ uncutWrites: ['INSERT'] }, 'drill.write-not-cut'],
+  [{ lateWrites: ['INSERT'] }, 'drill.write-not-cut'],
+  [{ hasTwoPhaseCommit: true }, 'drill.write-not-cut'],
+  [{ unmatched: ['writes'] }, 'drill.not-reached'],
+])('trials that pass prove nothing with %j', (changes, code) => {
+  const { verdict, codes, rehearsal } = judge(changes);
+  expect({ verdict, codes }).toEqual({ verdict: 'inconclusive', codes: [code] });
+  expect(listHeadlines(rehearsal)[0]?.[1]).toMatch(/^inconclusive/);
+});
+
+test('the table groups transactions, and folds the reads that passed', () => {
+  const statements = [
+    ['BEGIN', 1],
+    ['SELECT', 1],
+    ['LPUSH', 2],
+    ['COMMIT', 1],
+    ['SELECT', 3],
+  ] as const;
+  const trials = statements.map(([text, transaction], number) => ({
+    ...trial,
+    statement: { number, text, transaction, isRead: text === 'SELECT' },
+  }));
+  const [table] = listTrialTables(judge({ trials }).rehearsal);
+  expect(table?.rows.map(({ name }) => name)).toEqual([
+    '┌ BEGIN',
+    '└ COMMIT',
+    'LPUSH',
+    expect.stringContaining('2 reads'),
+  ]);
+});
