@@ -146,12 +146,12 @@ export class RequestLog implements TraceListener {
     const logged = this.#add(statement, relayed);
     const { transaction } = logged;
     const request = this.#current;
-    if (this.#isIdle) this.background.addRequest(statement);
 
     // The bytes of a prepared statement are only its parameters.
     const [id, ...earlierIds] = this.#findIds(Buffer.concat([bytes, Buffer.from(relayed.text)]));
     if (statement.changes.some(({ action }) => action === 'add'))
       for (const earlierId of earlierIds) this.#byId.get(earlierId)?.batches.push(statement);
+    if (this.#isIdle && id === undefined) this.background.addRequest(statement);
     const named = this.#byId.get(id);
     logged.mentionsId = named !== undefined && named === request;
     if (named !== undefined) this.#name(logged, named);
@@ -179,7 +179,7 @@ export class RequestLog implements TraceListener {
   }
 
   onAnswer(statement: TracedStatement, bytes: Buffer, hasData: boolean): boolean {
-    if (this.#isIdle) this.background.addAnswer(statement, hasData);
+    if (this.#isIdle && !statement.carriesId) this.background.addAnswer(statement, hasData);
     const logged = this.#logged.get(statement);
     const request = this.#current;
     if (logged === undefined) return false;

@@ -98,15 +98,26 @@ const judgedPurposes: readonly (readonly WritePurpose[])[] = [
   ['bookkeeping'],
 ];
 
-function markJudged(writes: readonly Omit<ExpectedWrite, 'isJudged'>[]): ExpectedWrite[] {
+type LearnedWrite = Omit<ExpectedWrite, 'isJudged'>;
+
+/** A job whose worker stores nothing, as when it sends a mail, is the only sign of that work. */
+function leadsToData({ example }: LearnedWrite, writes: readonly LearnedWrite[]): boolean {
+  const related = writes.filter((other) => nameObject(other.example) === nameObject(example));
+  const delivery = related.find((other) => /POP|MOVE|READGROUP/.test(other.example.verb)) ?? related[0];
+  const later = writes.slice(delivery === undefined ? 0 : writes.indexOf(delivery));
+  return later.some(({ purpose, isRequired }) => isRequired && (purpose === 'data' || purpose === 'accepted'));
+}
+
+function markJudged(writes: readonly LearnedWrite[]): ExpectedWrite[] {
   const last = judgedPurposes.findIndex((group) =>
     writes.some(({ purpose, isRequired }) => isRequired && group.includes(purpose)),
   );
   const judged = judgedPurposes.slice(0, Math.max(0, last) + 1).flat();
-  return writes.map((write) => ({
-    ...write,
-    isJudged: write.purpose !== 'accepted' && judged.includes(write.purpose),
-  }));
+  function isJudged(write: LearnedWrite): boolean {
+    if (write.purpose === 'transient' && write.isRegular) return !leadsToData(write, writes);
+    return write.purpose !== 'accepted' && judged.includes(write.purpose);
+  }
+  return writes.map((write) => ({ ...write, isJudged: isJudged(write) }));
 }
 
 /** The first two traces should be consecutive. Returns the writes in the order in which they were first seen. */
@@ -115,7 +126,7 @@ export function learnWrites(traces: readonly RequestTrace[], accepted: readonly 
   const requestsByKey = requests.map((writes) => Map.groupBy(writes, ({ key }) => key));
   const carriers = traces.flatMap(({ statements }) => statements.filter(({ carriesId }) => carriesId));
   const traceable = new Set(carriers.map(({ transaction }) => transaction));
-  const learned: Omit<ExpectedWrite, 'isJudged'>[] = [];
+  const learned: LearnedWrite[] = [];
 
   for (const key of new Set(requests.flat().map((write) => write.key))) {
     const lists = requestsByKey.map((byKey) => byKey.get(key) ?? []);
@@ -133,5 +144,7 @@ export function learnWrites(traces: readonly RequestTrace[], accepted: readonly 
       learned.push({ ...described, example, purpose, isRequired, isRegular, isTraceable });
     }
   }
-  return markJudged(learned.toSorted((a, b) => a.example.statement.number - b.example.statement.number));
+  const positions = new Map(requests.flat().map((write, position) => [write, position]));
+  const findPosition = ({ example }: LearnedWrite): number => positions.get(example) ?? 0;
+  return markJudged(learned.toSorted((a, b) => findPosition(a) - findPosition(b)));
 }

@@ -175,6 +175,12 @@ export const cases: readonly Case[] = [
     'all; repeated jobs transient',
   ],
   [
+    'a job that stores nothing is dropped',
+    inOrder(order, ignored(job), run('DELETE FROM jobs WHERE id = $1')),
+    'before INSERT INTO jobs',
+    'dropped; missing jobs; missing jobs',
+  ],
+  [
     'a cache entry is dropped',
     inOrder(
       order,
