@@ -45,3 +45,16 @@ export function toEditedCast(cast: Asciicast): Asciicast {
   }
   return { ...cast, events: [{ at: 0, kind: 'o', text: before }, ...events] };
 }
+
+/** Appends a recording on a terminal that is reset. Each is used up to its `end`, and the second starts at its `cut`. */
+export function joinCasts(first: Asciicast, second: Asciicast): Asciicast {
+  const findCue = ({ events }: Asciicast, name: string): number =>
+    events.findIndex(({ kind, text }) => kind === 'm' && text === name);
+  const before = first.events.slice(0, findCue(first, 'end'));
+  const joinedAt = before.at(-1)?.at ?? 0;
+  const cutAt = second.events[findCue(second, 'cut')]?.at ?? 0;
+  const after = second.events
+    .slice(0, findCue(second, 'end') + 1)
+    .map((event) => ({ ...event, at: joinedAt + Math.max(0, event.at - cutAt) }));
+  return { ...first, events: [...before, { at: joinedAt, kind: 'o', text: '\x1bc' }, ...after] };
+}

@@ -8,16 +8,18 @@ import { parseArgs, parseEnv } from 'node:util';
 import { secretsFilePath } from '../../source/platform/compose/secrets.ts';
 import { runCli } from '../helpers/cli.ts';
 import { cli } from '../helpers/pty.ts';
+import { startGiteaStack } from '../ui/trace/gitea-stack.ts';
 import { type Asciicast, readAsciicast, writeAsciicast } from './asciicast.ts';
-import { toEditedCast } from './cues.ts';
+import { joinCasts, toEditedCast } from './cues.ts';
 import { renderGif } from './film.ts';
 import { openGlyphs } from './glyphs.ts';
 import { leaderKill } from './leader-kill.ts';
+import { detach, loseAnswer, traceDownload } from './lost-answer.ts';
 import { recordDemo } from './stage.ts';
 import { walkThrough } from './walk-through.ts';
 
 /**
- * Records demo.gif from the real UI on the real stack, starting the stack if necessary. `--cast` records the
+ * Records demo.gif from the real UI on the real stack and on Gitea, starting the stack if necessary. `--cast` records the
  * walk-through instead, and `--recording` the file that `paws-top replay demo` plays. `--keep FILE` saves the terminal
  * output, and `--from FILE` renders the GIF from such a file without a stack.
  */
@@ -45,7 +47,7 @@ else await makeGif(values.out ?? join(root, 'demo.gif'));
 async function makeGif(path: string): Promise<void> {
   const cast =
     values.from === undefined
-      ? await recordScenario('paws-top', leaderKill)
+      ? joinCasts(await recordScenario('paws-top', leaderKill), await recordLostAnswer())
       : readAsciicast(readFileSync(values.from, 'utf8'));
   if (values.keep !== undefined) await writeFile(values.keep, writeAsciicast(cast));
   log('painting');
@@ -93,6 +95,23 @@ async function recordScenario(title: string, play: Parameters<typeof recordDemo>
   await run(['status', '--wait', '--timeout', '100'], 110_000);
   refuseSecrets(cast);
   return cast;
+}
+
+async function recordLostAnswer(): Promise<Asciicast> {
+  const title = 'showpiece';
+  const cleanUps: (() => Promise<void>)[] = [];
+  try {
+    log('starting Gitea');
+    const gitea = await startGiteaStack(title, (end) => cleanUps.push(end));
+    return await recordDemo({ args: ['--project', title], ...size, title }, async (stage) => {
+      await traceDownload(stage, gitea);
+      await loseAnswer(stage, gitea);
+      stage.cue('end');
+      await detach(stage);
+    });
+  } finally {
+    for (const cleanUp of cleanUps) await cleanUp();
+  }
 }
 
 async function run(args: readonly string[], timeoutMs: number): Promise<void> {
