@@ -1,5 +1,5 @@
 import type { LiveStatement } from '../../drills/attach/types.ts';
-import { applyFilter, createTextFilter } from '../../text/filter.ts';
+import { createTextFilter } from '../../text/filter.ts';
 import { buildTraceRows } from './rows.ts';
 import { describeResult } from './text.ts';
 import type { TraceRow } from './types.ts';
@@ -33,6 +33,7 @@ export class TraceBuffer {
   #listRoom = 0;
   #mode: ListMode = 'following';
   #cache: { readonly filter: string; readonly rows: readonly TraceRow[] } | null = null;
+  #isCacheStale = false;
   /** The number of new statements that are not listed until the list follows again. */
   unlistedCount = 0;
   /** When the last statement that made room was sent. */
@@ -44,7 +45,7 @@ export class TraceBuffer {
       const isNew = !this.#recent.has(statement.number);
       if (isNew) this.#recentSize += sizeOf(statement);
       this.#recent.set(statement.number, statement);
-      if (this.#mode === 'following') this.#cache = null;
+      if (this.#mode === 'following') this.#isCacheStale = true;
       else this.#addToHeldList(statement, isNew);
     }
 
@@ -76,9 +77,15 @@ export class TraceBuffer {
     return inSendingOrder(this.#listed);
   }
 
+  /** Until this is called, `rows` leaves out what was added, so that a key acts at once, and on the rows that are shown. */
+  refreshRows(): void {
+    if (this.#isCacheStale) this.#cache = null;
+  }
+
   rows(filter: string): readonly TraceRow[] {
     if (this.#cache?.filter !== filter) {
-      const matching = applyFilter(createTextFilter(filter), this.listed(), toSearchText);
+      const matching = filter === '' ? this.listed() : this.listed().filter(createMatcher(filter));
+      this.#isCacheStale = false;
       this.#cache = { filter, rows: buildTraceRows(matching) };
     }
     return this.#cache.rows;
@@ -93,9 +100,17 @@ export class TraceBuffer {
       this.#listRoom -= sizeOf(statement);
     }
     this.#listed.set(statement.number, statement);
-    this.#cache = null;
+    this.#isCacheStale = true;
   }
 }
 
-const toSearchText = (statement: LiveStatement): string =>
-  `${statement.text} ${statement.member} ${describeResult(statement)}`;
+/** Most statements share their texts, so each text is tested once. */
+function createMatcher(filter: string): (statement: LiveStatement) => boolean {
+  const { matches } = createTextFilter(filter);
+  const results = new Map<string, boolean>();
+  function isMatch(text: string): boolean {
+    if (!results.has(text)) results.set(text, matches(text));
+    return results.get(text) === true;
+  }
+  return (statement) => isMatch(statement.text) || isMatch(statement.member) || isMatch(describeResult(statement));
+}

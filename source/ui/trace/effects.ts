@@ -80,6 +80,8 @@ export class TraceEffects implements FeatureEffects {
     const list = after.layers.find((layer) => layer.kind === 'trace');
     const unpausedMode = list?.selected == null ? 'following' : 'browsing';
     this.#model.session?.buffer.setMode(after.isPaused ? 'paused' : unpausedMode);
+    if (after.layers.at(-1) === list && before.layers.at(-1)?.kind !== 'trace')
+      this.#model.session?.buffer.refreshRows();
 
     const isRehearsalClosed = hasLayer(before, 'rehearsal') && !hasLayer(after, 'rehearsal');
     if (isRehearsalClosed && this.#model.activeRehearsal === null) this.#model.rehearsal = null;
@@ -189,13 +191,17 @@ export class TraceEffects implements FeatureEffects {
 
   #startSession(plan: AttachPlan): TraceSession {
     const { clock, pacer, state, redraw } = this.#context;
+    const showStatements = (): void => {
+      this.#model.session?.buffer.refreshRows();
+      redraw();
+    };
     enableOptimizingCompiler();
     this.#model.rehearsal = null;
     this.#model.session = new TraceSession(plan, this.#controller, clock, {
       onChange: redraw,
       onStatements() {
         const kind = state().layers.at(-1)?.kind;
-        if (kind === 'trace' || kind === 'trace-cut') pacer.scheduleFrame(redraw);
+        if (kind === 'trace' || kind === 'trace-cut') pacer.scheduleFrame(showStatements);
       },
       onFailure: (message) => this.#showMessage(message, true),
     });

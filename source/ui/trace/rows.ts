@@ -17,50 +17,69 @@ export function buildTraceRows(statements: readonly LiveStatement[]): readonly T
   for (const burst of splitAtPauses(statements)) {
     const firstRow = rows.length;
     for (const repeats of foldRepeats(burst, isSameTransaction)) {
-      const [transaction] = repeats;
-      for (const [index, [first]] of transaction.entries()) {
-        const runs = repeats.flatMap((repeat) => repeat[index] ?? []);
-        const position = toPosition(index, transaction.length);
-        rows.push({ runs, latest: runs.at(-1) ?? first, position, isAfterPause: rows.length === firstRow });
+      const transaction = repeats.reduce(addRuns);
+      for (const runs of transaction) {
+        const position = findPosition(runs, transaction);
+        rows.push({ runs, latest: runs.at(-1) ?? runs[0], position, isAfterPause: rows.length === firstRow });
       }
     }
   }
   return rows;
 }
 
+/** Changes and returns `first`. */
+function addRuns(first: Transaction, repeat: Transaction): Transaction {
+  for (let index = 0; index < repeat.length; index += 1) first[index]?.push(...(repeat[index] ?? []));
+  return first;
+}
+
 function splitAtPauses(statements: readonly LiveStatement[]): readonly (readonly Transaction[])[] {
   const bursts: Transaction[][] = [];
   let busyUntil = -Infinity;
-  for (const group of Map.groupBy(statements, ({ transaction }) => transaction).values()) {
-    if ((group[0]?.sentAt ?? 0) - busyUntil >= pauseMs) bursts.push([]);
+  for (const group of groupByTransaction(statements)) {
+    if (group[0].sentAt - busyUntil >= pauseMs) bursts.push([]);
     for (const { sentAt, durationMs } of group) busyUntil = Math.max(busyUntil, sentAt + (durationMs ?? 0));
-    bursts.at(-1)?.push(foldRepeats(group, isSameStatement));
+    bursts.at(-1)?.push(group.length === 1 ? [group] : foldRepeats(group, isSameStatement));
   }
   return bursts;
+}
+
+/** Unlike those of `Map.groupBy`, these groups are known not to be empty. */
+function groupByTransaction(statements: readonly LiveStatement[]): Iterable<Runs> {
+  const groups = new Map<number, Runs>();
+  for (const statement of statements) {
+    const group = groups.get(statement.transaction);
+    if (group === undefined) groups.set(statement.transaction, [statement]);
+    else group.push(statement);
+  }
+  return groups.values();
 }
 
 /** Turns `a b a b c` into `[a a] [b b] [c]`. */
 function foldRepeats<T>(items: readonly T[], isSame: (a: T, b: T) => boolean): NonEmpty<T>[] {
   const folded: NonEmpty<T>[] = [];
-  let loop = { start: 0, end: 0, length: 1 };
-  for (const [index, item] of items.entries()) {
-    if (index === loop.end) loop = findLoop(items, index, isSame);
-    const offset = index - loop.start;
-    if (offset < loop.length) folded.push([item]);
-    else folded.at((offset % loop.length) - loop.length)?.push(item);
+  for (let start = 0; start < items.length; ) {
+    const { end, length } = findLoop(items, start, isSame);
+    const firstFold = folded.length;
+    for (let offset = 0; start + offset < end; offset += 1) {
+      const item = items[start + offset] as T;
+      if (offset < length) folded.push([item]);
+      else folded[firstFold + (offset % length)]?.push(item);
+    }
+    start = end;
   }
   return folded;
 }
 
 /** Finds the loop from `start` whose whole rounds cover the most items. Without one, it is the single item. */
 function findLoop<T>(items: readonly T[], start: number, isSame: (a: T, b: T) => boolean) {
-  let best = { start, end: start + 1, length: 1 };
+  let best = { end: start + 1, length: 1 };
   for (let length = 1; length <= maxLoopLength && best.end < items.length; length += 1) {
     let next = start + length;
     while (next < items.length && isSame(items[next] as T, items[next - length] as T)) next += 1;
     const rounds = Math.floor((next - start) / length);
     const end = start + rounds * length;
-    if (rounds > 1 && end > best.end) best = { start, end, length };
+    if (rounds > 1 && end > best.end) best = { end, length };
   }
   return best;
 }
@@ -71,14 +90,14 @@ const isSameStatement = (a: LiveStatement, b: LiveStatement): boolean =>
 
 function isSameTransaction(a: Transaction, b: Transaction): boolean {
   if (a.length !== b.length) return false;
-  return a.every(([statement], index) => {
+  return a.every((runs, index) => {
     const other = b[index];
-    return other !== undefined && isSameStatement(statement, other[0]);
+    return other !== undefined && isSameStatement(runs[0], other[0]);
   });
 }
 
-function toPosition(index: number, count: number): TraceRow['position'] {
-  if (count === 1) return 'only';
-  if (index === 0) return 'first';
-  return index === count - 1 ? 'last' : 'middle';
+function findPosition(runs: Runs, transaction: Transaction): TraceRow['position'] {
+  if (transaction.length === 1) return 'only';
+  if (runs === transaction[0]) return 'first';
+  return runs === transaction.at(-1) ? 'last' : 'middle';
 }
