@@ -7,6 +7,7 @@ import { type CutFinding, listCutFindings } from './findings.ts';
 import {
   findCleanRun,
   findDistinctive,
+  hasLateNewValues,
   hasUniqueValues,
   isFrequent,
   isSameShape,
@@ -25,6 +26,9 @@ const doubts = {
   frequent:
     'the statement runs so often that a retry looks like the next request. Stop the other traffic, wait 10 s, and cut again',
   incomplete: 'some statements of that time are missing from the trace. Cut again with less traffic',
+  newValues:
+    'the statement ran again later with other values, which may be a retry or the next request. Check the data',
+  open: 'a transaction is still open. The trace will show how it ends',
   interrupted: 'the trace ended too soon after the cut',
 } as const;
 
@@ -131,6 +135,9 @@ export class CutExperiment {
   #finish(): void {
     this.stage = 'done';
     this.#watched.clear();
+    if (this.cutRun.some(({ role, fate }) => role === 'write' && fate === 'open')) this.#doubt ??= 'open';
+    if (this.cutStatement && hasLateNewValues(this.cutRun, this.#anchor, this.cutStatement))
+      this.#doubt ??= 'newValues';
     if (this.#doubt !== null) {
       this.findings = [{ level: 'unknown', label: 'NOT COMPARED', text: doubts[this.#doubt] }];
       return;

@@ -1,6 +1,7 @@
 /** Draws a rehearsal's tables as they fill in, and then its verdict and its problems. */
 import {
   formatOutcome,
+  listHeadlines,
   listRemarks,
   listTrialProblems,
   listTrialTables,
@@ -60,7 +61,8 @@ export function drawRehearsal(top: number, run: RehearsalRun, model: ScreenModel
     ...(run.stage === 'ended' ? drawProblems(result, columns) : []),
     ...listRemarks(result).map((remark) => hangingIndentSpans([], remark, columns, 'faint')),
   ];
-  const lines = [...drawHeadline(run, columns), ...blocks.flatMap((block) => [[], ...block])];
+  const summary = run.report === null ? [] : drawFacts({ title: [], facts: listHeadlines(result) }, columns);
+  const lines = [...drawHeadline(run, columns), ...summary, ...blocks.flatMap((block) => [[], ...block])];
   const progress = run.stage !== 'ended' && run.total > 0 ? [`${run.trials.length} of ${run.total} trials`] : [];
   return drawScrollable(titleSpans('Rehearsal', run.client, ...progress), lines, top, model, body);
 }

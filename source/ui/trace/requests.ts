@@ -91,6 +91,13 @@ export function selectRetries(all: Statements, anchor: LiveStatement, cut: LiveS
   return all.filter(({ transaction }) => transaction === cut.transaction || transactions.has(transaction));
 }
 
+/** Whether `anchor` wrote new values well after the cut, as the next request would. */
+export function hasLateNewValues(request: Statements, anchor: LiveStatement, cut: LiveStatement): boolean {
+  const runs = request.filter((run) => isSameShape(run, anchor));
+  const earlyValues = new Set(runs.filter(({ sentAt }) => sentAt <= cut.sentAt + requestMs).map(toValuesKey));
+  return earlyValues.size > 0 && runs.some((run) => !earlyValues.has(toValuesKey(run)));
+}
+
 /** Returns the texts of the writes that also ran repeatedly when `anchor` did not, such as those of a timer. */
 export function listBackgroundWrites(all: Statements, anchor: LiveStatement): ReadonlySet<string> {
   const toSecond = (at: number): number => Math.floor(at / requestMs);

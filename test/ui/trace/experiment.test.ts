@@ -46,6 +46,10 @@ const cases: readonly (readonly [name: string, label: string, before: Script, af
     [[0, order(1)], [500, order(2)], [1_000, order(3)]], [[1_500, answerLost(order(4))], [2_000, order(5)], [2_100, order(4)]]],
   ['steady traffic with the same values', 'NOT COMPARED',
     [[0, count], [2_000, count], [4_000, count]], [[6_000, answerLost(count)], [8_000, count]]],
+  ['a timer that was seen only once before', 'NOT COMPARED',
+    [[0, order(1)]], [[2_000, answerLost(order(2))], [4_000, order(3)]]],
+  ['a retry that has not committed yet', 'NOT COMPARED',
+    [[0, count]], [[5_000, answerLost(count)], [5_010, 'begin', [count, { fate: 'open' }]]]],
   ['a statement that has only ever failed', 'NOT COMPARED',
     [[0, [count, { error: '25006', fate: 'rolled-back' }]]], [[5_000, answerLost(count)]]],
 ];
