@@ -26,17 +26,22 @@ type Context = StackState & Readonly<{ platform: Platform; access: readonly Memb
 const intervalMs = { open: 1_500, known: 10_000 };
 const maxStatements = 6;
 
+/** A busy server may only have been slow, and its catalog has the cause. */
+const deservesRetry = ({ attempts, failure }: Series<unknown>): boolean => attempts === 1 && failure !== null;
+
 export class OutcomeWatch {
   readonly #collector: ErrorCollector;
   readonly #now: () => number;
+  readonly #judgedAt: () => number;
   #statements = new Map<ErrorGroup, StatementSeries>();
   /** By member. `total` is the number of its errors when it was last asked. */
   readonly #commands = new Map<string, { readonly series: CommandSeries; total: number }>();
   readonly #listeners = new WeakMap<ClassifiedLog, Series<{ readonly isListening: boolean }>>();
 
-  constructor(collector: ErrorCollector, now: () => number) {
+  constructor(collector: ErrorCollector, now: () => number, judgedAt: () => number) {
     this.#collector = collector;
     this.#now = now;
+    this.#judgedAt = judgedAt;
   }
 
   /** Takes the samples that are due. */
@@ -50,6 +55,8 @@ export class OutcomeWatch {
 
   /** Whether further samples may change the verdict. */
   isOpen(): boolean {
+    if ([...this.#statements.values()].some(deservesRetry)) return true;
+
     const hasOpenCommand = [...this.#commands.keys()].some((member) => mayCommandFail(this.#listCounts(member)));
     const isOpen = hasOpenCommand || [...this.#statements.keys()].some((group) => this.#isStatementOpen(group));
     return isOpen && !this.listRows().some(({ outcome }) => outcome?.result === 'failing');
@@ -58,7 +65,7 @@ export class OutcomeWatch {
   listRows(): readonly ErrorRow[] {
     const rows = this.#collector.listRows((group, client) => judgeOutcome(this.#describe(group, client)));
     const commands = [...this.#commands.keys()].flatMap((member) =>
-      findFailingCommands(member, this.#listCounts(member), this.#now()),
+      findFailingCommands(member, this.#listCounts(member), this.#judgedAt()),
     );
     const isCounted = (row: ErrorRow): boolean =>
       commands.some(({ member, text }) => member === row.member && text === row.text);
@@ -97,7 +104,7 @@ export class OutcomeWatch {
   }
 
   #findPeriod({ source }: ClassifiedLog): Period {
-    return { since: this.#collector.findCalmSince(source.skewMs), now: this.#now() };
+    return { since: this.#collector.findCalmSince(source.skewMs), now: this.#judgedAt() };
   }
 
   #describe(group: ErrorGroup, loggedBy: string | null): OutcomeInput {
@@ -109,10 +116,6 @@ export class OutcomeWatch {
   }
 
   #isStatementOpen(group: ErrorGroup): boolean {
-    // A first read that fails is repeated, since a busy server may only have been slow.
-    const series = this.#statements.get(group);
-    if (series?.attempts === 1 && series.failure !== null) return true;
-
     const { kind } = group.last;
     return (isRoutineError(kind) || kind === 'read-only') && isUndecided(this.#describe(group, group.origin.client));
   }
@@ -132,7 +135,12 @@ export class OutcomeWatch {
     for (const [group, series] of this.#statements) {
       const access = findServerToAsk(group, context);
       const load = access && context.inspections.get(access.member.system)?.loadStatementWork;
-      if (access === undefined || load === undefined || !this.#isDue(series, this.#isStatementOpen(group))) continue;
+      if (
+        access === undefined ||
+        load === undefined ||
+        !this.#isDue(series, deservesRetry(series) || this.#isStatementOpen(group))
+      )
+        continue;
 
       const pid = access.member.name === group.origin.member ? group.last.pid : undefined;
       await series.add(this.#now(), () => readStatementWork(load, access, group.last, pid));

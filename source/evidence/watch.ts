@@ -33,6 +33,8 @@ export class ClientWatch {
   #polled: StackState | null = null;
   #inspected: Evidence | null = null;
   #combined: Evidence | null = null;
+  /** When a single inspection last read the logs. Judged at a later time, its errors would seem to have ended. */
+  #readAt: number | null = null;
   #observing: Promise<void> | null = null;
   /** The leaders, and the problems of members. The end of one is a recovery. */
   #conditions: readonly string[] = [];
@@ -42,8 +44,9 @@ export class ClientWatch {
     const { now, isContinuous } = options;
     this.#options = options;
     this.#onFailingChange = onFailingChange;
-    this.#collector = new ErrorCollector(now, isContinuous ? () => this.#nextRefresh.schedule(refreshMs) : null);
-    this.#outcomes = new OutcomeWatch(this.#collector, now);
+    const judgedAt = (): number => this.#readAt ?? now();
+    this.#collector = new ErrorCollector(judgedAt, isContinuous ? () => this.#nextRefresh.schedule(refreshMs) : null);
+    this.#outcomes = new OutcomeWatch(this.#collector, now, judgedAt);
     this.readLog = this.#collector.readLog;
   }
 
@@ -63,6 +66,7 @@ export class ClientWatch {
     // If a member is down, the verdict does not depend on the clients.
     const mayWait = !isContinuous && !this.#listMemberProblems().some(({ level }) => level === 'down');
     for (;;) {
+      if (!isContinuous) this.#readAt = now();
       await this.#collector.read();
       if (mayWait || isContinuous) await this.#observe();
       if (!mayWait || !this.#isOpen(startedAt)) return this.#outcomes.listRows();
@@ -87,7 +91,7 @@ export class ClientWatch {
 
   /** A log does not show that a cause has just been removed, so a failure must occur once more. */
   #isOpen(startedAt: number): boolean {
-    const elapsedMs = this.#options.now() - startedAt;
+    const elapsedMs = (this.#readAt ?? startedAt) - startedAt;
     if (this.#polled === null || elapsedMs >= waitMs.outcome) return false;
     if (this.#outcomes.isOpen()) return true;
     if (elapsedMs >= waitMs.recurrence || this.#listMemberProblems().length > 0) return false;
@@ -126,7 +130,7 @@ export class ClientWatch {
     const leaders = systemNames.flatMap((system) => listClusterLeaders(report, system));
     this.#conditions = [...leaders, ...this.#listMemberProblems().map(({ code, member }) => `${code} ${member}`)];
     const hasRecovered = previous.some((condition) => !this.#conditions.includes(condition));
-    if (hasRecovered) this.#collector.noteRecovery();
+    if (hasRecovered) this.#collector.noteRecovery(this.#options.now());
     return hasRecovered;
   }
 

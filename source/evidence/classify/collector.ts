@@ -62,8 +62,8 @@ export class ErrorCollector {
   }
 
   /** A server has recovered, or another one leads. What clients met until now says nothing about the present. */
-  noteRecovery(): void {
-    this.recoveredAt = this.#now();
+  noteRecovery(at: number): void {
+    this.recoveredAt = at;
   }
 
   /** Catches up with the logs of the servers and clients. Never rejects. */

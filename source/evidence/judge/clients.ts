@@ -73,7 +73,7 @@ export function judgeClients(
     const container = snapshot.containers.find((candidate) => formatContainerLabel(candidate) === error.client);
     if (container === undefined || container.state === 'running') {
       const isFailing = isClientFailing(error, container, context);
-      if (isFailing && !hasLinkFinding(error, context))
+      if (isFailing && !hasLinkFinding({ ...error, client }, context))
         findings.set(subject, toFinding(subject, { ...error, client }, context));
     } else if (error.log !== null && hasExitedWith(container, error.log.at)) {
       exits.set(subject, explainExit(subject, error, context));

@@ -29,6 +29,7 @@ export type JudgedLink = { readonly link: Link; readonly error?: ErrorRow | unde
 type Check = (attempt: Attempt) => Promise<LinkCheck>;
 
 const maxTargets = 10;
+const minClientRate = 0.6;
 /** For this long after a start, a server may still be getting its listener, roles and databases. */
 const startUpMs = 30_000;
 
@@ -85,7 +86,11 @@ export async function judgeApplication(
   const label = formatContainerLabel(client.container);
   // A pool that cannot connect may only say that it is full. One that is full holds connections.
   const isConnected = [...connections.values()].some((count) => count > 0);
-  const logged = allErrors.filter((error) => error.client === label && relevantKinds.has(error.kind));
+  const isOwn = (error: ErrorRow): boolean => {
+    const source = error.client ?? (error.outcome?.result === 'failing' ? error.outcome.client : undefined);
+    return source === undefined ? asksForOwnDatabase(error, application) : source === label;
+  };
+  const logged = allErrors.filter((error) => relevantKinds.has(error.kind) && isOwn(error));
   const errors = logged.filter(({ isOngoing, kind }) => isOngoing && (kind !== 'pool' || !isConnected));
   const targets = [...application.targets];
   for (const error of errors.filter(({ kind }) => isConnectionError(kind) || kind === 'read-only')) {
@@ -132,6 +137,17 @@ export async function judgeApplication(
     if (count > 0 && !isListed) links.push({ link: createObservedLink(label, 'application', server, count) });
   }
   return links;
+}
+
+/** A client that logs nothing shows in the server's log, more often than a health check or our own probe does. */
+function asksForOwnDatabase(error: ErrorRow, { client, targets, connections }: Application): boolean {
+  const isFrequent = error.isOngoing && error.perSecond > minClientRate;
+  if (error.kind !== 'database' || !isFrequent || client.container.state !== 'running') return false;
+  return targets.some(
+    ({ settings, routes }) =>
+      error.text.includes(`"${settings.database}"`) &&
+      routes.some(({ server }) => server?.name === error.member && connections.get(server) === 0),
+  );
 }
 
 /**

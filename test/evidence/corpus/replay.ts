@@ -69,6 +69,8 @@ export async function replay(recording: Recording): Promise<Report> {
       inspections,
     );
     await Promise.all([watch.collect(inspections), vi.runAllTimersAsync()]);
+    // The probes may end long after the logs were read.
+    vi.advanceTimersByTime(10_000);
     watch.setEvidence({ ...fromLogs, ...probed, reasons: [...probed.reasons, ...fromLogs.reasons] });
     return assessSnapshot({ ...snapshot, ...watch.read() });
   } finally {
