@@ -15,7 +15,8 @@ import { type AcceptTunnelled, type Agent, startAgent } from './start-agent.ts';
 /** How long the engine may take to report an exit. */
 const exitReportMs = 2_000;
 const logTimeoutMs = 2_000;
-const readLogLines = 200;
+/** Node.js prints hundreds of lines after an error of node-postgres. */
+const readLogLines = 1_000;
 const maxLogBytes = 1024 * 1024;
 const shownLogLines = 20;
 

@@ -88,6 +88,8 @@ export function postForConnection(docker: Docker, command: MutatingCall): Promis
       ...toModemOptions(command),
       isStream: true,
       hijack: true,
+      // Without a body, docker-modem sends an empty chunk, which Podman passes on to the process.
+      file: Buffer.alloc(0),
       abortSignal: signal,
     })) as Duplex;
   });

@@ -93,7 +93,7 @@ test('rehearse finds a write that is applied twice, and a service that exits run
   expect(code, stderr + stdout).toBe(1);
   const { rehearsal }: DrillReport = JSON.parse(stdout);
   expect(rehearsal?.trials.filter(({ verdict }) => verdict !== 'passed')).toMatchObject([
-    { kind: 'answer-lost', outcome: 'duplicated' },
+    { kind: 'answer-lost', outcome: 'repeated' },
     { kind: 'outage', outcome: 'exited', output: expect.arrayContaining([expect.stringContaining('Error')]) },
   ]);
   await shop.expectToWork('fragile');
