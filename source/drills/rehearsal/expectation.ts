@@ -28,7 +28,7 @@ export async function waitForQuiet(request: TracedRequest, signal: AbortSignal, 
 }
 
 export const listMissing = ({ differences }: WriteComparison): readonly WriteDifference[] =>
-  differences.filter(({ kind, weight }) => kind === 'missing' && weight !== 'harmless');
+  differences.filter(({ kind, weight }) => (kind === 'missing' || kind === 'left') && weight !== 'harmless');
 
 export class Expectation {
   readonly timing: Timing;

@@ -62,7 +62,9 @@ export async function learnWritePath(context: LearningContext): Promise<WritePat
   const regular = selectRegularStatements(traces);
   const statements = traces.flat().map(({ statement }) => statement);
   const changes = regular.filter(({ statement }) => statement.role === 'write');
-  const hasPoll = regular.some(isPoll);
+  // A poller that stores nothing, such as an indexer, leaves nothing to wait for.
+  const lastWrite = regular.findLastIndex(({ statement }) => statement.role === 'write');
+  const hasPoll = regular.slice(0, lastWrite + 1).some(isPoll);
   const hasTail = hasPoll || traces.flat().some(({ isAfterResponse }) => isAfterResponse);
   const isReadLate = delays.every((ms) => ms > 0);
   const hasId = statements.some(({ carriesId }) => carriesId);

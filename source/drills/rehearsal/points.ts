@@ -58,7 +58,10 @@ export function selectRegularStatements(traces: readonly (readonly CleanStatemen
     triggersByTrace.filter((reached) => reached.has(trigger)).length >= traces.length / 2;
   const taken = new Set<string>();
   const regular: CleanStatement[] = [];
-  for (const logged of own.toSorted((a, b) => b.length - a.length).flat()) {
+  // The most typical request gives the order, because a stray COMMIT in another would take the number of a real one.
+  const countStrays = (trace: readonly CleanStatement[]): number =>
+    trace.filter(({ triggers }) => !Object.values(triggers).every(isRegular)).length;
+  for (const logged of own.toSorted((a, b) => countStrays(a) - countStrays(b) || b.length - a.length).flat()) {
     const kept = Object.entries(logged.triggers).filter(([, trigger]) => !taken.has(trigger) && isRegular(trigger));
     for (const [, trigger] of kept) taken.add(trigger);
     if (kept.length > 0) regular.push({ ...logged, triggers: Object.fromEntries(kept) });

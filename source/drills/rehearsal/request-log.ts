@@ -203,6 +203,7 @@ export class RequestLog implements TraceListener {
 
     logged.mentionsId = named !== undefined;
     logged.hasData = true;
+    if (!isCaused) statement.deliversJob = true;
     transaction.caused = request;
     if (named !== undefined) this.#name(logged, named);
     return this.#reach(logged, request, 'data');

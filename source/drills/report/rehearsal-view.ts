@@ -142,6 +142,7 @@ const differenceLabels: Readonly<Record<WriteDifference['kind'], string>> = {
   missing: 'not stored',
   repeated: 'twice',
   changed: 'other data',
+  left: 'left over',
   'taken-back': 'taken back',
   unexpected: 'extra',
   unobserved: 'not seen',

@@ -95,6 +95,15 @@ function weighUnexpected(write: Write, expected: readonly ExpectedWrite[]): Weig
   return isOnData && write.action !== 'set' ? { weight: 'unknown' } : harmless;
 }
 
+/** A job or a lock that stays, and does not expire, may have its effect long after the rehearsal. */
+function isLeftOver(removal: ExpectedWrite, { runs }: Matching): boolean {
+  const { example, purpose, isRequired, isJudged } = removal;
+  if (purpose !== 'transient' || example.action !== 'remove' || !isRequired || isJudged) return false;
+  const related = [...runs].filter(([write]) => write.example.target === example.target);
+  const stored = related.flatMap(([, writes]) => writes);
+  return stored.length > 0 && !stored.some(({ action, expires }) => action === 'remove' || expires);
+}
+
 function listDifferences(
   expected: readonly ExpectedWrite[],
   matching: Matching,
@@ -102,6 +111,7 @@ function listDifferences(
 ): WriteDifference[] {
   const inDoubt = matchWrites(expected, listWrites(trace).filter(isInDoubt)).runs;
   const ofExpected = [...matching.runs].map(([write, runs]) => {
+    if (isLeftOver(write, matching)) return toDifference(write.example, 'left', { weight: 'unknown' });
     const difference = findDifference(write, selectComparableRuns(write, runs, trace), trace);
     const isOpen = Boolean(inDoubt.get(write)?.length) && difference?.kind !== 'repeated';
     return isOpen ? toDifference(write.example, 'unobserved', weigh(write, 'unknown')) : difference;

@@ -65,16 +65,9 @@ function isTransient(writes: readonly Write[]): boolean {
   return isSameItem && removed.statement.number > added.statement.number;
 }
 
-/** A worker takes from a key that only the producer's script can have filled, as BullMQ's does with its marker. */
-function takesFromScript({ action, exactKey, statement }: Write, request: readonly Write[]): boolean {
-  if (action !== 'remove' || exactKey === undefined) return false;
-  const scripts = request.filter((other) => other.action === 'opaque').map((script) => script.statement);
-  return scripts.some(({ server, connection }) => server === statement.server && connection !== statement.connection);
-}
-
 function findPurpose(write: Write, request: readonly Write[], isConstant: boolean): WritePurpose {
   const related = request.filter((other) => nameObject(other) === nameObject(write));
-  if (isTransient(related) || takesFromScript(write, request)) return 'transient';
+  if (isTransient(related) || (write.statement.deliversJob && write.action !== 'add')) return 'transient';
   const expires = write.action !== 'add' && related.some((other) => other.expires);
   if (expires || /(^|[^a-z])cache([^a-z]|$)/i.test(write.target)) return 'cache';
   return isBookkeeping(write, isConstant) ? 'bookkeeping' : 'data';
@@ -103,7 +96,7 @@ type LearnedWrite = Omit<ExpectedWrite, 'isJudged'>;
 /** A job whose worker stores nothing, as when it sends a mail, is the only sign of that work. */
 function leadsToData({ example }: LearnedWrite, writes: readonly LearnedWrite[]): boolean {
   const related = writes.filter((other) => nameObject(other.example) === nameObject(example));
-  const delivery = related.find((other) => /POP|MOVE|READGROUP/.test(other.example.verb)) ?? related[0];
+  const delivery = related.find((other) => other.example.statement.deliversJob) ?? related[0];
   const later = writes.slice(delivery === undefined ? 0 : writes.indexOf(delivery));
   return later.some(({ purpose, isRequired }) => isRequired && (purpose === 'data' || purpose === 'accepted'));
 }

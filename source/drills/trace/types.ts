@@ -24,6 +24,8 @@ export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'>
   cut: CutKind | null;
   /** It, or its answer, contains the id of a test request. */
   carriesId?: boolean;
+  /** It is a worker's poll, and has found the job of a test request. */
+  deliversJob?: boolean;
 };
 
 /** It is the same for each execution of a statement. */

@@ -181,6 +181,12 @@ export const cases: readonly Case[] = [
     'dropped; missing jobs; missing jobs',
   ],
   [
+    'a job is left over',
+    inOrder(job, order, ignored(run('DELETE FROM jobs WHERE id = $1'))),
+    'before DELETE',
+    'unknown; left jobs',
+  ],
+  [
     'a cache entry is dropped',
     inOrder(
       order,

@@ -45,8 +45,8 @@ export type TrialObservation = {
 
 /** How one write of a trial differs from that of a clean request. It contains no values. */
 export type WriteDifference = {
-  /** `changed`: it has other values. `unobserved`: the relay did not see what became of it. */
-  readonly kind: 'missing' | 'repeated' | 'changed' | 'taken-back' | 'unexpected' | 'unobserved';
+  /** `changed`: it has other values. `left`: a job or lock was not removed. `unobserved`: its fate is unknown. */
+  readonly kind: 'missing' | 'repeated' | 'changed' | 'left' | 'taken-back' | 'unexpected' | 'unobserved';
   readonly weight: 'damage' | 'unknown' | 'harmless';
   /** Why it is harmless or unknown, unless its kind says so. */
   readonly reason?: 'same-result' | 'bookkeeping' | 'cache' | 'transient' | 'accepted' | 'opaque';
