@@ -52,8 +52,7 @@ export class RehearsedContainer {
   async restart(): Promise<void> {
     const { prepared } = this.#options.target;
     await this.release();
-    await prepared.stopClient();
-    await prepared.startClient(async () => {
+    await prepared.restartClient(async () => {
       const { call } = await this.#startAgent();
       this.exit = null;
       await call('renew', { busy: [], minQuietMs: 0 });

@@ -13,7 +13,7 @@ import { stackStateDir } from '../../platform/state-dir.ts';
 import { isSystemUndoStep } from '../../systems/kit/drills/system-undo.ts';
 import type { JournalEntry, UndoStep } from '../../systems/kit/drills/types.ts';
 import { isEntryOnEngine, type Journal } from './journal.ts';
-import { isLedgerCleanupEntry, listUndoCommands } from './journal-entry.ts';
+import { isAttachmentEntry, isLedgerCleanupEntry, listUndoCommands } from './journal-entry.ts';
 
 /** Applies one undo step. Resolves with a description, or null if there was nothing to do. @throws StackError */
 export type ApplyUndo = (undo: UndoStep, entry: JournalEntry, platform: Platform) => Promise<string | null>;
@@ -205,6 +205,8 @@ function pendingUntil({ createdAt, undo }: JournalEntry, { unanswered, begunAt }
 }
 
 async function mayBePending(entry: JournalEntry, context: HealContext): Promise<boolean> {
+  // A relay does nothing without its owner.
+  if (isAttachmentEntry(entry)) return false;
   const now = context.now();
   const isRecent = now >= entry.createdAt && now < pendingUntil(entry, context);
   return isRecent && (context.unanswered === true || !(await isProcessAlive(entry.owner)));

@@ -17,10 +17,8 @@ export type PreparedAttachment = {
   isUndoNeeded(): boolean;
   /** `program` is the source of a CommonJS module for Node.js 20. */
   startHelper(program: Buffer): Promise<HelperProcess>;
-  /** Stops the client, and its helper. */
-  stopClient(): Promise<void>;
-  /** Starts the stopped client, and keeps it frozen during `work`, so that it opens no connection before. */
-  startClient(work: () => Promise<void>): Promise<void>;
+  /** Ends the helper and restarts the client, which is frozen during `work`, so that it opens no connection before. */
+  restartClient(work: () => Promise<void>): Promise<void>;
 };
 
 export type HelperSetUp = {

@@ -129,7 +129,8 @@ test('a screen that is suspended releases its fault, and a shell from it does no
   terminal.signal('SIGSTOP');
   await shop.expectToWork('web').finally(() => terminal.signal('SIGCONT'));
 
-  await press(':shell web\r', /\/app\$/);
+  await press('q', /web +running/);
+  await press('/web\re', /\/app\$/);
   await request('web', 'order/1');
   await press('exit\r', /ATTACHED/);
   terminal.hangUp();

@@ -1,5 +1,5 @@
 /**
- * A script for another machine. It fails unless `command` shows up in the trace of `service`, and still works after the
+ * A script for the project shop on another machine. It fails unless `command` shows up in the trace of `service`, and still works after the
  * trace was interrupted, and after it was killed.
  */
 export const formatTraceScript = (service: string, command: string, statement: string): string => `
@@ -16,4 +16,4 @@ for signal in TERM KILL; do
   SECONDS=0
   until ${command}; do [ $SECONDS -lt 5 ]; done
 done
-paws-top heal`;
+paws-top heal --project shop`;

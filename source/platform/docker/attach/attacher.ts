@@ -43,12 +43,10 @@ export function createEngineAttacher(docker: Docker, engine: ContainerPlatform):
           isUndoNeeded = true;
           return startHelper(docker, helper, program);
         },
-        async stopClient() {
-          await control.stop(id);
+        async restartClient(work) {
           await endHelper(docker, engine, undo);
-        },
-        async startClient(work) {
-          await control.start(id);
+          // With a stop and a start, the client would stay down if this process died while it was slow to stop.
+          await control.restart(id);
           // A rootless engine cannot freeze a container without a cgroup from systemd.
           const isFrozen = await control.pause(id).then(() => true, fallbackOnStackError(false));
           await work().finally(() => isFrozen && control.unpause(id));
