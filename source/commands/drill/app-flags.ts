@@ -39,7 +39,9 @@ export function parseAppFlags(flags: Flags, ids: IdRule = 'required'): readonly 
   const hasUrl = app.length > 0 || isUrl(appWrite) || isUrl(appRead);
   const hasCheckOptions = Object.values(checkOptions).some((value) => value !== undefined);
   if ((hasCheckOptions && app.length === 0 && !isUrl(appWrite)) || (headers && !hasUrl))
-    fail('a URL is required for --app-method, --app-header, --app-body, --app-status and --app-text');
+    fail(
+      'a URL is required for --app-method, --app-header, --app-body, --app-status and --app-text; a command takes its own options',
+    );
 
   const apps: object[] = app.map((url) => ({ url, headers, ...checkOptions }));
   if (appCommand !== undefined) apps.push({ command: appCommand });

@@ -27,7 +27,11 @@ export type ExpectedWrite = {
   readonly isTraceable: boolean;
 };
 
-const activityName = /updat|modif|last|seen|touch|access|activity|heartbeat|expir/i;
+const activityName = /updat|modif|last|seen|touch|access|activity|heartbeat/i;
+/** A gap in a Redis counter such as `user:next_id` does no more harm than one in a sequence. */
+const sequenceName = /(^|[^a-z]|next)(ids?|seq|sequence)$/;
+/** A counter that lives longer is no rate limit. */
+const maxRateWindowSeconds = 3_600;
 
 /** A pattern is a table or a key, in which `*` stands for any text. A table also matches without its schema. */
 function isAccepted({ target, exactKey }: Write, patterns: readonly string[]): boolean {
@@ -44,10 +48,10 @@ export const recordsActivity = ({ action, columns, values }: Write): boolean =>
   columns.length > 0 &&
   values.length > 0 &&
   columns.every((column) => activityName.test(column)) &&
-  values.every((value) => value.startsWith(timeValue));
+  values.every((value) => value === timeValue);
 
 function isBookkeeping(write: Write, isConstant: boolean): boolean {
-  if (recordsActivity(write)) return true;
+  if (recordsActivity(write) || (write.verb === 'INCR' && sequenceName.test(write.target))) return true;
   if (write.action !== 'set' || !write.values.some((value) => value.includes(timeValue))) return false;
   return isConstant && !listAllValues(write).some((value) => value.includes(idValue) || value === computedValue);
 }
@@ -65,11 +69,21 @@ function isTransient(writes: readonly Write[]): boolean {
   return isSameItem && removed.statement.number > added.statement.number;
 }
 
+/** `writes` are those of one request to one key. What it adds up, such as a cart, cannot be computed again. */
+function isExpiringCopy(writes: readonly Write[]): boolean {
+  const expiry = writes.find(({ expires }) => expires);
+  if (expiry === undefined || writes.some(({ action }) => action === 'add')) return false;
+  if (!writes.some(({ action }) => action === 'adjust')) return true;
+  const seconds = Number(expiry.values[0]) / (expiry.verb === 'PEXPIRE' ? 1_000 : 1);
+  return seconds <= maxRateWindowSeconds && !expiry.statement.carriesId;
+}
+
 function findPurpose(write: Write, request: readonly Write[], isConstant: boolean): WritePurpose {
   const related = request.filter((other) => nameObject(other) === nameObject(write));
-  if (isTransient(related) || (write.statement.deliversJob && write.action !== 'add')) return 'transient';
-  const expires = write.action !== 'add' && related.some((other) => other.expires);
-  if (expires || /(^|[^a-z])cache([^a-z]|$)/i.test(write.target)) return 'cache';
+  const isPoll =
+    write.action !== 'add' && related.some(({ key, statement }) => key === write.key && statement.deliversJob);
+  if (isPoll || isTransient(related)) return 'transient';
+  if (isExpiringCopy(related) || /(^|[^a-z])cache([^a-z]|$)/i.test(write.target)) return 'cache';
   return isBookkeeping(write, isConstant) ? 'bookkeeping' : 'data';
 }
 

@@ -64,6 +64,11 @@ const copy: Program = ({ url, id }) =>
 const orderWithFlush: Program = ({ sql, id }) =>
   sql({ text: 'INSERT INTO orders (id) VALUES ($1) RETURNING 1', rows: 10 } as never, id);
 
+async function extendDate({ sql }: Clients) {
+  const { rows } = await sql("SELECT coalesce(seen_at, now()) + '30 days' AS until FROM accounts WHERE id = 2");
+  await sql('UPDATE accounts SET seen_at = $1 WHERE id = 2', rows[0].until);
+}
+
 async function pipeline({ redis }: Clients) {
   await redis().ping();
   const answers = await redis().pipeline().incr('first').incr('second').exec();
@@ -185,6 +190,25 @@ export const cases: readonly Case[] = [
     inOrder(job, order, ignored(run('DELETE FROM jobs WHERE id = $1'))),
     'before DELETE',
     'unknown; left jobs',
+  ],
+  ['a date is extended twice', retried(extendDate), 'after UPDATE', 'repeated; repeated accounts'],
+  [
+    'a cart that expires is filled twice',
+    inOrder(
+      order,
+      retried(({ redis }) => redis().multi().hincrby('cart', 'a', 1).expire('cart', 86_400).exec()),
+    ),
+    'after EXEC',
+    'repeated; repeated cart; repeated cart same-result',
+  ],
+  [
+    'an id is skipped',
+    inOrder(
+      retried(({ redis }) => redis().incr('order:next_id')),
+      order,
+    ),
+    'after INCR',
+    'all; repeated order:next_id bookkeeping',
   ],
   [
     'a cache entry is dropped',

@@ -10,6 +10,7 @@ export type SqlContext = {
 
 const writingVerbs = ['insert', 'update', 'delete', 'merge'];
 const clocks = /^(now|current_(timestamp|date|time)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$/;
+const generators = /^(default|nextval|random|gen_random_\w+|uuid_generate_v[14]\w*|uuidv[47])$/;
 const accumulators = ['+', '-', '*', '/', '|', 'not', 'concat', 'array_append', 'array_prepend', 'array_cat'];
 /** Optimistic locking counts the updates of a row, so its column differs after any harmless repetition. */
 const lockColumn = /^(lock_?|row_?)?version$/i;
@@ -58,7 +59,8 @@ function readWith(terms: Terms, context: SqlContext): readonly Change[] {
   const queries = mainAt < 0 ? terms : terms.slice(0, mainAt);
   const nested = queries.flatMap(({ content }) => readChanges(content, context));
   const hidden = nested.map((change): Change => ({ ...change, action: 'opaque', isCounted: false }));
-  return [...hidden, ...readChanges(terms.slice(queries.length), context)];
+  const main = readChanges(terms.slice(queries.length), context);
+  return [...hidden, ...main.map((change) => applyChoice(change, queries))];
 }
 
 /** Lists the functions that may write. */
@@ -133,14 +135,29 @@ function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'actio
   return { action, columns, values };
 }
 
+/**
+ * A query that chooses the rows, as in "the first free coupon", finds others in a second run if it reads what the UPDATE
+ * sets. With LIMIT alone, it may.
+ */
+function applyChoice(update: Change, choice: Terms): Change {
+  const query = readClause(flatten(choice), 'select');
+  if (update.action !== 'set' || update.verb !== 'UPDATE') return update;
+  const isLimited = query.some((term) => isSyntax(term, 'limit', 'fetch', 'min', 'max'));
+  const filtersByColumn = readClause(query, 'where').some((term) => isName(term) && update.columns.includes(term.text));
+  if (isLimited && filtersByColumn) return { ...update, action: 'adjust' };
+  return isLimited || filtersByColumn ? { ...update, action: 'opaque' } : update;
+}
+
 function readUpdate(terms: Terms, context: SqlContext): Change {
   const conditions = splitAt(readClause(terms, 'where', ['returning']), 'and');
   const selecting = conditions.filter((condition) => !condition.some(({ text }) => lockColumn.test(text)));
-  return {
+  const choice = [...readClause(terms, 'from', ['where']), ...selecting.flat()];
+  const update = {
     ...createChange('set', 'update', readQualifiedName(terms.slice(1))),
     ...readAssignments(terms, context),
-    selector: listValues([...readClause(terms, 'from', ['where']), ...selecting.flat()], context),
+    selector: listValues(choice, context),
   };
+  return applyChoice(update, choice);
 }
 
 function readInsert(terms: Terms, context: SqlContext): Change {
@@ -153,7 +170,18 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   const listNames = (list: Terms = []): string[] => list.filter(isName).map(({ text }) => text);
   const columns = listNames(source.find(({ kind }) => kind === 'group')?.content);
   const firstRow = splitAt(readClause(source, 'values')[0]?.content ?? [], ',');
-  const key = listNames(conflict[0]?.content).flatMap((name) => firstRow[columns.indexOf(name)] ?? []);
+  const keyColumns = listNames(conflict[0]?.content);
+  const givenKey = keyColumns.flatMap((name) => firstRow[columns.indexOf(name)] ?? []);
+  // Without a list of columns, the first is taken for the key.
+  const key = columns.length === 0 ? (firstRow[0] ?? []) : givenKey;
+  // A key that the server generates never conflicts.
+  if (flatten(key).some(({ kind, text }) => kind === 'word' && generators.test(text))) return insert;
+  const isKeyOmitted =
+    columns.length > 0 &&
+    keyColumns.length > 0 &&
+    !flatten(conflict.slice(0, 1)).some(({ text }) => columns.includes(text));
+  if (isKeyOmitted) return { ...insert, action: 'opaque' };
+
   const assignments = readAssignments(conflict, context);
   const selector = key.length > 0 ? listValues(key, context) : insert.values.slice(0, 1);
   return { ...insert, ...assignments, selector, values: [...insert.values, ...assignments.values] };
