@@ -216,3 +216,18 @@ test('a proxy is not the root cause while its databases are between two crashes'
   const causes = causesOf(h.starting('patroni1'), h.starting('patroni2'), h.stopped('patroni3'), withoutRoute);
   expect(causes['haproxy.no-server haproxy']).toMatch(/^patroni\./);
 });
+
+test('a container that was created but never started is explained by one that has failed', () => {
+  const withApplication: h.Modifier = (snapshot) => ({
+    ...snapshot,
+    containers: [
+      ...snapshot.containers,
+      { ...h.container('migrate', null), state: 'exited', exitCode: 1 },
+      { ...h.container('web', null), state: 'created' },
+    ],
+  });
+  expect(causesOf(withApplication)).toEqual({
+    'containers.not-running migrate': null,
+    'containers.not-running web': 'containers.not-running migrate',
+  });
+});

@@ -9,7 +9,12 @@ import type { DrillSafetyNet } from './safety-net.ts';
 const cleanupTimeoutMs = 900_000;
 
 /** Journals the removal of the test writes, and resolves with the entry's id. */
-export function journalLedgerCleanup(ledgers: readonly Ledger[], run: string, safety: DrillSafetyNet, faultMs: number) {
+export function journalLedgerCleanup(
+  ledgers: readonly Pick<Ledger, 'system' | 'database'>[],
+  run: string,
+  safety: Pick<DrillSafetyNet, 'recordLedgerCleanup'>,
+  faultMs: number,
+) {
   const ledgersBySystem = Object.groupBy(ledgers, (ledger) => ledger.system);
   const undo = ledgers.map(({ system, database }) => ({
     op: 'clean-ledger' as const,

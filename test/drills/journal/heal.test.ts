@@ -247,3 +247,21 @@ test('the watchdog’s undo log has a size limit', async () => {
   for (let at = 0; at < 20; at++) await appendUndoRecord(env, { at, project: 'shop', text });
   expect((await takeUndoRecords(env, 'shop')).length).toBe(9);
 });
+
+test('with noWait, healing gives up while another heal holds the lock, and leaves the entry to it', async () => {
+  const started = Promise.withResolvers<void>();
+  const finished = Promise.withResolvers<string>();
+  const { heal, options, left } = await journalOf([entryWith({ undo: [start('etcd1')] })], {
+    applyUndo() {
+      started.resolve();
+      return finished.promise;
+    },
+  });
+  const first = heal();
+  await started.promise;
+
+  await expect(healJournals({ ...options, noWait: true })).rejects.toMatchObject({ code: 'rejected.heal-failed' });
+  expect(await left()).toHaveLength(1);
+  finished.resolve('etcd1 started');
+  expect(await first).toBe(1);
+});

@@ -215,3 +215,22 @@ test.each(['limits', 'baseline'])('%s for something that was not measured fail t
     codes: ['drill.limit-not-measured'],
   });
 });
+
+test.each([
+  [20_000, 'passed', []],
+  [62_000, 'inconclusive', ['drill.own-trouble']],
+  [70_000, 'failed', ['drill.slow-recovery']],
+])('a recovery after %i ms, of which 5 s may be our own back-off, is %s', (outageMs, verdict, codes) => {
+  const minMs = outageMs - 5_000;
+  const availability = {
+    outages: [
+      { startMs: 0, durationMs: outageMs, minMs, isOngoing: false, unavailableMs: outageMs, errors: 0, why: null },
+    ],
+    unavailableMs: outageMs,
+    lostSpanMs: null,
+    recoveredMs: outageMs,
+    ending: 'steady',
+    ownTrouble: { cause: 'back-off', text: 'it backed off', minOutageMs: minMs, untestedMs: 0 },
+  } as const;
+  expect(judgeDrill(evidence({ ...times(outageMs), outageMs, availability }))).toMatchObject({ verdict, codes });
+});

@@ -116,3 +116,10 @@ test('the table groups transactions, and folds the reads that passed', () => {
     expect.stringContaining('2 reads'),
   ]);
 });
+
+test('one hanging trial among passed ones is enough for the note on --timeout', () => {
+  const explain = (...trials: Trial[]) =>
+    judgeDrill({ fault: { ...fault, trials }, stopped: false, measurements: [], apps: [], limits: {} }).why;
+  expect(explain(trial, { ...trial, health: 'hanging' })).toContain('--timeout');
+  expect(explain(trial)).not.toContain('--timeout');
+});
