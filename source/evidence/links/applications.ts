@@ -155,7 +155,7 @@ function asksForOwnDatabase(error: ErrorRow, { client, targets, connections }: A
  * just found to be still in place. The verdict clears when that cause is removed.
  */
 function findStandingError(
-  { client: { container }, connections }: Application,
+  { client: { container, lastExitAt = 0 }, connections }: Application,
   { routes }: Target,
   errors: readonly ErrorRow[],
 ): ErrorRow | undefined {
@@ -164,7 +164,8 @@ function findStandingError(
 
   const startedAt = container.startedAt ?? 0;
   const settledAt = Math.max(startedAt, server.details?.container.startedAt ?? 0) + startUpMs;
-  const since = problem === undefined ? settledAt : startedAt;
+  // The engine may note the start after the first line, so the present run begins at the last exit.
+  const since = problem === undefined ? settledAt : lastExitAt;
   // Any other error may be left from an outage of the server.
   const isSpecific = ({ address, kind }: ErrorRow): boolean => address !== null || isSetupError(kind);
   return errors.find((error) => isSpecific(error) && error.log !== null && error.log.at >= since);
