@@ -29,7 +29,8 @@ test.each([
   expect(changes.map(({ action, target }) => `${action} ${target}`).join(', ')).toBe(expected);
 });
 
-test('a summary reaches the table', () => {
+test('a summary reaches the table, and keeps a subtraction', () => {
+  expect(describeSql('update t set n=n-10', none).summary).toBe('update t set n=n - ?');
   expect(describeSql('SELECT "id", "repo_id", "type", "config" FROM "unit"', none).summary).toBe(
     'SELECT … FROM "unit"',
   );

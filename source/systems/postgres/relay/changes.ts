@@ -168,7 +168,8 @@ function readInsert(terms: Terms, context: SqlContext): Change {
 
   // The tag of an upsert does not say whether it inserted or updated, so the row is told by its key.
   const listNames = (list: Terms = []): string[] => list.filter(isName).map(({ text }) => text);
-  const columns = listNames(source.find(({ kind }) => kind === 'group')?.content);
+  const table = readClause(terms, 'into', ['values', 'select']);
+  const columns = listNames(table.find(({ kind }) => kind === 'group')?.content);
   const firstRow = splitAt(readClause(source, 'values')[0]?.content ?? [], ',');
   const keyColumns = listNames(conflict[0]?.content);
   const givenKey = keyColumns.flatMap((name) => firstRow[columns.indexOf(name)] ?? []);

@@ -33,11 +33,14 @@ const summarize = (text: string): string => text.replace(/^(select) (?:(?! from 
 
 function parseStatement(sql: string) {
   const { text } = toSqlShape(sql);
+  // The shape takes the minus of `n-1` for a part of the value.
+  const spaced = sql.replace(/(?<=[\w")])-(?=[\d$])/g, ' - ');
+  const summary = summarize(spaced === sql ? text : toSqlShape(spaced).text);
   const commands = parseCommands(sql);
   const isTruncated = Buffer.byteLength(sql) >= maxStatementLength;
   // The rest of a long INSERT or SELECT is usually a list, but that of another statement may do anything.
   const isPlain = commands.length === 1 && isSyntax(commands[0]?.[0], 'insert', 'select', 'delete');
-  return { text, summary: summarize(text), commands, role: findRole(commands), hasHiddenEnd: isTruncated && !isPlain };
+  return { text, summary, commands, role: findRole(commands), hasHiddenEnd: isTruncated && !isPlain };
 }
 
 export function createSqlDescriber(harmlessNames: ReadonlySet<string>): RelayTarget['describe'] {
