@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createTerminalEmulator } from '../helpers/emulator.ts';
 import { type Asciicast, readAsciicast, writeAsciicast } from './asciicast.ts';
-import { toEditedCast } from './cues.ts';
+import { joinCasts, toEditedCast } from './cues.ts';
 import { renderGif } from './film.ts';
 import { readGif } from './gif-blocks.ts';
 import { openGlyphs } from './glyphs.ts';
@@ -146,4 +146,11 @@ test('an edited recording starts at the cut, keeps its chapters and survives a w
 
 test('a character that is missing from the font throws instead of leaving a gap', () => {
   expect(() => openGlyphs(8).of('\u{10ffff}', false)).toThrow(/the font has no/);
+});
+
+test('a joined recording continues at the cut of its second part, and has one end', () => {
+  const events = ['say', 'cut', 'end', 'key'].map((text, at) => ({ at, kind: 'm' as const, text }));
+  const part = { columns: 80, rows: 24, title: '', events };
+  const cues = joinCasts(part, part).events.filter(({ kind }) => kind === 'm');
+  expect(cues.map(({ at, text }) => `${at} ${text}`)).toEqual(['0 say', '1 cut', '1 say', '1 cut', '2 end']);
 });

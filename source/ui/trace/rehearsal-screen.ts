@@ -22,24 +22,29 @@ const verdictStyles = { passed: 'plain', failed: 'bad', inconclusive: 'strong' }
 const minNameWidth = 10;
 
 function drawTable({ titles: [nameTitle = '', ...titles], rows }: TrialTable, columns: number): readonly Spans[] {
-  const outcomes = rows.flatMap(({ trials }) => trials.map(formatOutcome));
-  const wanted = Math.max(13, ...outcomes.map(({ length }) => length));
-  const width = Math.min(wanted, Math.floor((columns - minNameWidth) / titles.length) - 2);
-  const nameWidth = columns - titles.length * (width + 2);
-  const toCell = (text: string): string => `  ${padToWidth(text, width)}`;
+  const wanted = titles.map((title, index) =>
+    Math.max(title.length, ...rows.map(({ trials }) => formatOutcome(trials[index]).length)),
+  );
+  const room = columns - minNameWidth - 2 * titles.length;
+  const scale = Math.min(1, room / wanted.reduce((sum, width) => sum + width, 0));
+  const widths = wanted.map((width) => Math.floor(width * scale));
+  const nameWidth = widths.reduce((rest, width) => rest - width - 2, columns);
+  const toCell = (text: string, index: number): string => `  ${padToWidth(text, widths[index] ?? 0)}`;
   const heading = padToWidth(nameTitle, nameWidth) + titles.map(toCell).join('');
   return [
     [span(heading.toUpperCase(), 'faint')],
     ...rows.map(({ name, trials }) => [
       span(padToWidth(sanitizeText(name), nameWidth)),
-      ...trials.map((trial) => span(toCell(formatOutcome(trial)), verdictStyles[trial?.verdict ?? 'passed'])),
+      ...trials.map((trial, index) =>
+        span(toCell(formatOutcome(trial), index), verdictStyles[trial?.verdict ?? 'passed']),
+      ),
     ]),
   ];
 }
 
 function drawHeadline({ report, error, step }: RehearsalRun, columns: number): readonly Spans[] {
   if (error !== null) return hangingIndentSpans([span('✖ ', 'bad')], error, columns);
-  if (report === null) return [[span(`${sanitizeText(step)} …`)]];
+  if (report === null) return [[span(sanitizeText(step).trim())]];
 
   const verdict = span(` ${report.verdict.replace('-', ' ').toUpperCase()}  `, 'strong');
   const firstProblem = report.rehearsal && listTrialProblems(report.rehearsal)[0];

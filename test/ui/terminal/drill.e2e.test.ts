@@ -105,8 +105,6 @@ async function holdFault(terminal: PtyTerminal, fault: string, member: string): 
   terminal.press(`${fault} and hold`);
   await terminal.waitFor(new RegExp(`: ${fault} and hold▏`));
   terminal.press('Enter');
-  await terminal.waitFor(new RegExp(`── hold-${fault}:${member} ─`), 30_000);
-  terminal.press('Enter');
   await terminal.waitFor(new RegExp(`Type ${member} and press Enter`), 45_000);
   terminal.press(member);
   terminal.press('Enter');

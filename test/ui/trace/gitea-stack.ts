@@ -25,9 +25,11 @@ services:
     ports: ["127.0.0.1:${port}:3000"]
 `,
   start: `
-cp /app.ini /tmp/app.ini
-gitea -c /tmp/app.ini migrate
-gitea -c /tmp/app.ini admin user create --admin --username dev --password ${password} --email dev@example.invalid
+if [ ! -f /tmp/app.ini ]; then
+  cp /app.ini /tmp/app.ini
+  gitea -c /tmp/app.ini migrate
+  gitea -c /tmp/app.ini admin user create --admin --username dev --password ${password} --email dev@example.invalid
+fi
 exec gitea -c /tmp/app.ini web
 `,
   'app.ini': `

@@ -1,12 +1,18 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { detach, loseAnswer, traceDownload } from '../../demo/lost-answer.ts';
 import { recordDemo } from '../../demo/stage.ts';
-import { startGiteaStack } from './gitea-stack.ts';
+import { type GiteaStack, startGiteaStack } from './gitea-stack.ts';
 
 const project = 'trace-gitea';
+const cleanUps: (() => Promise<void>)[] = [];
+let gitea: GiteaStack;
+
+beforeAll(async () => {
+  gitea = await startGiteaStack(project, (end) => cleanUps.push(end));
+});
+afterAll(() => Promise.all(cleanUps.map((cleanUp) => cleanUp())));
 
 test('the screen shows that a lost answer makes Gitea count a download twice', async () => {
-  const gitea = await startGiteaStack(project, (end) => onTestFinished(end, 120_000));
   await recordDemo({ args: ['--project', project], columns: 120, rows: 40, title: project }, async (stage) => {
     await traceDownload(stage, gitea);
     await loseAnswer(stage, gitea);
