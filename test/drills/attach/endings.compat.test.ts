@@ -130,7 +130,7 @@ test('a screen that is suspended releases its fault, and a shell from it does no
   await shop.expectToWork('web').finally(() => terminal.signal('SIGCONT'));
 
   await press('q', /web +running/);
-  await press('/web\re', /\/app\$/);
+  await press('/web\re', /app@\w+:/);
   await request('web', 'order/1');
   await press('exit\r', /ATTACHED/);
   terminal.hangUp();
