@@ -101,10 +101,12 @@ async function rehearse(rehearsal: Rehearsal): Promise<void> {
   await runTrials(rehearsal, cuts);
   await runTrials(rehearsal, faults);
 
-  if (writes?.hasRead) print('reading all writes back');
-  await writes?.readAllBack();
-  if (await recordLateExit(rehearsal)) await writes?.readAllBack();
   writes?.log.requireWithinLimits();
+  if (!writes?.hasRead) return;
+
+  print('reading all writes back');
+  await writes.readAllBack();
+  if (await recordLateExit(rehearsal)) await writes.readAllBack();
 }
 
 const isNamed = ({ subject, point }: PlannedTrial, name: string): boolean =>

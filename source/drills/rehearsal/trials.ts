@@ -126,6 +126,14 @@ function formatTimeLeft(durations: readonly number[], trialsLeft: number, faults
   return median === undefined ? '' : `(about ${formatElapsed(median * trialsLeft + usualFaultMs * faultsAfter)} left)`;
 }
 
+/** After the last fault, a restart is worth its time only for a read, a check or a repetition. */
+function needsApplication(rehearsal: Rehearsal): boolean {
+  const { runs, plannedCount, writes, verifyData } = rehearsal;
+  const faults = runs.filter(({ planned }) => planned.point === undefined);
+  if (runs.length < plannedCount || faults.length === 0 || writes?.hasRead || verifyData !== null) return true;
+  return faults.some((run) => isDamaged(compareRun(rehearsal, run)));
+}
+
 /** Runs the cuts, or the faults. A fault may end in a restart, which must not cancel the late retry of a cut. */
 export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTrial[]): Promise<void> {
   const { writes, path, plannedCount, print } = rehearsal;
@@ -140,6 +148,7 @@ export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTr
     const startedAt = performance.now();
     const run = await observeTrial(rehearsal, planned);
     rehearsal.runs.push(run);
+    if (run.observation.health !== 'working' && !needsApplication(rehearsal)) return rehearsal.onTrialEnded();
     await recover(rehearsal, run);
     await writes?.readBack(listIds(run.requests));
     await verify(rehearsal, run, Boolean(run.observation.mayRetryLater || path?.expectation.timing.hasWorker));
