@@ -22,6 +22,7 @@ const names = [
   'downtime',
   'clients',
   'rehearse',
+  'gitea',
   'trace',
 ];
 const args = process.argv.slice(2);
