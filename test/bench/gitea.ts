@@ -22,11 +22,10 @@ async function measureBuild(path: string): Promise<{ readonly ms: number; readon
     // Both builds get the read, because version 1.1.0 requires one.
     const flags = [...gitea.createRepository, ...gitea.readRepository];
     const { ms, trials, why } = await rehearseApplication(gitea, flags, [process.execPath, path]);
-    if (!trials.some(({ kind }) => kind === 'blackhole')) throw new Error(`${path} did not run every trial: ${why}`);
-
     const { length: repositories } = await postgres.query("select from repository where name <> 'shop'", 'gitea');
     const figures = `${(ms / 1_000).toFixed()} s, ${trials.length} trials, ${repositories} repositories`;
     process.stdout.write(`${path}: ${figures}, load ${loadavg()[0]?.toFixed(1)}\n`);
+    if (!trials.some(({ kind }) => kind === 'blackhole')) throw new Error(`${path} did not run every trial: ${why}`);
     return { ms, repositories };
   } finally {
     await postgres.stop();
