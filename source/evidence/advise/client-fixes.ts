@@ -81,7 +81,7 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
   const login = isRedisDefault ? 'default' : findOnly(links.map((link) => link.login).filter(Boolean));
   const [role = 'ROLE', database = 'NAME'] = login?.split(/@(?=[^@]*$)/) ?? [];
   const names = { role, database, member: member ?? 'SERVICE', client: error.client ?? 'the client' };
-  return sanitizeLine(known.fix({ ...names, name: known.match[1] ?? '' }));
+  return sanitizeLine(known.fix({ ...names, statement: error.statement, name: known.match[1] ?? '' }));
 }
 
 function adviseLeader({ client, member, protocol }: ErrorRow, { report }: ClientContext): string | null {

@@ -62,7 +62,7 @@ export function findFailingCommands(member: string, samples: Samples, now: numbe
     const distance = (code: string): number =>
       Math.abs((last.errors[code] ?? 0) - (first.errors[code] ?? 0) - failures);
     const grown = Object.keys(last.errors).filter(
-      (code) => code !== 'EXECABORT' && last.errors[code] !== first.errors[code],
+      (code) => !['EXECABORT', 'BUSYGROUP'].includes(code) && last.errors[code] !== first.errors[code],
     );
     const [code] = grown.sort((a, b) => distance(a) - distance(b));
     // Without one, the failures are those of paws-top. A cluster's client follows a redirection.

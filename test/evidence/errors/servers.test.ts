@@ -55,6 +55,8 @@ test.for([
   ['too many connections for role "user"', 'ALTER ROLE "user"'],
   ['too many connections for database "shop"', 'ALTER DATABASE shop'],
   ['could not resize shared memory segment "/PostgreSQL.1" to 8 bytes: No space left on device', 'shm_size'],
+  ['cannot use serializable mode in a hot standby', 'default_transaction_isolation'],
+  ['permission denied for schema sales', 'GRANT USAGE ON'],
   ['out of shared memory', 'max_locks_per_transaction'],
   ['could not extend file "base/5/1": No space left on device', 'volume'],
   ['could not extend file "base/5/1": wrote only 4096 of 8192 bytes at block 7', 'volume'],
@@ -65,7 +67,7 @@ test.for([
 ] as const)('the fix for %s names %s', ([text, setting]) => {
   const known = classifyError(text);
   const names = { name: known?.match[1] ?? '', role: 'app', database: 'shop', member: 'db', client: 'web' };
-  expect(known?.fix?.(names)).toContain(setting);
+  expect(known?.fix?.({ ...names, statement: 'table sales.orders' })).toContain(setting);
 });
 
 test.for([

@@ -8,6 +8,7 @@ export type FixContext = {
   readonly database: string;
   readonly member: string;
   readonly client: string;
+  readonly statement?: string | null;
 };
 
 /** An error that is recognised by the server's or the library's own words, which every framework passes on. */

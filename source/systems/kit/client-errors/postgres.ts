@@ -77,7 +77,12 @@ export const postgresErrors: readonly KnownClientError[] = [
   { kind: 'database', pattern: /no such database: [\w-]+|permission denied for database "[^"]*"/ },
   { kind: 'tls', pattern: /server does not support SSL|SSL is not enabled on the server|server refused TLS/ },
 
-  { kind: 'privilege', pattern: /permission denied for schema ([\w$-]+)/, fix: grant('USAGE, CREATE ON SCHEMA') },
+  {
+    kind: 'privilege',
+    pattern: /permission denied for schema ([\w$-]+)/,
+    fix: (context) =>
+      grant(/\bcreate\b/i.test(context.statement ?? 'create') ? 'USAGE, CREATE ON SCHEMA' : 'USAGE ON SCHEMA')(context),
+  },
   { kind: 'privilege', pattern: /permission denied for sequence ([\w$-]+)/, fix: grant('USAGE, SELECT ON SEQUENCE') },
   { kind: 'privilege', pattern: /permission denied for database ([\w$-]+)/, fix: grant('CREATE, TEMP ON DATABASE') },
   {
@@ -140,7 +145,13 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'read-only',
     pattern:
-      /cannot execute [\w ()]{1,40} (?:in a read-only transaction|during recovery)|cannot set transaction read-write mode during recovery|cannot use serializable mode in a hot standby/,
+      /cannot execute [\w ()]{1,40} (?:in a read-only transaction|during recovery)|cannot set transaction read-write mode during recovery/,
+  },
+  {
+    kind: 'wrong-server',
+    pattern: /cannot use serializable mode in a hot standby/,
+    fix: ({ client }) =>
+      `Give ${client} default_transaction_isolation = 'repeatable read' on the replica. Only what must be serializable needs the primary.`,
   },
   {
     kind: 'pooler',
@@ -194,7 +205,8 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'memory',
     pattern: /could not resize shared memory segment/,
-    fix: ({ member }) => `/dev/shm is too small: set shm_size: 1gb for ${member}, and recreate its container.`,
+    fix: ({ member }) =>
+      `/dev/shm is too small: set shm_size: 1gb for ${member}, and recreate its container. Back it up first, unless its data is in a volume.`,
   },
   {
     kind: 'memory',

@@ -26,5 +26,9 @@ export async function countRedisCommands(access: MemberAccess): Promise<CommandC
     if (failed > 0 && !notWork.test(name))
       commands[name.toUpperCase()] = { succeeded: Number(calls) - Number(failedCalls), failed };
   }
+
+  // After NOSCRIPT, libraries send the script itself.
+  const fallbacks = Number(/^cmdstat_eval:calls=(\d+)/m.exec(info)?.[1] ?? 0) - (commands.EVAL?.failed ?? 0);
+  if (commands.EVALSHA) commands.EVALSHA = { ...commands.EVALSHA, succeeded: commands.EVALSHA.succeeded + fallbacks };
   return { commands, errors };
 }
