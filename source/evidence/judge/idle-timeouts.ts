@@ -37,7 +37,10 @@ export function findIdleTimeouts(
 
     const text = `${client} keeps losing connections, and ${member} closes those that are idle for ${formatDuration(timeoutMs)}`;
     const fix = `Raise timeout client and timeout server (or timeout tunnel, if it is set) in ${member}, and reload it.`;
-    const level = loss.outcome?.result === 'failing' ? 'degraded' : 'ok';
+    // PostgreSQL logs this when it cannot send an answer, so the proxy has cut a statement that was running.
+    const losesAnswers =
+      loss.isOngoing && errors.some((error) => error.isOngoing && error.text === 'connection to client lost');
+    const level = loss.outcome?.result === 'failing' || losesAnswers ? 'degraded' : 'ok';
     const reason = createReason('containers.link-idle-timeout', level, client, text, fix);
     findings.set(client, { ...reason, evidence: [loss.text] });
   }
