@@ -10,7 +10,7 @@ const maxStatementColumns = 200;
 /** Of a write in a loop, this many runs are cut, and the last. */
 const cutRuns = 3;
 
-export type CleanStatement = Pick<LoggedStatement, 'statement' | 'triggers' | 'isAfterResponse'>;
+export type CleanStatement = Pick<LoggedStatement, 'statement' | 'triggers' | 'commitTriggers' | 'isAfterResponse'>;
 
 export type CutPoint = {
   readonly subject: TrialSubject;
@@ -129,7 +129,8 @@ export function listPoints(regular: readonly CleanStatement[]): CutPoint[] {
       const trigger = logged.triggers[kind];
       if (trigger === undefined) continue;
       const subject = { id: formatTrialId(logged.statement, trigger, kind), system, kind, statement };
-      points.push({ subject, trigger, writes, isWrite, isRedundant: redundant.has(logged.statement) });
+      const isRedundant = redundant.has(logged.statement);
+      points.push({ subject, trigger: logged.commitTriggers[kind] ?? trigger, writes, isWrite, isRedundant });
     }
   }
   return points;

@@ -32,6 +32,8 @@ export type LoggedStatement = {
   readonly transaction: Transaction;
   request: TracedRequest | null;
   triggers: Partial<Record<CutKind, string>>;
+  /** Of a COMMIT: triggers that name its first write, so that another transaction's COMMIT cannot take its turn. */
+  readonly commitTriggers: Partial<Record<CutKind, string>>;
   /** As far as triggers are concerned: the data of a COPY comes too late for them. */
   mentionsId: boolean;
   hasData: boolean;
@@ -49,7 +51,7 @@ export class TracedRequest implements RequestTrace {
   readonly logged = new Set<LoggedStatement>();
   /** The inserts of later requests that carry its id too. */
   readonly batches: TracedStatement[] = [];
-  readonly eventCounts = new Map<string, number>();
+  readonly #eventCounts = new Map<string, number>();
   cut: TracedStatement | null = null;
   respondedAt: number | null = null;
   isAcknowledged = false;
@@ -58,6 +60,13 @@ export class TracedRequest implements RequestTrace {
   constructor(id: string, cutAt: string | null) {
     this.id = id;
     this.cutAt = cutAt;
+  }
+
+  /** Counts an event, and returns the trigger for this occurrence of it. */
+  nextTrigger(event: string): string {
+    const count = (this.#eventCounts.get(event) ?? 0) + 1;
+    this.#eventCounts.set(event, count);
+    return `${count} ${event}`;
   }
 
   get statements(): readonly TracedStatement[] {
@@ -216,6 +225,7 @@ export class RequestLog implements TraceListener {
       transaction,
       request: null,
       triggers: {},
+      commitTriggers: {},
       mentionsId: false,
       hasData: false,
       isComplete: relayed.isQueued,
@@ -259,12 +269,13 @@ export class RequestLog implements TraceListener {
     if (this.#isOverLimit) return false;
     // A statement with the id is counted apart, so that one without it cannot take its turn.
     const event = `${moment} ${logged.mentionsId} ${toStatementKey(logged.statement)}`;
-    const count = (request.eventCounts.get(event) ?? 0) + 1;
-    request.eventCounts.set(event, count);
+    const kind = moment === 'request' ? 'cut-before' : 'answer-lost';
+    logged.triggers[kind] = request.nextTrigger(event);
+    const change = logged.statement.role === 'end' ? logged.transaction.writes[0]?.statement.changes[0] : undefined;
+    if (change !== undefined) logged.commitTriggers[kind] = request.nextTrigger(`${event} of ${change.target}`);
 
-    const trigger = `${count} ${event}`;
-    logged.triggers[moment === 'request' ? 'cut-before' : 'answer-lost'] = trigger;
-    if (trigger === request.cutAt) request.cut = logged.statement;
-    return trigger === request.cutAt;
+    const isDue = (logged.commitTriggers[kind] ?? logged.triggers[kind]) === request.cutAt;
+    if (isDue) request.cut = logged.statement;
+    return isDue;
   }
 }

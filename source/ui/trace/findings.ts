@@ -18,6 +18,7 @@ const kindLabels: Readonly<Record<WriteDifference['kind'], string>> = {
   repeated: 'sent twice',
   missing: 'not stored',
   changed: 'other values',
+  left: 'left over',
   'taken-back': 'taken back',
   unexpected: 'only in the cut run',
   unobserved: 'outcome unknown',
@@ -25,7 +26,7 @@ const kindLabels: Readonly<Record<WriteDifference['kind'], string>> = {
 
 const reasonTexts: Readonly<Record<NonNullable<WriteDifference['reason']>, string>> = {
   'same-result': 'with the same result',
-  bookkeeping: 'it only records a time',
+  bookkeeping: 'it only records a time or draws an id',
   cache: 'a cache entry',
   transient: 'the request removes it again',
   accepted: 'accepted',

@@ -35,7 +35,7 @@ function createLog() {
       log.onAnswer(statement, Buffer.alloc(0), !/^(BEGIN|COMMIT)/.test(text));
     }
   }
-  return { log, send, begin: () => log.begin(idPrefix + String(log.requests.length).padStart(12, '0')) };
+  return { log, send, begin: (cutAt?: string) => log.begin(idPrefix + String(log.requests.length).padStart(12, '0'), cutAt) };
 }
 
 const listVerbs = ({ statements }: TracedRequest) => statements.map(({ text }) => text.split(' ')[0]);
@@ -80,6 +80,17 @@ test('writes are cut first, and a read once', () => {
   expect(withoutDigests(plan(request, ['writes']))).toEqual(writes);
   // This id was printed by version 1.1.0.
   expect(plan(request)).toContain('commit-5a2a:answer-lost');
+});
+
+test("another transaction's COMMIT does not take the place of the one to cut", () => {
+  const { send, begin } = createLog();
+  const clean = begin();
+  send('DELETE FROM a', 'COMMIT');
+  const request = begin(listPoints([...clean.logged]).at(-1)?.trigger);
+  send('SELECT 1', 'COMMIT');
+  expect(request.cut).toBeNull();
+  send('DELETE FROM a', 'COMMIT');
+  expect(request.cut?.text).toBe('COMMIT');
 });
 
 test('a loop is cut at its first runs and its last, and an endless one is refused', () => {
