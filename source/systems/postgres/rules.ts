@@ -371,7 +371,19 @@ function findWriteBlocker(status: PostgresServerStatus, nodes: readonly Postgres
   // A provider's standbys need not be listed as streams.
   if (confirming.length < needed && !nodes.some(providerOf)) {
     const text = `has ${confirming.length} of the ${plural(needed, 'sync standby')} that it needs, so commits wait`;
-    return { code: 'sync-standby-missing', level: 'down', text, fix };
+    const unnamed = streams.filter(
+      (stream) => !confirming.includes(stream) && ['streaming', ''].includes(stream.state),
+    );
+    if (unnamed.length === 0 || nodes.some(({ presence }) => presence === 'gone'))
+      return { code: 'sync-standby-missing', level: 'down', text, fix };
+
+    const names = formatList(unnamed.map(({ name }) => name));
+    return {
+      code: 'sync-standby-missing',
+      level: 'down',
+      text: `${text}; synchronous_standby_names is '${status.synchronousStandbyNames}', which does not name ${names}`,
+      fix: `Name ${names} in synchronous_standby_names, or set application_name in the standby's primary_conninfo; then reload`,
+    };
   }
   if (stall === null) return null;
 

@@ -35,7 +35,11 @@ function createLog() {
       log.onAnswer(statement, Buffer.alloc(0), !/^(BEGIN|COMMIT)/.test(text));
     }
   }
-  return { log, send, begin: (cutAt?: string) => log.begin(idPrefix + String(log.requests.length).padStart(12, '0'), cutAt) };
+  return {
+    log,
+    send,
+    begin: (cutAt?: string) => log.begin(idPrefix + String(log.requests.length).padStart(12, '0'), cutAt),
+  };
 }
 
 const listVerbs = ({ statements }: TracedRequest) => statements.map(({ text }) => text.split(' ')[0]);

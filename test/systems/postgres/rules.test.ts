@@ -90,6 +90,14 @@ test.each<[string, Server[], string]>([
   expect(clusters).toBeUndefined();
 });
 
+test('a standby that streams under another name is no reason to turn synchronous replication off', () => {
+  const { verdict } = assessSnapshot(snapshotOf(primary('a', { synchronousStandbyNames: 'other', ...ordinary }), b));
+  expect(verdict.reasons[0]).toMatchObject({
+    code: 'postgres.sync-standby-missing',
+    fix: expect.stringContaining('application_name'),
+  });
+});
+
 test('unrelated servers are clusters of their own, even if their data comes from one image', () => {
   const report = assessSnapshot(snapshotOf(a, b, primary('copy'), primary('other', { systemId: '8' })));
   expect(report.verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'postgres.primary-copy', member: 'copy' }] });
