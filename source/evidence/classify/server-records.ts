@@ -19,9 +19,12 @@ export type ServerRecord = {
 const maxPartLength = 4_000;
 const maxMessageLines = 100;
 
-/** PostgreSQL puts two spaces after the label. With log_error_verbosity = verbose, the SQLSTATE follows. */
+/**
+ * PostgreSQL puts two spaces after the label, which are trimmed if a statement begins with a line break. With
+ * log_error_verbosity = verbose, the SQLSTATE follows.
+ */
 const labelPattern =
-  /(ERROR|FATAL|PANIC|STATEMENT|LOG|WARNING|DETAIL|HINT|CONTEXT|QUERY|LOCATION): {2}(?:([\dA-Z]{5}): )?/;
+  /(ERROR|FATAL|PANIC|STATEMENT|LOG|WARNING|DETAIL|HINT|CONTEXT|QUERY|LOCATION):(?: {2}|$)(?:([\dA-Z]{5}): )?/;
 /** `%e` in log_line_prefix. Other numbers of five digits are a process, a port or a transaction, so few shapes count. */
 const prefixStatePattern =
   /(?:^|[ :=])((?:0[8A]|2[1-68]|3[DF]|4[04]|5[3-578]|F0|P0|XX)[0P][0-3][\dA-Z]|2350\d|23514|42[5-9P]\d\d|53[1-4]00)[ :,]/;
@@ -88,7 +91,7 @@ function parseText(line: string, following: readonly TimedLine[]): ServerRecord 
   const parts = readParts(following);
   return {
     text: line.slice(label.index + label[0].length),
-    statement: parts.get('STATEMENT') ?? null,
+    statement: parts.get('STATEMENT')?.trim() ?? null,
     severity: label[1],
     sqlState: label[2] ?? prefixStatePattern.exec(prefix)?.[1],
     context: parts.get('CONTEXT'),

@@ -377,7 +377,7 @@ function findWriteBlocker(status: PostgresServerStatus, nodes: readonly Postgres
     if (unnamed.length === 0 || nodes.some(({ presence }) => presence === 'gone'))
       return { code: 'sync-standby-missing', level: 'down', text, fix };
 
-    const names = formatList(unnamed.map(({ name }) => name));
+    const names = formatList(unnamed.map(({ name }) => sanitizeLine(name)));
     return {
       code: 'sync-standby-missing',
       level: 'down',

@@ -78,6 +78,11 @@ django.db.utils.ProgrammingError: relation "orders" does not exist`;
   ]);
 });
 
+test('a statement that begins with a line break is read', () => {
+  const server = '[7] ERROR:  relation "orders" does not exist\n[7] STATEMENT:\n\t\tselect * from orders';
+  expect(listRows('', server)).toMatchObject([{ statement: 'select * from orders' }]);
+});
+
 test('values reach no row', () => {
   const client = `SQLSTATE[42P01]: relation "a" does not exist (SQL: insert into a values (hunter2))
 error: insert into b values ('hunter2') - relation "b" does not exist

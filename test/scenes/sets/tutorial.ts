@@ -14,9 +14,12 @@ type Result = { readonly exitCode: number; readonly shown: readonly RegExp[]; re
 const results: Readonly<Record<string, Result>> = {
   'tutorial-broken': { exitCode: 1, shown: [paragraph('DEGRADED'), /haproxy:5000/] },
   'tutorial-linked': { exitCode: 0, shown: [paragraph('OK')] },
-  'tutorial-bugs': { exitCode: 1, shown: [paragraph('FAILED'), paragraph('SERVER'), /STORED TWICE/, /EXITS/] },
+  'tutorial-bugs': {
+    exitCode: 1,
+    shown: [paragraph('FAILED'), paragraph('STATEMENT'), paragraph('SERVER'), /STORED TWICE/, /EXITS/],
+  },
   'tutorial-fix': { exitCode: 1, shown: [/.*/s], language: 'diff' },
-  'tutorial-fixed': { exitCode: 0, shown: [paragraph('PASSED'), paragraph('SERVER')] },
+  'tutorial-fixed': { exitCode: 0, shown: [paragraph('PASSED'), paragraph('STATEMENT'), paragraph('SERVER')] },
   'tutorial-kill': { exitCode: 0, shown: [passedTable, field('leader'), field('app')] },
 };
 
