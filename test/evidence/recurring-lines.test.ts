@@ -113,3 +113,29 @@ test.each([
   const reasons = recurringLineReasons(ofLeader, () => patroniInspection.log, healthySnapshot(), now);
   expect(reasons.map(({ fix }) => fix !== undefined)).toEqual([hasFix]);
 });
+
+const client = (flags: string): string =>
+  `id=% addr=10.0.0.4:% laddr=10.0.0.2:6379 fd=13 name= age=0 flags=${flags} db=0 sub=1${' tot-mem=%'.repeat(30)} lib-ver=`;
+const overflow = (flags: string): string =>
+  `# Client ${client(flags)} scheduled to be closed ASAP for overcoming of output buffer limits.`;
+
+test.each([
+  ['pubsub', overflow('P')],
+  ['normal', overflow('N')],
+  ['client-query-buffer-limit', `# Closing client that reached max query buffer length: ${client('N')}`],
+  ['maxmemory-clients', `* Evicting client: ${client('N')}`],
+])('Redis is degraded while it keeps dropping clients for the limit %s', (setting, text) => {
+  const lines = find(redisInspection, redis(text)).map((line) => ({
+    ...line,
+    system: 'redis' as const,
+    member: 'redis1',
+  }));
+  const reasons = recurringLineReasons(lines, () => redisInspection.log, healthySnapshot(), now);
+  expect(reasons).toMatchObject([{ level: 'degraded', fix: expect.stringContaining(setting) }]);
+});
+
+test('a dropped client counts for an unknown reason too, but not if it is rare or a MONITOR', () => {
+  expect(find(redisInspection, redis(`# Dropping ${client('N')}`))).toMatchObject([{ affectsVerdict: true }]);
+  expect(find(redisInspection, redis(overflow('O')))).toMatchObject([{ affectsVerdict: false }]);
+  expect(find(redisInspection, redis(overflow('P')), [30, 1])).toEqual([]);
+});

@@ -45,11 +45,15 @@ export function findRecurrences(
 ): readonly Recurrence[] {
   // Each system has patterns for lines that count despite a low level (`alsoProblems`), that never count (`noise`), and
   // that concern the cluster's own workings, such as replication (`machinery`).
-  const matches = (rule: 'alsoProblems' | 'noise' | 'machinery', text: string): boolean =>
+  const matches = (rule: 'alsoProblems' | 'noise' | 'machinery' | 'lostWork', text: string): boolean =>
     rules.some((logRules) => logRules[rule]?.test(text));
   const isProblem = (text: string): boolean =>
     ['warning', 'error', 'fatal'].includes(parseLogLevel(text) ?? '') || matches('alsoProblems', text);
-  const problems = lines.filter(({ text }) => isProblem(text) && !matches('noise', text));
+  const removeClutter = (text: string): string =>
+    rules.reduce((rest, { clutter }) => (clutter ? rest.replace(clutter, '') : rest), text);
+  const problems = lines
+    .filter(({ text }) => isProblem(text) && !matches('noise', text))
+    .map((line) => ({ ...line, text: removeClutter(line.text) }));
 
   const redact = createLogRedactor(env);
   // Some lines show that another member could not take over in a failover. The pattern captures its name.
@@ -66,7 +70,8 @@ export function findRecurrences(
 
     const isSteady = run.isLong && run.pauseMs <= maxVerdictPauseMs;
     const obstacleOf = isSteady ? findBlockedMember(last.text) : undefined;
-    const affectsVerdict = obstacleOf !== undefined || (isSteady && matches('machinery', last.text));
+    const isHarmful = matches('machinery', last.text) || matches('lostWork', last.text);
+    const affectsVerdict = obstacleOf !== undefined || (isSteady && isHarmful);
     const summary = sanitizeLine(summarizeLogLine(last.text));
     const line = clip(redact(summary), maxLineLength);
     recurrences.push({

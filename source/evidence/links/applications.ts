@@ -124,6 +124,9 @@ export async function judgeApplication(
   // An error that one variable explains says nothing about the others.
   const explained = new Set(judged.filter(({ link }) => link.problem !== null).map(({ error }) => error));
   const links = judged.map(({ link, error }): JudgedLink => {
+    if (hasLikelierWriter({ link, error }, judged))
+      return { link: { ...link, state: stateOf(link.connections), problem: null } };
+
     const isCleared = error !== undefined && link.problem === null && explained.has(error);
     return isCleared ? { link: { ...link, state: stateOf(link.connections) } } : { link, error };
   });
@@ -137,6 +140,16 @@ export async function judgeApplication(
     if (count > 0 && !isListed) links.push({ link: createObservedLink(label, 'application', server, count) });
   }
   return links;
+}
+
+/** Of several links that lead to a replica, the writes take one that is not named for reads, and then one that is in use. */
+function hasLikelierWriter({ link, error }: JudgedLink, all: readonly JudgedLink[]): boolean {
+  const rank = ({ variable, connections }: Link): number => {
+    const isForReads = /(?:^|_)(?:replica|standby|slave|read(?:er|only)?|ro)(?:_|$)/i.test(variable ?? '');
+    return (isForReads ? 0 : 2) + (connections ? 1 : 0);
+  };
+  const rivals = all.filter((other) => other.error === error && other.link.problem?.step === 'writes');
+  return link.problem?.step === 'writes' && rivals.some((other) => rank(other.link) > rank(link));
 }
 
 /** A client that logs nothing shows in the server's log, more often than a health check or our own probe does. */

@@ -1,4 +1,6 @@
 /** Finds the first step at which a link fails. */
+import { formatList } from '../../base/format.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import { type ClientSettings, nameSetting } from '../../config/clients/settings.ts';
 import { pairServers } from '../../config/clients/strings.ts';
 import type { ErrorRow } from '../../model/errors.ts';
@@ -63,7 +65,8 @@ async function checkIntendedSettings(attempt: Attempt, stack: LinkStack): Promis
   const closed = isSuspect ? await checkListener(attempt, server, stack) : null;
   if (closed !== null) return { problem: closed };
   if (!isKnownPort) return { problem: null, detail: `paws-top does not monitor port ${route.port} of ${server.name}` };
-  if (error?.kind === 'read-only') return { problem: checkWrites(attempt, server, stack) };
+  if (error?.kind === 'read-only')
+    return { problem: checkBalancing(attempt, server, stack) ?? checkWrites(attempt, server, stack) };
 
   const checkLink = isSameFamily(server, settings) ? stack.inspections.get(server.system)?.checkLink : undefined;
   // A server that polling finds in trouble would only keep us waiting, or log one more rejected login.
@@ -76,7 +79,16 @@ async function checkIntendedSettings(attempt: Attempt, stack: LinkStack): Promis
     const [address] = pairServers(referral);
     return address && findRouteProblem(findRoute(client, { ...settings, protocol }, address, stack), error);
   };
-  return checkLink({ settings, server, sourceAddress, error, snapshot: stack.snapshot, followReferral });
+  const hasClientExited = client.container.state === 'exited';
+  return checkLink({
+    hasClientExited,
+    settings,
+    server,
+    sourceAddress,
+    error,
+    snapshot: stack.snapshot,
+    followReferral,
+  });
 }
 
 async function checkListener(
@@ -124,6 +136,25 @@ async function checkListener(
     text: `${why}; inside the network, ${name} listens on ${right}`,
     fix: `${adviseSetting(settings, 'port', right)}.`,
   };
+}
+
+function checkBalancing({ settings, route, error }: Attempt, proxy: Server, stack: LinkStack): LinkProblem | null {
+  const addresses =
+    stack.inspections.get(proxy.system)?.listBalancedServers?.(proxy.access, route.port, stack.snapshot) ?? [];
+  const servers = stack.servers.filter((server) => isSameFamily(server, settings));
+  const members = servers.map(({ access }) => access.member);
+  const reached = addresses.map((address) => findMemberByAddress(members, address));
+  const replicas = servers.filter(
+    ({ access, name, leader }) => reached.includes(access.member) && (leader ?? name) !== name,
+  );
+  const leader = replicas[0]?.leader;
+  // If the primary itself rejects the writes, the route is not the cause.
+  if (leader == null || error?.member === leader) return null;
+
+  const names = formatList(replicas.map(({ name }) => name));
+  const text = `port ${route.port} (${nameSetting(settings, 'port')}) sends writes to the read-only ${names}; the primary is ${leader}`;
+  const fix = `In ${proxy.name}, give that backend a health check that only the primary passes, or make ${leader} its only server. Then restart ${proxy.name}, so that clients reconnect.`;
+  return { step: 'writes', text, fix };
 }
 
 function checkWrites({ client, settings }: Attempt, server: Server, { servers }: LinkStack): LinkProblem | null {

@@ -16,7 +16,7 @@ import { readCurrentConfig } from '../kit/prerequisites/facts.ts';
 import { type Login, loadPostgresClientProbe, loadPostgresLogins } from '../postgres/index.ts';
 import { findRoutingObstacles } from './candidates.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
-import { findStaleAddresses, listProxyLinks } from './links.ts';
+import { findStaleAddresses, listBalancedServers, listProxyLinks } from './links.ts';
 import { type HaproxyBackend, type HaproxyStatus, isBackendInUse, listActiveServers } from './stats.ts';
 
 const { knownPostgresErrors, probeAsClient } = await loadPostgresClientProbe();
@@ -53,6 +53,7 @@ export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspec
   ],
   clientProtocol: 'tcp',
   listLinks: listProxyLinks,
+  listBalancedServers,
   knownErrors: [
     {
       pattern: /did not answer within/,

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
+import type { MemberAccess } from '../../model/access.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createObstacle, createReason } from '../../model/member-reasons.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -12,6 +13,7 @@ import type { MemberLink } from '../kit/links.ts';
 import { isUnreachable, type PolledProxy, recheckDelayMs } from './candidates.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import type { HaproxyStatus } from './stats.ts';
+import { listActiveServers } from './stats.ts';
 import { openHaproxyProbe } from './stats-page.ts';
 
 /** Lists one link for each server address, however many backends have it. */
@@ -29,6 +31,21 @@ export function listProxyLinks({ haproxy }: Snapshot): readonly MemberLink[] {
     }
   }
   return links;
+}
+
+/** A port is left out if its health check selects a role, or if it is for reads because another port takes the writes. */
+export function listBalancedServers(proxy: MemberAccess, port: number, { haproxy }: Snapshot): readonly string[] {
+  const configured = (proxy.configured ?? {}) as HaproxyConfiguration['routes'];
+  const routes = haproxy?.find(({ name }) => name === proxy.member.name)?.reading.value?.routes ?? [];
+  const route = routes.find(({ name }) => configured[name]?.port === port);
+  const own = route && configured[route.name];
+  if (route === undefined || own?.role !== null) return [];
+
+  const addresses = listActiveServers(route).map(({ name, address }) => own.servers[name] ?? address ?? name);
+  const hasWritePort = Object.values(configured).some(
+    ({ role, servers }) => role === 'writes' && Object.values(servers).some((address) => addresses.includes(address)),
+  );
+  return hasWritePort ? [] : addresses;
 }
 
 /** Containers that start within this time of each other were started together. */

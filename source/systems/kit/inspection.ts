@@ -46,6 +46,8 @@ export type SystemInspection = {
   listReferrals?(snapshot: Snapshot): readonly string[];
   /** Lists the connections that its members have to other members. Pure. */
   listLinks?(snapshot: Snapshot, report: StackState['report']): readonly MemberLink[];
+  /** Lists the addresses to which a proxy's port sends clients without regard to their role. Pure. */
+  listBalancedServers?(proxy: MemberAccess, port: number, snapshot: Snapshot): readonly string[];
   /** Adds a cause and a fix to an error. The first match wins, and an error without a match counts all the same. */
   readonly knownErrors?: readonly KnownError[];
   readonly log: LogRules;
@@ -122,6 +124,10 @@ export type LogRules = {
   readonly noise?: RegExp;
   /** Lines about the cluster's own machinery, which also affect the verdict. */
   readonly machinery?: RegExp;
+  /** Lines that each show a client's work being discarded, which affect the verdict too. */
+  readonly lostWork?: RegExp;
+  /** Parts of a recurring line that would crowd out its cause. It needs the `g` flag. */
+  readonly clutter?: RegExp;
   /** Lines that never explain why a member fails: the errors of one client's session, and the warnings of any start. */
   readonly unrelated?: RegExp;
   /** Lines after which earlier errors no longer apply. */

@@ -13,6 +13,8 @@ export type LinkAttempt = {
   readonly sourceAddress: string | null;
   /** What the client is failing with, if it is. */
   readonly error: ErrorRow | undefined;
+  /** Its error is then from its last run, and the cause may have been removed since. */
+  readonly hasClientExited?: boolean;
   readonly snapshot: Snapshot;
   /** Returns why the client cannot reach an address to which the member sends it on. */
   readonly followReferral: (address: string, protocol: ClientSettings['protocol']) => LinkProblem | undefined;

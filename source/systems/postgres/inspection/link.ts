@@ -162,6 +162,13 @@ function checkPassword(known: Case): LinkProblem | null {
   }
 
   const source = (isOwnRole && nameServerPassword(server, own?.password ?? null)) || `the password of ${role}`;
+  // PostgreSQL gives a client the same error for a missing role as for a wrong password (src/backend/libpq/auth.c).
+  if (known.hasClientExited && facts.isPasswordRight == null) {
+    const text = `its login as ${role} was rejected when it last ran; whether its password works now could not be checked`;
+    const fix = `If the role was created or changed since, start the client again. Otherwise:\n${adviseSetting(settings, 'password', source)}.`;
+    return { step: 'login', text, fix };
+  }
+
   const text =
     settings.password === null
       ? `it does not send the right password for ${role}`

@@ -26,6 +26,7 @@ import { raiseMaxClients } from '../rows.ts';
 import { findCandidateObstacle } from './candidates.ts';
 import { knownRedisErrors, probeRedisAsClient, withRedisSession } from './client-probe.ts';
 import { countRedisCommands } from './command-counts.ts';
+import { droppedClientRules } from './dropped-clients.ts';
 import { checkRedisLink, listPeerLinks } from './link.ts';
 import { readRedisPrerequisites } from './prerequisites.ts';
 import { findRepeatedResyncs, judgeTransfer, repeatedResyncs } from './resynchronisation.ts';
@@ -93,6 +94,7 @@ export const redisInspection: SystemInspection = {
   knownErrors: knownRedisErrors,
   // `unrelated` lines never explain a failure, healthy servers log `noise` too, and `machinery` affects the verdict.
   log: {
+    ...droppedClientRules,
     unrelated: /TCP backlog setting/,
     recovered: linkRestoredPattern,
     knownCauses: linkCauses,

@@ -1,0 +1,32 @@
+import type { LogRules } from '../../kit/inspection.ts';
+
+const source = 'redis src/networking.c';
+
+const outputBufferCause = (flag: string, kind: string) => ({
+  pattern: new RegExp(`flags=\\w*${flag}.* output buffer limits`),
+  cause: 'its output buffer is full',
+  fix: `Raise the "${kind}" class of client-output-buffer-limit with CONFIG SET, and in the configuration. Or send that client less at a time.`,
+  source,
+});
+
+/**
+ * Whatever the reason, Redis describes a client as CLIENT LIST does when it drops it with work pending (src/networking.c).
+ * Drivers reconnect silently, so this may be the only trace. A MONITOR (flag O) loses no work.
+ */
+export const droppedClientRules: LogRules = {
+  alsoProblems: /Evicting client: /,
+  lostWork: /\bid=\d+ addr=\S+ flags=(?!\w*O)/,
+  clutter: / (?:laddr|fd)=.{0,500}?(?= flags=)| db=\d+ sub=\d+(?: [\w-]+=\S*)+| \(qbuf initial bytes: .*/g,
+  recurringCauses: [
+    outputBufferCause('S', 'replica'),
+    outputBufferCause('P', 'pubsub'),
+    outputBufferCause('', 'normal'),
+    {
+      pattern: /max query buffer/,
+      cause: 'a command is too large',
+      fix: 'Raise client-query-buffer-limit, or send smaller commands.',
+      source,
+    },
+    { pattern: /Evicting client/, cause: 'clients use too much memory', fix: 'Raise maxmemory-clients.', source },
+  ],
+};
