@@ -9,7 +9,9 @@ export const recurringLogLineCheck: DoctorCheck = {
   fix: 'Read the lines around it: paws-top logs MEMBER',
   source: "the member's log",
   find({ stackState }) {
-    const { recurringLogLines = [], at = 0 } = stackState?.snapshot.evidence ?? {};
+    const { recurringLogLines = [], reasons = [], at = 0 } = stackState?.snapshot.evidence ?? {};
+    const findFix = (line: string) =>
+      reasons.find(({ code, text }) => code.endsWith('.recurring-error') && text.endsWith(line))?.fix;
     return recurringLogLines.map(({ system, member, line, count, since, affectsVerdict }) =>
       createFinding(
         `${system}.recurring-error`,
@@ -17,7 +19,7 @@ export const recurringLogLineCheck: DoctorCheck = {
         member,
         `logged ${count} times in the last ${formatDuration(at - since)}: ${line}`,
         'the last 1 000 lines of its log',
-        `Read the lines around it: paws-top logs ${member}`,
+        findFix(line) ?? `Read the lines around it: paws-top logs ${member}`,
       ),
     );
   },

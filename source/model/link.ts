@@ -7,7 +7,13 @@ export type LinkStep =
   | ('tls' | 'pg_hba' | 'login' | 'database' | 'privileges' | 'writes');
 
 /** The first step that fails. `text` says why, and `fix` names the setting and the value that would work. */
-export type LinkProblem = { readonly step: LinkStep; readonly text: string; readonly fix: string };
+export type LinkProblem = {
+  readonly step: LinkStep;
+  readonly text: string;
+  readonly fix: string;
+  /** The fix changes the proxy rather than the client. */
+  readonly isInProxy?: true;
+};
 
 /** A client, the address and login that it is configured with, and the member that this leads to. */
 export type Link = {

@@ -19,10 +19,9 @@ export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): 
     if (problem === null || state !== 'failing') continue;
 
     const text = `${client} cannot use ${member ?? address}: ${problem.text}`;
-    const isInProxy = problem.step === 'writes' && link.system === 'haproxy';
     const isInDefinition =
       isCompose &&
-      !isInProxy &&
+      !problem.isInProxy &&
       link.variable !== null &&
       ['url', 'name', 'network', 'port', 'writes'].includes(problem.step);
     const reason = createReason(

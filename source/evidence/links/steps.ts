@@ -86,6 +86,7 @@ async function checkIntendedSettings(attempt: Attempt, stack: LinkStack): Promis
     server,
     sourceAddress,
     error,
+    servers: stack.servers,
     snapshot: stack.snapshot,
     followReferral,
   });
@@ -154,7 +155,7 @@ function checkBalancing({ settings, route, error }: Attempt, proxy: Server, stac
   const names = formatList(replicas.map(({ name }) => name));
   const text = `port ${route.port} (${nameSetting(settings, 'port')}) sends writes to the read-only ${names}; the primary is ${leader}`;
   const fix = `In ${proxy.name}, give that backend a health check that only the primary passes, or make ${leader} its only server. Then restart ${proxy.name}, so that clients reconnect.`;
-  return { step: 'writes', text, fix };
+  return { step: 'writes', text, fix, isInProxy: true };
 }
 
 function checkWrites({ client, settings }: Attempt, server: Server, { servers }: LinkStack): LinkProblem | null {

@@ -15,6 +15,8 @@ export type LinkAttempt = {
   readonly error: ErrorRow | undefined;
   /** Its error is then from its last run, and the cause may have been removed since. */
   readonly hasClientExited?: boolean;
+  /** The stack's servers, to which the member may send the client on. */
+  readonly servers: readonly ExaminedMember[];
   readonly snapshot: Snapshot;
   /** Returns why the client cannot reach an address to which the member sends it on. */
   readonly followReferral: (address: string, protocol: ClientSettings['protocol']) => LinkProblem | undefined;

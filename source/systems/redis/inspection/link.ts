@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import { nameSetting } from '../../../config/clients/settings.ts';
 import type { LinkProblem } from '../../../model/link.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
@@ -148,6 +149,41 @@ export function listPeerLinks({ redis }: Snapshot): readonly MemberLink[] {
     });
   }
   return links;
+}
+
+/** ACL users are not replicated, so a failover may leave the user of a Sentinel's client on the former master. */
+export async function findUserLeftBehind(attempt: LinkAttempt): Promise<LinkProblem | null> {
+  const {
+    settings: { user, database },
+    server,
+    servers,
+    error,
+    snapshot,
+  } = attempt;
+  if (error?.kind !== 'login') return null;
+
+  const masters = snapshot.sentinel?.find(({ name }) => name === server.access.member.name)?.reading.value?.masters;
+  const master = masters?.find(({ name }) => name === (database ?? name));
+  if (master === undefined) return null;
+
+  const members = servers.map(({ access }) => access.member).filter(({ system }) => system === 'redis');
+  const reads = [master, ...master.replicas].map(async ({ address, sdown }) => {
+    const member = sdown ? null : findMemberByAddress(members, address);
+    const node = servers.find(({ access }) => access.member === member);
+    const facts = node && (await readFacts({ ...attempt, server: node }));
+    return { name: member?.name, users: [...(facts?.users?.keys() ?? [])] };
+  });
+  const [current, ...replicas] = await Promise.all(reads);
+  if (!current?.users.length) return null;
+
+  const isLeftBehind = (name: string): boolean => name === (user ?? name) && !current.users.includes(name);
+  const former = replicas.find(({ users }) => users.some(isLeftBehind));
+  if (former === undefined) return null;
+
+  const missing = former.users.find(isLeftBehind);
+  const text = `its login is rejected, and the user ${missing} exists on ${former.name}, but not on the master ${current.name}`;
+  const fix = `ACL users are not replicated. If the client uses ${missing}, create it on every node with ACL SETUSER, and in its configuration. ACL LIST on ${former.name} shows the rules.`;
+  return { step: 'login', text, fix };
 }
 
 /** A Sentinel only tells the client where to go next, so that address must work from the client's place too. */

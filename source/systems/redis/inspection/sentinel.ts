@@ -11,7 +11,7 @@ import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { type EntryPoint, probeFailed, probePassed, type SystemInspection } from '../../kit/inspection.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { knownRedisErrors, skipIfNotPermitted, withRedisSession } from './client-probe.ts';
-import { findSentinelProblem } from './link.ts';
+import { findSentinelProblem, findUserLeftBehind } from './link.ts';
 import { readSentinelPrerequisites } from './prerequisites.ts';
 import { findDeniedCommand, supportsAclDryrun } from './sentinel-rights.ts';
 
@@ -59,7 +59,7 @@ export const sentinelInspection: SystemInspection = {
     },
   }),
   clientProtocol: 'sentinel',
-  checkLink: async (attempt) => ({ problem: findSentinelProblem(attempt) }),
+  checkLink: async (attempt) => ({ problem: findSentinelProblem(attempt) ?? (await findUserLeftBehind(attempt)) }),
   listReferrals: ({ sentinel }) =>
     (sentinel ?? []).flatMap(({ reading }) => reading.value?.masters ?? []).map(({ address }) => address),
   knownErrors: knownRedisErrors,
