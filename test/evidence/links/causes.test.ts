@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { readClientSettings } from '../../../source/config/clients/variables.ts';
 import { judgeApplication } from '../../../source/evidence/links/applications.ts';
 import type { LinkStack, Server } from '../../../source/evidence/links/stack.ts';
@@ -7,10 +7,12 @@ import type { ErrorRow } from '../../../source/model/errors.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { listBalancedServers } from '../../../source/systems/haproxy/links.ts';
 import { checkPostgresLink } from '../../../source/systems/postgres/inspection/link.ts';
+import * as queries from '../../../source/systems/postgres/query-once.ts';
 
-vi.mock('../../../source/systems/postgres/query-once.ts', () => ({
-  withMonitoringClient: async () => ({ can_login: true, isPasswordRight: null }),
-}));
+beforeEach(() => {
+  const spy = vi.spyOn(queries, 'withMonitoringClient').mockResolvedValue({ can_login: true, isPasswordRight: null });
+  return () => spy.mockRestore();
+});
 
 const container = (name: string, state = 'running') =>
   ({ container: { name, service: name, state }, networks: [], env: {}, origin: {} }) as unknown as ContainerDetails;

@@ -63,7 +63,9 @@ test.for([
 ])('a client with a single error is $state if $when', async (row) => {
   const { host = 'localhost', count = 0, afterMs = 1_000, change, step, state } = row;
   const StartedAt = '2026-01-01T00:00:00Z';
-  const { client, stack, targets } = describeClient(host, { State: { Status: 'running', StartedAt } });
+  const { client, stack, targets } = describeClient(host, {
+    State: { Status: 'running', StartedAt, FinishedAt: StartedAt },
+  });
   const connections = new Map(stack.servers.map((server) => [server, count]));
   const log = { container: 'web', at: Date.parse(StartedAt) + afterMs };
   const error = {

@@ -1,11 +1,16 @@
-import { expect, test, vi } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { readClientSettings } from '../../../source/config/clients/variables.ts';
 import type { LinkAttempt } from '../../../source/systems/kit/links.ts';
+import * as probe from '../../../source/systems/redis/inspection/client-probe.ts';
 import { findUserLeftBehind } from '../../../source/systems/redis/inspection/link.ts';
 
-vi.mock('../../../source/systems/redis/inspection/client-probe.ts', () => ({
-  withRedisSession: async ({ users }: { users: string[] }) => ({ users: new Map(users.map((user) => [user, ['on']])) }),
-}));
+beforeEach(() => {
+  const spy = vi.spyOn(probe, 'withRedisSession').mockImplementation(async (access) => {
+    const { users } = access as unknown as { users: string[] };
+    return { users: new Map(users.map((user) => [user, ['on']])) };
+  });
+  return () => spy.mockRestore();
+});
 
 const node = (name: string, users: string[]) => ({
   access: { member: { system: 'redis', name, aliases: [name] }, users },
