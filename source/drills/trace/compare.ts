@@ -12,6 +12,7 @@ import { hasUsualValues, type Matching, matchWrites } from './match.ts';
 import {
   areEqual,
   isInDoubt,
+  isStored,
   listAllValues,
   listStoredWrites,
   listWrites,
@@ -182,21 +183,28 @@ export function compareTotals(
   traces: readonly RequestTrace[],
   acknowledged: number,
 ): WriteComparison {
-  const { runs } = matchWrites(expected, traces.flatMap(listStoredWrites));
-  const inDoubt = traces.flatMap(listWrites).filter(isInDoubt);
+  // They are not matched, because one request's DELETE would seem to take back the INSERT of the one before.
+  const sent = traces.flatMap(listWrites).filter((write) => isStored(write) || isInDoubt(write));
+  const expectedKeys = new Set(expected.map(({ example }) => example.key));
   const comparable = expected.filter(({ isJudged, isRegular }) => isJudged && isRegular);
   const differences: WriteDifference[] = [];
   for (const [key, writes] of Map.groupBy(comparable, ({ example }) => example.key)) {
     const [first] = writes;
     if (first === undefined) continue;
-    const copies = writes.reduce((sum, write) => sum + countCopies(write, runs.get(write) ?? []), 0);
-    const possibleCopies = copies + inDoubt.filter((write) => write.key === key).length;
-    const accumulates = first.example.action === 'add' || first.example.action === 'adjust';
-    // One statement may serve several requests.
-    const statements = writes.flatMap((write) => runs.get(write) ?? []).length;
-    if (possibleCopies < acknowledged * writes.length && (first.example.action !== 'remove' || copies === 0))
+    const { action, verb, target } = first.example;
+    const runs = sent.filter((write) => write.key === key);
+    const substitutes = sent.filter(
+      (write) => !expectedKeys.has(write.key) && write.verb === verb && write.target === target,
+    );
+
+    // One statement may serve several requests, and one request's batch may be stored row by row.
+    const atMost = Math.max(runs.length, countCopies(first, runs)) + substitutes.length;
+    const stored = runs.filter(isStored);
+    const atLeast = Math.min(stored.length, countCopies(first, stored));
+    const perRequest = expected.filter(({ example }) => example.key === key).length;
+    if (atMost < acknowledged * writes.length && (action !== 'remove' || atMost === 0))
       differences.push(toDifference(first.example, 'missing', weigh(first)));
-    else if (accumulates && Math.min(copies, statements) > traces.length * writes.length)
+    else if ((action === 'add' || action === 'adjust') && atLeast > traces.length * perRequest)
       differences.push(toDifference(first.example, 'repeated', weigh(first)));
   }
   return { result: decideResult(differences, true, false), committed: [], differences };

@@ -11,6 +11,7 @@ const load = (name: string): Recording => lines.map((line) => JSON.parse(line)).
 test.each(cases)('%s', (name, _program, _cut, expected) => {
   const recording = load(name);
   expect(judgeRecording(recording)).toBe(expected);
+  expect(compareTotals(learnWrites(recording.clean), recording.clean, 3).result).toBe('all');
   for (const cut of recording.clean) expect(judgeRecording({ ...recording, cut, isAcknowledged: true })).toBe('all');
 });
 

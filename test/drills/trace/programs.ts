@@ -211,6 +211,12 @@ export const cases: readonly Case[] = [
     'all; repeated order:next_id bookkeeping',
   ],
   [
+    'a row is replaced twice',
+    retried(inTransaction(run('DELETE FROM tags'), run('INSERT INTO tags VALUES (1)'))),
+    'after COMMIT',
+    'all; taken-back tags',
+  ],
+  [
     'a cache entry is dropped',
     inOrder(
       order,

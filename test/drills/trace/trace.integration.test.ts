@@ -17,6 +17,7 @@ const recordings: Recording[] = [];
 
 beforeAll(async () => {
   servers = await startShopServers();
+  await servers.postgres.query('set role shop; create table tags as select 1 as id', 'shop');
   tracer = await startTracer(servers);
 }, 300_000);
 afterAll(async () => {
