@@ -6,7 +6,7 @@ import { findMemberByAddress } from '../base/members.ts';
 import { displayName } from '../base/replicas.ts';
 import type { Container, SystemName } from '../base/topology.ts';
 import type { ProbedMember } from '../model/by-system.ts';
-import { conditionOf, type Finding, type FindingId } from '../model/finding.ts';
+import { conditionOf, type Finding, type FindingId, fixOf } from '../model/finding.ts';
 import type { LinkStep } from '../model/link.ts';
 import { isSameFinding } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
@@ -410,6 +410,13 @@ const hasEvidence = ({ evidence = [] }: Finding): boolean => evidence.length > 0
 /** Returns the same findings, each root cause before its consequences. */
 export const orderByCause = (findings: readonly Finding[]): readonly Finding[] =>
   groupByCause(findings).flatMap(({ roots, consequences }) => [...roots, ...consequences]);
+
+/** Gives each consequence the fix of its root cause, for scripts that read one finding at a time. */
+export const withFixesOfCauses = (findings: readonly Finding[]): readonly Finding[] =>
+  findings.map((finding) => {
+    const { root } = traceRootCause(finding, findings);
+    return root === finding ? finding : { ...finding, fix: finding.fix ?? fixOf(root) };
+  });
 
 /** Whether a recurring line, which the doctor lists even if the verdict does not, belongs to a problem that has a quote. */
 export function isLoggedAbout(line: Finding, problem: Finding): boolean {

@@ -11,6 +11,7 @@ import { toJsonFinding } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
+import { withFixesOfCauses } from '../../stack/causes.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { buildRecordBySystem, systemNames } from '../../systems/by-system.ts';
@@ -47,7 +48,7 @@ export async function printReport(report: Report, { json, write, ...options }: P
 }
 
 export function formatJsonReport(report: Report): string {
-  const verdict = { ...report.verdict, reasons: report.verdict.reasons.map(toJsonFinding) };
+  const verdict = { ...report.verdict, reasons: withFixesOfCauses(report.verdict.reasons).map(toJsonFinding) };
   return JSON.stringify({ ...report, verdict }, null, 2);
 }
 
