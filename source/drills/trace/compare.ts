@@ -8,7 +8,7 @@
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { ExpectedWrite } from './expected.ts';
-import { hasUsualValues, type Matching, matchWrites } from './match.ts';
+import { differsBySteps, hasUsualValues, type Matching, matchWrites } from './match.ts';
 import {
   areEqual,
   isInDoubt,
@@ -19,6 +19,7 @@ import {
   type RequestTrace,
   type Write,
 } from './stored.ts';
+import { isShortened } from './values.ts';
 
 const maxStatementColumns = 200;
 
@@ -35,17 +36,29 @@ function weigh({ example, purpose, isJudged }: ExpectedWrite, ifVisible: Weight[
   return example.action === 'opaque' ? { weight: 'unknown', reason: 'opaque' } : { weight: ifVisible };
 }
 
-/** Whether `later` looks calculated from `earlier`, as a number, a switch or a growing list does, unlike a new token. */
+const toOutline = (value: string): string => value.replace(/-?\d[\d.]*|^(t|f|true|false|\0|\x01)$/gi, '0');
+
+/** Whether `longer` is `shorter` with text inserted in any places, and perhaps with other numbers. */
+function isExtensionOf(longer: string, shorter: string): boolean {
+  const wanted = [...toOutline(shorter)];
+  let found = 0;
+  for (const character of toOutline(longer)) if (character === wanted[found]) found++;
+  return longer.length > shorter.length && found === wanted.length;
+}
+
+/** Whether `later` looks calculated from `earlier`, as a number, a switch or a list does, unlike a new token. */
 function buildsOn(later: string, earlier: string): boolean {
   if (later === earlier) return false;
-  const toOutline = (value: string): string => value.replace(/-?\d[\d.]*|^(t|f|true|false|\0|\x01)$/gi, '0');
-  const isExtended = later.length > earlier.length && later.includes(earlier.replace(/^[[{]|[\]}"]{1,9}$/g, ''));
-  return isExtended || toOutline(later) === toOutline(earlier);
+  // Too little is left of a long document to tell how it has changed.
+  if (/^[[{]/.test(later) && [later, earlier].some(isShortened)) return true;
+  return toOutline(later) === toOutline(earlier) || isExtensionOf(later, earlier) || isExtensionOf(earlier, later);
 }
 
 /** Whether the second run of a write changed the data again. */
-function hasSecondEffect(first: Write, second: Write, { statements }: RequestTrace): boolean {
+function hasSecondEffect(first: Write, second: Write, expected: ExpectedWrite, { statements }: RequestTrace): boolean {
   if (second.action !== 'set' || !areEqual(first.selector, second.selector)) return true;
+  // An ORM's object keeps the new value, so a retry can apply the step again without a read.
+  if (differsBySteps(second, first, expected, 1)) return true;
   const hasReadAgain = statements.some(
     ({ number, role, rows }) =>
       number > first.statement.number && number < second.statement.number && role !== 'end' && (rows ?? 0) > 0,
@@ -76,7 +89,7 @@ function findDifference(expected: ExpectedWrite, runs: readonly Write[], trace: 
   if (first === undefined || copies < 1) return isRequired ? toDifference(example, 'missing', weigh(expected)) : null;
 
   const isRepeated = copies > 1 && repetitions.length > 0;
-  if (isRepeated && repetitions.some((run) => hasSecondEffect(first, run, trace)))
+  if (isRepeated && repetitions.some((run) => hasSecondEffect(first, run, expected, trace)))
     return toDifference(example, 'repeated', weigh(expected));
 
   const last = repetitions.at(-1) ?? first;

@@ -28,17 +28,23 @@ function measureLikeness(write: Write, { constants, example }: ExpectedWrite): n
 
 const isZero = (number: number): boolean => Math.abs(number) < 1e-6;
 
+/** Whether one of its numbers differs from that of `earlier` by what `count` clean requests add. */
+export function differsBySteps(write: Write, earlier: Write, { steps }: ExpectedWrite, count: number): boolean {
+  return steps.some(
+    (step, index) =>
+      !isZero(step) && isZero(Number(write.values[index]) - Number(earlier.values[index]) - count * step),
+  );
+}
+
 /** Whether `write` reverses `earlier`, which was a run of `expected`. */
 function reverses(write: Write, earlier: Write, expected: ExpectedWrite): boolean {
   if (write.action !== earlier.action || nameObject(write) !== nameObject(earlier)) return false;
   if (!areEqual(write.selector, earlier.selector) || !areEqual(write.columns, earlier.columns)) return false;
-  const differing = [...write.values.keys()].filter((index) => write.values[index] !== earlier.values[index]);
-  const now = (index: number): number => Number(write.values[index]);
-  const before = (index: number): number => Number(earlier.values[index]);
+  if (write.action === 'set') return differsBySteps(write, earlier, expected, -1);
 
-  if (write.action === 'adjust') return differing.some((index) => isZero(now(index) + before(index)));
-  if (write.action !== 'set') return false;
-  return differing.some((index) => isZero(now(index) - before(index) + Number(expected.steps[index])));
+  const isOpposite = (value: string, index: number): boolean =>
+    value !== earlier.values[index] && isZero(Number(value) + Number(earlier.values[index]));
+  return write.action === 'adjust' && write.values.some(isOpposite);
 }
 
 class Matcher implements Matching {

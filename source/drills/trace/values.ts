@@ -31,5 +31,7 @@ function normalize(value: string, nowMs: number): string {
   return `${beginning}…${crc32(text)}`;
 }
 
+export const isShortened = (normalized: string): boolean => normalized.length > maxValueLength;
+
 export const normalizeValues = (values: readonly string[], nowMs = Date.now()): readonly string[] =>
   values.slice(0, maxValues).map((value) => normalize(value, nowMs));

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { compareTotals, compareWrites } from '../../../source/drills/trace/compare.ts';
 import { learnWrites } from '../../../source/drills/trace/expected.ts';
 import { normalizeValues } from '../../../source/drills/trace/values.ts';
+import { transaction } from '../../ui/trace/statements.ts';
 import { cases, judgeRecording, type Recording, recordingsPath } from './programs.ts';
 
 const lines = readFileSync(recordingsPath, 'utf8').trim().split('\n');
@@ -41,6 +42,34 @@ test('overlapping requests are judged by their sum', () => {
   expect(compareTotals(expected, withFailure, 3).result).toBe('all');
   expect(compareTotals(expected, withFailure, 4).result).toBe('dropped');
   expect(compareTotals(expected, [...clean, cut], 4).result).toBe('repeated');
+});
+
+test.each([
+  ['{"items":["pen"],"total":5}', '{"items":["pen","pen"],"total":10}', 'repeated'],
+  ['{red,green,blue}', '{green,blue}', 'repeated'],
+  ['{"token":"kqzvw"}', '{"token":"hbxrtm"}', 'all'],
+])('a value that is read again, and goes from %s to %s, is judged as %s', (first, second, result) => {
+  const save = (value: string) => transaction(0, 'SELECT doc FROM carts', `UPDATE carts SET doc = '${value}'`);
+  const expected = learnWrites([{ statements: save('a') }, { statements: save('b') }]);
+  expect(compareWrites(expected, { statements: [...save(first), ...save(second)] }, true).result).toBe(result);
+});
+
+test('a long document is written back twice', () => {
+  const save = (items: string) => {
+    const [value] = normalizeValues([`{"items":[${items}],"note":"${'lorem '.repeat(60)}"}`]);
+    return transaction(0, 'SELECT doc FROM carts', `UPDATE carts SET doc = '${value}'`);
+  };
+  const expected = learnWrites([{ statements: save('') }, { statements: save('7') }]);
+  expect(compareWrites(expected, { statements: [...save('7,7'), ...save('7,7,7')] }, true).result).toBe('repeated');
+});
+
+test.each([
+  [960, 'repeated'],
+  [970, 'all'],
+])('a retry that stores a balance of %i after 970, without reading it again, is judged as %s', (second, result) => {
+  const save = (balance: number) => transaction(0, `UPDATE accounts SET balance = ${balance}`);
+  const expected = learnWrites([{ statements: save(990) }, { statements: save(980) }]);
+  expect(compareWrites(expected, { statements: [...save(970), ...save(second)] }, true).result).toBe(result);
 });
 
 test('a comparison contains no values', () => {

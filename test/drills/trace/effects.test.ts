@@ -2,7 +2,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createSqlDescriber } from '../../../source/systems/postgres/relay/effect.ts';
 
-const describeSql = createSqlDescriber(new Set(['count', 'greatest', 'coalesce', 'in', 'as', 'now', 'from']));
+const describeSql = createSqlDescriber(
+  new Set(['count', 'greatest', 'coalesce', 'in', 'as', 'now', 'from', 'jsonb_set', 'jsonb_insert']),
+);
 const none = Buffer.alloc(0);
 
 test.each([
@@ -21,6 +23,21 @@ test.each([
   ["update c set owner = 1 where id = (select id from u where name = 'a')", 'set c'],
   ['insert into t values (gen_random_uuid(), 1) on conflict (id) do update set n = 1', 'add t'],
   ['insert into t (n) values (1) on conflict (id) do update set n = 1', 'opaque t'],
+  ['update t set starred = case when starred then false else true end', 'opaque t'],
+  ['update t set flags = flags # 4', 'opaque t'],
+  ['update t set flags = flags | 4', 'opaque t'],
+  ["update t set log = log || 'a'", 'adjust t'],
+  ['update t set queue = queue[2:]', 'opaque t'],
+  ["update t set doc = jsonb_insert(doc, '{0}', '1')", 'opaque t'],
+  ['update t set previous = price, price = 5', 'opaque t'],
+  ["update t set doc = jsonb_set(coalesce(doc, '{}')::jsonb, '{a}', '1')", 'set t'],
+  ['update t set n = (case when id = 1 then -5 else t.n end)::int', 'set t'],
+  ['update t set n = case when id = 1 then n + 1 else n end', 'adjust t'],
+  ['update t set n = n::int + 1', 'adjust t'],
+  ['update t set n = greatest(n - 1, 0)', 'adjust t'],
+  ["update t set due = coalesce(due, now() + '1 day')", 'set t'],
+  ['update t set a = v.a, b = v.b from v', 'set t'],
+  ['update t set name = $1::text, text = $2::text', 'set t'],
   ['call charge()', 'opaque charge'],
   ["select count(*), 'delete' from (select 1) t(a) where a in (1) for update", ''],
   ['copy (select a from t) to stdout', ''],

@@ -1,5 +1,6 @@
 /** Reads from an SQL command which tables it changes, and how. What it cannot tell is `opaque`. */
 import { type Change, type ChangeAction, computedValue, timeValue } from '../../kit/relay/effects.ts';
+import { classifyAssignment } from './assignments.ts';
 import { flatten, isName, isSyntax, readClause, readQualifiedName, splitAt, type Terms } from './sql-terms.ts';
 
 export type SqlContext = {
@@ -11,7 +12,6 @@ export type SqlContext = {
 const writingVerbs = ['insert', 'update', 'delete', 'merge'];
 const clocks = /^(now|current_(timestamp|date|time)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$/;
 const generators = /^(default|nextval|random|gen_random_\w+|uuid_generate_v[14]\w*|uuidv[47])$/;
-const accumulators = ['+', '-', '*', '/', '|', 'not', 'concat', 'array_append', 'array_prepend', 'array_cat'];
 /** Optimistic locking counts the updates of a row, so its column differs after any harmless repetition. */
 const lockColumn = /^(lock_?|row_?)?version$/i;
 
@@ -92,43 +92,22 @@ function listValues(terms: Terms, { parameters }: SqlContext): string[] {
   return values.map((value) => value.replace(/^--(?=\d)/, ''));
 }
 
-/** Whether the new value is calculated from the old one. `greatest(n, 5)` and `coalesce($1, n)` can be repeated. */
-function isAdjustment(column: string, expression: Terms): boolean {
-  const terms = flatten(expression);
-  const readsColumn = terms.some((term, index) => {
-    const isProposedRow = isSyntax(terms[index - 1], '.') && terms[index - 2]?.text === 'excluded';
-    return isName(term) && term.text === column && !isProposedRow;
-  });
-  // `->` selects a field, `IS NOT` compares, and `*` has no operand in `count(*)`.
-  const calculates = terms.some(
-    (term, index) =>
-      isSyntax(term, ...accumulators) && !isSyntax(terms[index + 1], '>') && !isSyntax(terms[index - 1], 'is', 'count'),
-  );
-  return readsColumn && calculates;
-}
-
-function classifyAssignment(columns: readonly string[], expression: Terms, context: SqlContext): ChangeAction {
-  if (listCalls(expression, context).length > 0) return 'opaque';
-  if (!columns.some((column) => isAdjustment(column, expression))) return 'set';
-  // For jsonb, || appends to an array, but merges into an object.
-  const terms = flatten(expression);
-  const joinsJson = terms.some((term) => isSyntax(term, '|')) && terms.some(({ text }) => text.startsWith('jsonb'));
-  return joinsJson ? 'opaque' : 'adjust';
-}
+const listNames = (terms: Terms = []): string[] => terms.filter(isName).map(({ text }) => text);
+const listAssignedColumns = (assignment: Terms): string[] => listNames(flatten(assignment.slice(0, 1)));
 
 function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'action' | 'columns' | 'values'> {
   const all = splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
   const withoutLock = all.filter(([column]) => !lockColumn.test(column?.text ?? ''));
+  const assignments = withoutLock.length > 0 ? withoutLock : all;
+  const columns = assignments.flatMap(listAssignedColumns);
   const actions = new Set<ChangeAction>();
-  const columns: string[] = [];
   const values: string[] = [];
-  for (const assignment of withoutLock.length > 0 ? withoutLock : all) {
-    const names = flatten(assignment.slice(0, 1))
-      .filter(isName)
-      .map(({ text }) => text);
+  for (const assignment of assignments) {
+    const names = listAssignedColumns(assignment);
+    const otherColumns = columns.filter((column) => !names.includes(column));
     const expression = readClause(assignment, '=');
-    actions.add(classifyAssignment(names, expression, context));
-    columns.push(...names);
+    const mayWrite = listCalls(expression, context).length > 0;
+    actions.add(mayWrite ? 'opaque' : classifyAssignment(names, expression, otherColumns));
     values.push(...listValues(expression, context));
   }
   const action = (['adjust', 'opaque'] as const).find((candidate) => actions.has(candidate)) ?? 'set';
@@ -167,7 +146,6 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   if (!conflict.some((term) => isSyntax(term, 'update'))) return insert;
 
   // The tag of an upsert does not say whether it inserted or updated, so the row is told by its key.
-  const listNames = (list: Terms = []): string[] => list.filter(isName).map(({ text }) => text);
   const table = readClause(terms, 'into', ['values', 'select']);
   const columns = listNames(table.find(({ kind }) => kind === 'group')?.content);
   const firstRow = splitAt(readClause(source, 'values')[0]?.content ?? [], ',');
