@@ -29,12 +29,19 @@ export function formatRehearsalText(report: DrillReport, rehearsal: RehearsalRes
   const summary = listHeadlines(rehearsal).flatMap(([label, text]) => formatLabelledLines(label, text, options));
   const tables = listTrialTables(rehearsal).map((table) => formatTrialTable(table, options));
   const blocks = [
-    [formatDrillVerdictLine(report.verdict, headline, options), ...summary],
+    [...formatHeadline(report, headline.join(' · '), options), ...summary],
     ...tables,
     ...problems.map((problem) => formatProblem(problem, options)),
     listRemarks(rehearsal).flatMap((text) => wrapWithHangingIndent('', text, options.width)),
   ];
   return joinBlocks(blocks, options);
+}
+
+/** It is wrapped, because its statement is shortened already, and its end says what happened to that statement. */
+function formatHeadline({ verdict }: DrillReport, text: string, options: TextOptions): string[] {
+  const { length } = formatDrillVerdictLine(verdict, [], { ...options, color: false });
+  const [first = '', ...rest] = wrapWithHangingIndent(' '.repeat(length), text, options.width);
+  return [formatDrillVerdictLine(verdict, [first.trimStart()], options), ...rest];
 }
 
 function formatTrialTable({ titles, rows }: TrialTable, options: TextOptions): string[] {

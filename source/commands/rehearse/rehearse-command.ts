@@ -57,7 +57,9 @@ async function rehearseProcess(dependencies: CommandDependencies, request: Rehea
   for (const { name, address } of relays) print(`relaying port ${address.port} to ${name}`);
   const env = { ...userEnv, ...buildRelayVariables(relays, { ...userEnv, ...flags.envFileVariables }, addresses) };
   const launcher = argv.length === 0 ? null : createProcessLauncher(argv, env, signal);
-  const options = { ...settings, argv, launcher, relays, areRelaysNamed: addresses.length > 0, env, signal, print };
+  const areRelaysNamed = addresses.length > 0;
+  const requiresFreePort = launcher !== null && !flags.yes;
+  const options = { ...settings, argv, launcher, relays, areRelaysNamed, requiresFreePort, env, signal, print };
   try {
     return await reportRehearsal(options, request.formatRepeat);
   } finally {

@@ -11,7 +11,9 @@ export function addCurlStatus(command: string): string {
   const unquoted = command.replace(quotedText, '').trim();
   if (!curlPattern.test(command) || /[|;\n]|&&/.test(unquoted)) return command;
   // Only the last --write-out counts. %{stderr} exists since curl 7.63 (its manual page).
-  if (!/\s(-[a-z]*w|--write-out)\b/i.test(unquoted))
+  const hasWriteOut = /\s(-[a-z]*w|--write-out)\b/i.test(unquoted);
+  const redirectsErrors = /\s(2>|&>|--stderr\b)/.test(unquoted);
+  if (!hasWriteOut && !redirectsErrors)
     return command.replace(curlPattern, `curl -sS -w '%{stderr}${statusMarker}%{http_code}'`);
   return unquoted.includes('--fail') ? command : command.replace(curlPattern, 'curl --fail');
 }

@@ -97,6 +97,11 @@ export function judgeDrill(evidence: DrillEvidence): DrillJudgement {
 export const judgeUnmeasured = (known: Pick<DrillEvidence, 'error' | 'healed' | 'workload'>): DrillJudgement =>
   judgeDrill({ fault: { kind: 'unobserved' }, stopped: false, measurements: [], apps: [], limits: {}, ...known });
 
+const describeStop = ({ kind }: DrillEvidence['fault']): DrillReason =>
+  kind === 'rehearsed'
+    ? { ...drillStoppedReason, text: 'The rehearsal was stopped before it finished' }
+    : drillStoppedReason;
+
 /** Each trial of a rehearsal has a verdict of its own. */
 function judgeTrials({ fault, error, stopped }: DrillEvidence): Pick<DrillReport, 'rehearsal'> {
   if (fault.kind !== 'rehearsed') return {};
@@ -105,7 +110,7 @@ function judgeTrials({ fault, error, stopped }: DrillEvidence): Pick<DrillReport
     ...trial,
     verdict: decideVerdict(failures, doubts),
   }));
-  const earlyEnd = stopped ? drillStoppedReason : error;
+  const earlyEnd = stopped ? describeStop(fault) : error;
   const remarks = earlyEnd === undefined ? judged.remarks : [earlyEnd.text, ...judged.remarks];
   const isComplete = judged.isComplete && earlyEnd === undefined;
   return { rehearsal: { trials, idPrefix: fault.idPrefix, requests: fault.requests, isComplete, remarks } };
@@ -165,7 +170,7 @@ function findAllDoubts(evidence: DrillEvidence): readonly DrillReason[] {
 
   return [
     ...(error === undefined ? [] : [error]),
-    ...(stopped ? [drillStoppedReason] : []),
+    ...(stopped ? [describeStop(evidence.fault)] : []),
     ...reasonIf(wasHealedExternally(evidence), 'drill.healed-externally', healedExternallyText),
     ...measurements.flatMap((measurement) => findMeasurementDoubts(measurement, evidence)),
     ...reasonIf(measurements.length === 0 && !isExplained, 'drill.nothing-measured', 'No system was measured'),

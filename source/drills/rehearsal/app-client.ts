@@ -2,17 +2,27 @@
 import { type AppRequest, fillRequest } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
+import { findSecrets } from '../../base/redact/find-secrets.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
 import { type AppFailure, type AppResponse, sendAppRequest } from '../app/app.ts';
 
 const maxQuotedColumns = 300;
 
+/** A refusal may repeat the token that it rejects, without the header's name or scheme. */
+function listRequestSecrets(request: AppRequest): readonly string[] {
+  const headers = 'url' in request ? Object.entries(request.headers ?? {}).map((header) => header.join(': ')) : [];
+  const texts = 'url' in request ? [request.url, request.body ?? '', ...headers] : [request.command];
+  const secrets = texts.flatMap((text) => findSecrets(text).map(({ start, end }) => text.slice(start, end)));
+  return [...secrets, ...secrets.flatMap((secret) => secret.match(/[\w.+/~-]{8,}/g) ?? [])];
+}
+
 export class AppClient {
   lastAnswer: AppResponse | AppFailure | null = null;
   readonly #env: NodeJS.ProcessEnv;
   readonly #timeoutMs: number;
   #setupValue: string | null = null;
+  #lastRequest: AppRequest | null = null;
 
   /** `env` is the application's, and has the secrets to redact. */
   constructor(env: NodeJS.ProcessEnv, timeoutMs: number) {
@@ -35,6 +45,7 @@ export class AppClient {
 
   async send(request: AppRequest): Promise<AppResponse | AppFailure> {
     this.lastAnswer = await sendAppRequest(this.fill(request), this.#timeoutMs);
+    this.#lastRequest = request;
     return this.lastAnswer;
   }
 
@@ -65,7 +76,8 @@ export class AppClient {
   }
 
   #quote(body: string): string {
-    const redact = createLogRedactor(this.#env, this.#setupValue ? [this.#setupValue] : []);
+    const sentSecrets = this.#lastRequest === null ? [] : listRequestSecrets(this.#lastRequest);
+    const redact = createLogRedactor(this.#env, [this.#setupValue ?? '', ...sentSecrets]);
     const visible = body.slice(Math.max(0, body.indexOf('<body'))).replace(/<[^<>]*>/g, ' ');
     const text = visible.replace(/\s+/g, ' ').trim();
     return clip(redact(sanitizeLine(text)), maxQuotedColumns);

@@ -16,8 +16,11 @@ const minStartTimeoutMs = 60_000;
 const slowStartMs = 5_000;
 const retryIntervalMs = 100;
 const maxRefusals = 3;
-/** A proxy may listen for some seconds before it has its routes, as JupyterHub's does, and answer 404 meanwhile. */
-const maxNotFoundRefusals = 120;
+/**
+ * A server may listen before it has its routes, as JupyterHub's proxy does, and answer 404 meanwhile. One that was slow
+ * to listen is slow with its routes too, so it gets a multiple of that time.
+ */
+const notFoundGrace = { factor: 2, minMs: 2_000, maxMs: 12_000 };
 /** These ask the client to try again: a timeout, "too early" and "too many requests". */
 const passingStatuses = [408, 425, 429];
 
@@ -41,6 +44,25 @@ export const toHealth = ({ code, text }: DrillReason): Health => ({
   health: code === 'app.timeout' ? 'hanging' : 'failing',
   why: text,
 });
+
+const notFoundHint =
+  'correct its URL. If the application was still starting, add --app with a URL that shows when it is ready';
+
+/** Returns a function that gets the status of each failure at the start, and tells whether further tries are useless. */
+function createRefusalWatch(hasServer: boolean, minGraceMs: number): (status: number) => boolean {
+  const startedAt = performance.now();
+  let graceEndMs: number | null = null;
+  let refusals = 0;
+  return (status) => {
+    const isRefusal = !hasServer || (status >= 400 && status < 500 && !passingStatuses.includes(status));
+    refusals = isRefusal ? refusals + 1 : 0;
+    if (status !== 404 || !hasServer) return refusals >= maxRefusals;
+
+    const elapsedMs = performance.now() - startedAt;
+    graceEndMs ??= elapsedMs + Math.min(notFoundGrace.maxMs, Math.max(minGraceMs, notFoundGrace.factor * elapsedMs));
+    return refusals >= maxRefusals && elapsedMs >= graceEndMs;
+  };
+}
 
 const notStartedError = (problem: string): StackError =>
   new StackError('precondition.app-not-started', `The application ${problem}`);
@@ -72,7 +94,11 @@ export class Application {
     const notice = setTimeout(() => print(`  still waiting for it: ${client.describeLastAnswer()}`), slowStartMs);
     try {
       if (setup !== null) await this.#repeatUntilSuccess('--app-setup', () => client.runSetup(setup), timeoutMs);
-      for (const { send } of this.checks) await this.#repeatUntilSuccess('the request', send, timeoutMs);
+      for (const { request, send } of this.checks) {
+        const isUntriedWrite = request === writes?.app.write && this.expectation === null;
+        const minGraceMs = isUntriedWrite ? notFoundGrace.minMs : notFoundGrace.maxMs;
+        await this.#repeatUntilSuccess('the request', send, timeoutMs, minGraceMs);
+      }
     } finally {
       clearTimeout(notice);
     }
@@ -103,11 +129,17 @@ export class Application {
     );
   }
 
-  async #repeatUntilSuccess(name: string, send: RecoveryCheck['send'], timeoutMs: number): Promise<void> {
+  async #repeatUntilSuccess(
+    name: string,
+    send: RecoveryCheck['send'],
+    timeoutMs: number,
+    minGraceMs = notFoundGrace.maxMs,
+  ): Promise<void> {
     const { launcher, client, writes, signal } = this.#options;
     const deadline = performance.now() + timeoutMs;
+    const isFinalRefusal = createRefusalWatch(launcher !== null, minGraceMs);
     const hint = 'check its command and its URL, and that it is not running already';
-    for (let refusals = 0; ; ) {
+    for (;;) {
       signal.throwIfAborted();
       const failure = await send();
       if (this.hasExited()) throw notStartedError(`${launcher?.describeExit()} at its start; ${hint}`);
@@ -116,10 +148,10 @@ export class Application {
       writes?.log.close();
 
       const status = client.lastAnswer?.status ?? 0;
-      const isRefusal = launcher === null || (status >= 400 && status < 500 && !passingStatuses.includes(status));
-      refusals = isRefusal ? refusals + 1 : 0;
-      if (refusals >= (status === 404 ? maxNotFoundRefusals : maxRefusals))
-        throw notStartedError(`rejects ${name} (${client.describeLastAnswer()}); correct it, or its login`);
+      if (isFinalRefusal(status)) {
+        const fix = status === 404 ? notFoundHint : 'correct it, or its login';
+        throw notStartedError(`rejects ${name} (${client.describeLastAnswer()}); ${fix}`);
+      }
       if (performance.now() >= deadline)
         throw notStartedError(
           `fails ${name} for ${formatSeconds(timeoutMs)} (${client.describeLastAnswer()}); ${hint}`,

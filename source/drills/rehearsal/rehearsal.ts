@@ -12,6 +12,7 @@ import { runCutTrial } from './cut-trial.ts';
 import { collectEvidence } from './evidence.ts';
 import { runFaultTrial } from './fault-trial.ts';
 import { learnWritePath } from './learn.ts';
+import { rejectOtherInstance } from './other-instance.ts';
 import { isPointNamed, selectPoints } from './points.ts';
 import type { PlannedTrial, Rehearsal, RehearsalOptions } from './state.ts';
 import { findServerError, recordLateExit, runTrials } from './trials.ts';
@@ -77,6 +78,7 @@ export async function runRehearsal(options: RehearsalOptions, onProgress?: OnPro
 
 async function rehearse(rehearsal: Rehearsal): Promise<void> {
   const { application, relays, writes, only, print } = rehearsal;
+  if (rehearsal.requiresFreePort && writes !== null) await rejectOtherInstance(writes.app.write);
   print('starting the application');
   await application.start();
   if (writes !== null) {

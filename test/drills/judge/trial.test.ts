@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
+import { formatRehearsalText } from '../../../source/commands/drill/rehearsal-text.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import type { RehearsedFault } from '../../../source/drills/judge/rehearsal.ts';
 import { listHeadlines, listTrialTables } from '../../../source/drills/report/rehearsal-view.ts';
 import type { Trial, WriteComparison } from '../../../source/systems/kit/drills/rehearsal-types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 
 const data = (result: WriteComparison['result']) => ({ data: { result, committed: [], differences: [] } });
 const trial: Trial = {
@@ -122,4 +124,11 @@ test('one hanging trial among passed ones is enough for the note on --timeout', 
     judgeDrill({ fault: { ...fault, trials }, stopped: false, measurements: [], apps: [], limits: {} }).why;
   expect(explain(trial, { ...trial, health: 'hanging' })).toContain('--timeout');
   expect(explain(trial)).not.toContain('--timeout');
+});
+
+test('a long headline keeps its end, and shortens only its statement', () => {
+  const statement = { number: 1, text: `INSERT INTO orders (${'a_column, '.repeat(9)}id)` };
+  const { verdict, rehearsal } = judge({ trials: [{ ...trial, statement, ...data('dropped') }] });
+  const text = formatRehearsalText({ verdict } as DrillReport, rehearsal, { width: 80, color: false, ascii: false });
+  expect(text.split('\n  data')[0]).toMatch(/^FAILED[^…]*INSERT[^…]*…\s+is\s+lost$/);
 });
