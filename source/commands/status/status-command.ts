@@ -1,4 +1,5 @@
 import { StackError } from '../../base/errors.ts';
+import { hasJournalEntries } from '../../drills/journal/leftovers.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { printLiveStatus } from './status.ts';
 
@@ -16,6 +17,12 @@ export async function statusCommand({ flags, stdout, stderr, env, openMonitor }:
   const waitMs = flags.wait ? flags.timeout : null;
   const monitor = await openMonitor(false);
   const code = await printLiveStatus({ ...printOptions, monitor, waitMs });
+
+  const stack = monitor.store.get()?.snapshot.stack;
+  if (stack && hasJournalEntries(env, stack)) {
+    const { describeAttachments } = await import('../../drills/journal/attachments.ts');
+    for (const note of await describeAttachments(env, stack)) stderr.write(`paws-top: ${note}\n`);
+  }
 
   const reasons = monitor.store.get()?.report.verdict.reasons ?? [];
   const hasFoundNothing = reasons.some((reason) => reason.code === 'engine.nothing-to-watch');

@@ -100,8 +100,18 @@ class AttachedTrace implements LiveTrace {
     this.#detaching ??= withTimeout(this.#drain(), lastBatchesTimeoutMs, () => {})
       .catch(fallbackOnStackError(undefined))
       .finally(this.#parts.agent.close)
-      .finally(this.#parts.undo);
+      .finally(() => this.#undo());
     return this.#detaching;
+  }
+
+  /** After a failure, as while the engine is away, the next `detach` tries again. */
+  async #undo(): Promise<void> {
+    try {
+      await this.#parts.undo();
+    } catch (error) {
+      this.#detaching = null;
+      throw error;
+    }
   }
 
   async #drain(): Promise<void> {
