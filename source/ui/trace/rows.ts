@@ -1,4 +1,4 @@
-/** Groups statements by transaction, and folds what repeats. Linear in the number of statements. */
+/** Groups statements by transaction, and folds what repeats. */
 import type { LiveStatement } from '../../drills/attach/types.ts';
 import type { TraceRow } from './types.ts';
 
@@ -33,26 +33,38 @@ function addRuns(first: Transaction, repeat: Transaction): Transaction {
   return first;
 }
 
+/**
+ * A transaction that repeats the one before is merged into it here, without a new object. Under load, this runs over
+ * thousands of statements for each frame, and collecting their garbage would delay the keys.
+ */
 function splitAtPauses(statements: readonly LiveStatement[]): readonly (readonly Transaction[])[] {
+  // Transactions are numbered in the order in which they began.
+  const ordered = statements.toSorted((a, b) => a.transaction - b.transaction);
   const bursts: Transaction[][] = [];
   let busyUntil = -Infinity;
-  for (const group of groupByTransaction(statements)) {
-    if (group[0].sentAt - busyUntil >= pauseMs) bursts.push([]);
-    for (const { sentAt, durationMs } of group) busyUntil = Math.max(busyUntil, sentAt + (durationMs ?? 0));
-    bursts.at(-1)?.push(group.length === 1 ? [group] : foldRepeats(group, isSameStatement));
+  for (let start = 0, end = 0; start < ordered.length; start = end) {
+    const first = ordered[start] as LiveStatement;
+    if (first.sentAt - busyUntil >= pauseMs) bursts.push([]);
+    for (; ordered[end]?.transaction === first.transaction; end += 1) {
+      const { sentAt, durationMs } = ordered[end] as LiveStatement;
+      busyUntil = Math.max(busyUntil, sentAt + (durationMs ?? 0));
+    }
+
+    const previous = bursts.at(-1)?.at(-1);
+    const isMerged = previous?.length === end - start && mergeIfSame(previous, ordered, start);
+    if (!isMerged) bursts.at(-1)?.push(foldRepeats(ordered.slice(start, end), isSameStatement));
   }
   return bursts;
 }
 
-/** Unlike those of `Map.groupBy`, these groups are known not to be empty. */
-function groupByTransaction(statements: readonly LiveStatement[]): Iterable<Runs> {
-  const groups = new Map<number, Runs>();
-  for (const statement of statements) {
-    const group = groups.get(statement.transaction);
-    if (group === undefined) groups.set(statement.transaction, [statement]);
-    else group.push(statement);
+/** Adds one statement to each row of the transaction, from `start` on. Returns false, and adds none, if one differs. */
+function mergeIfSame(transaction: Transaction, statements: readonly LiveStatement[], start: number): boolean {
+  for (let index = 0; index < transaction.length; index += 1) {
+    if (!isSameStatement((transaction[index] as Runs)[0], statements[start + index] as LiveStatement)) return false;
   }
-  return groups.values();
+  for (let index = 0; index < transaction.length; index += 1)
+    transaction[index]?.push(statements[start + index] as LiveStatement);
+  return true;
 }
 
 /** Turns `a b a b c` into `[a a] [b b] [c]`. */
