@@ -415,7 +415,10 @@ export const orderByCause = (findings: readonly Finding[]): readonly Finding[] =
 export const withFixesOfCauses = (findings: readonly Finding[]): readonly Finding[] =>
   findings.map((finding) => {
     const { root } = traceRootCause(finding, findings);
-    return root === finding ? finding : { ...finding, fix: finding.fix ?? fixOf(root) };
+    if (root === finding) return finding;
+
+    // A fix such as "start it" must not seem to be about the consequence's member.
+    return { ...finding, fix: finding.fix ?? `The cause: ${root.text}\n${fixOf(root)}` };
   });
 
 /** Whether a recurring line, which the doctor lists even if the verdict does not, belongs to a problem that has a quote. */
