@@ -1,4 +1,4 @@
-import { createFrameReader, type LogMessageCallback } from './frames.ts';
+import { createFrameReader, type LogMessageCallback } from '../platform/frames.ts';
 import { createTimestampReader } from './timestamp.ts';
 import { createTtyStreamReader, dockerLogMessageBytes } from './tty-stream.ts';
 import type { LogTimestamp } from './types.ts';

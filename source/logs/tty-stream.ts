@@ -1,4 +1,4 @@
-import type { LogMessageCallback } from './frames.ts';
+import type { LogMessageCallback } from '../platform/frames.ts';
 import { createTimestampReader } from './timestamp.ts';
 
 /** Docker splits longer lines into parts of this many bytes (moby daemon/logger/copier.go, defaultBufSize). */

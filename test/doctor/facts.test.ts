@@ -79,7 +79,9 @@ test('last log lines have secrets redacted and escape sequences removed', async 
     'sentinel auth-pass paws hunter2',
     'password: swordfish',
     ">>> 'user default on ~* >sesame +@all'",
-  ].join('\n');
+  ]
+    .map((line) => `${at(0)} ${line}`)
+    .join('\n');
   const env = ['PATRONI_SUPERUSER_PASSWORD=correct-horse', 'PATRONI_SCOPE=paws'];
   const { loop } = await linesOf(logText, container('loop', { Status: 'restarting' }, 4, env));
   expect(loop).toEqual([

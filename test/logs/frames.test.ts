@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createFrameReader } from '../../source/logs/frames.ts';
 import { createTimestampReader } from '../../source/logs/timestamp.ts';
+import { createFrameReader } from '../../source/platform/frames.ts';
 import { buildLogFrame, splitIntoChunks } from './frame.ts';
 
 const kinds = fc.constantFrom('out', 'err');

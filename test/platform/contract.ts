@@ -9,8 +9,8 @@ import { connect } from 'node:net';
 import { pollUntil } from '../../source/base/wait.ts';
 import { connectPlatform } from '../../source/platform/connect.ts';
 import type { ContainerDetails, ContainerEvent } from '../../source/platform/container.ts';
+import { readLogLines } from '../../source/platform/log-lines.ts';
 import { requireCapability, userCapabilities } from '../../source/platform/platform.ts';
-import { readLogText } from '../../source/systems/kit/facts-logs.ts';
 
 const [host, service, port] = process.argv.slice(2);
 const platform = await connectPlatform({ host: host || null, env: process.env });
@@ -27,7 +27,7 @@ async function checkContainer(details: ContainerDetails): Promise<void> {
   const control = requireCapability(platform, 'control');
   assert.deepEqual(await control.command(id, ['sh', '-c', 'echo out; exit 3']), { exitCode: 3, output: 'out\n' });
   assert.match(await requireCapability(platform, 'readFile')(id, '/etc/passwd'), /^root:/);
-  assert.match(await readLogText({ platform, id }, { tail: 1 }), /^\d{4}-\d\d-\d\dT/);
+  assert.notDeepEqual(await readLogLines({ platform, id }, { tail: 1 }), []);
 
   // An event names the container as the list does.
   assert.equal(platform.refusal?.(id, 'pause') ?? null, null);

@@ -1,11 +1,9 @@
 /** A client's container during a rehearsal. It gets a new agent whenever it is restarted. */
-import { text } from 'node:stream/consumers';
 import { ignoreError } from '../../base/debug.ts';
 import { errorCodeOf, fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { waitUntil } from '../../base/wait.ts';
 import type { ContainerEvent } from '../../platform/container.ts';
-import { readFramedOutput } from '../../platform/demux.ts';
-import { requireCapability } from '../../platform/platform.ts';
+import { readLogLines } from '../../platform/log-lines.ts';
 import { createOutputTail } from '../workload/output.ts';
 import type { AttachContext, AttachTarget } from './plan.ts';
 import { renewConnections } from './renew.ts';
@@ -14,10 +12,8 @@ import { type AcceptTunnelled, type Agent, startAgent } from './start-agent.ts';
 
 /** How long the engine may take to report an exit. */
 const exitReportMs = 2_000;
-const logTimeoutMs = 2_000;
 /** Node.js prints hundreds of lines after an error of node-postgres. */
-const readLogLines = 1_000;
-const maxLogBytes = 1024 * 1024;
+const searchedLogLines = 1_000;
 const shownLogLines = 20;
 
 type Options = {
@@ -93,15 +89,10 @@ export class RehearsedContainer {
 
   async #readLog(): Promise<readonly string[]> {
     const { context, target } = this.#options;
-    const openLog = requireCapability(context.platform, 'logs');
-    const { stream, framed } = await openLog(
-      target.plan.containerId,
-      { tail: readLogLines },
-      AbortSignal.timeout(logTimeoutMs),
-    );
-    const withTimes = await (framed ? readFramedOutput(stream, maxLogBytes) : text(stream));
+    const log = { platform: context.platform, id: target.plan.containerId };
+    const lines = await readLogLines(log, { tail: searchedLogLines });
     const tail = createOutputTail();
-    tail.add(withTimes.replace(/^\S+ /gm, ''));
+    for (const { text } of lines) tail.add(`${text}\n`);
     return tail.read(target.details.env, [], shownLogLines);
   }
 }

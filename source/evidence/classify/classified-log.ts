@@ -2,8 +2,8 @@
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 import { LogSource } from '../observe/log-source.ts';
-import type { TimedLine } from '../observe/log-tail.ts';
 import { findClientErrors, findServerErrors, type Occurrence } from './occurrences.ts';
 import { countResponses, type ResponseSecond } from './responses.ts';
 

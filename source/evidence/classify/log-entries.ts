@@ -2,7 +2,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import { parseLogLine } from '../../logs/parse-line.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import type { TimedLine } from '../observe/log-tail.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 
 /** One message of a log, which may have taken many lines. */
 export type LogEntry = {

@@ -3,12 +3,12 @@
 import { sanitizeLine } from '../../base/format.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { ErrorRow } from '../../model/errors.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
 import { classifyError, guessProtocol } from '../../systems/kit/client-errors/classify.ts';
 import { allAddressesRefused, findAddress } from '../../systems/kit/client-errors/network.ts';
 import { classifySqlState, findSqlState } from '../../systems/kit/client-errors/sql-states.ts';
 import { isOwnStatement } from '../../systems/kit/own-statements.ts';
-import type { TimedLine } from '../observe/log-tail.ts';
 import { parseServerRecord, type ServerRecord } from './server-records.ts';
 
 /** One error at one time. Its texts are not redacted. */
@@ -19,6 +19,7 @@ export type Occurrence = ServerRecord &
     readonly signature: string;
     /** The server rejected the statement's text or a parameter, and so has read no table. */
     readonly isBeforeExecution?: boolean;
+    readonly isAboutParameter?: boolean;
   };
 
 const toSignature = (text: string): string =>
@@ -55,6 +56,7 @@ export function findServerErrors(lines: readonly TimedLine[]): readonly Occurren
     // An invalid value is quoted at the end, and may read like any error.
     const classified = classifyError(`ERROR:  ${text.replace(/: ".*/, '')}`);
     const known = classified?.protocol === 'postgres' ? classified : null;
+    const isAboutParameter = /portal .{0,70}parameter \$/.test(record.context ?? '');
     occurrences.push({
       ...record,
       at,
@@ -65,7 +67,8 @@ export function findServerErrors(lines: readonly TimedLine[]): readonly Occurren
       signature: toSignature(known?.match[0] ?? text),
       address: null,
       clientAddress: record.clientAddress ?? /for host "([\da-f.:]+)"/.exec(text)?.[1],
-      isBeforeExecution: text !== record.text || /portal .{0,70}parameter \$/.test(record.context ?? ''),
+      isBeforeExecution: text !== record.text || isAboutParameter,
+      isAboutParameter,
     });
   }
   return occurrences;
@@ -174,10 +177,16 @@ function findFirstError(line: string, env: Variables, getTrace: () => string): O
   return null;
 }
 
-/** Of a JSON record, returns the lines of each string. Quotes are unescaped, also in logfmt. */
+/** A record in logfmt whose message is quoted. The error may be in any of its strings. */
+const logfmtPattern = /^(?:\w+=(?:"[^"]*"|[^\s"]+) ){1,6}msg="/;
+
+/** Of a record in JSON or logfmt, returns the lines of each string. Quotes are unescaped. */
 function splitIntoMessages(line: string): readonly string[] {
-  const strings = line.startsWith('{"') ? (line.match(/"(?:[^"\\]|\\.)*"?/g) ?? []) : null;
-  const texts = strings?.map((literal) => literal.replace(/^"|"$/g, '')) ?? [line];
+  const isJson = line.startsWith('{"');
+  const literals = isJson || logfmtPattern.test(line) ? (line.match(/"(?:[^"\\]|\\.)*"?/g) ?? []) : [];
+  const strings = literals.map((literal) => literal.replace(/^"|"$/g, ''));
+  // In logfmt, a value without spaces has no quotes.
+  const texts = isJson ? strings : [...strings, line];
   return texts
     .flatMap((text) => text.replace(/\\{1,8}(?:"|u0022)/g, '"').split('\\n'))
     .filter((text) => mayBeError.test(text))

@@ -1,6 +1,6 @@
 /** Counts the answers in an application's access log, which show the outcome of its work. */
 import { sanitizeLine } from '../../base/format.ts';
-import type { TimedLine } from '../observe/log-tail.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 
 /** The answers of one second. `rejected` is 4xx, `failed` is 5xx, and `unavailable` is the part of those that is 503. */
 export type ResponseSecond = {

@@ -1,6 +1,6 @@
 /** Parses an error in the log of PostgreSQL, as text, CSV or JSON, or in that of PgBouncer. */
 import { parsePostgresRecord } from '../../base/log-formats/postgres-json.ts';
-import type { TimedLine } from '../observe/log-tail.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 
 /** Not redacted. What the log's format or prefix leaves out is undefined. */
 export type ServerRecord = {

@@ -11,11 +11,12 @@ import type { Finding } from '../../model/finding.ts';
 import { createObstacle, createReason } from '../../model/member-reasons.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 import type { LogRules } from '../../systems/kit/inspection.ts';
 import { findCrashCause } from '../../systems/kit/restart-causes.ts';
 import { summarizeLogLine, toLineTemplate } from '../classify/log-entries.ts';
 import { measureRun } from '../classify/recurrence.ts';
-import { maxKeptLines, type TimedLine } from '../observe/log-tail.ts';
+import { maxKeptLines } from '../observe/log-tail.ts';
 
 export type Recurrence = Omit<RecurringLogLine, 'system' | 'member'> & {
   /** The name of the member for which the line shows a failover obstacle. */

@@ -4,8 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { LogTail, maxKeptLines, type TimedLine } from './log-tail.ts';
+import { LogTail, maxKeptLines } from './log-tail.ts';
 
 type Options = {
   readonly platform: Platform;

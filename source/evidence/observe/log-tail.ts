@@ -1,16 +1,12 @@
 /** Reads the new lines of one log at a bounded cost: a quiet log is followed, and a flooded one is sampled. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { StackError } from '../../base/errors.ts';
-import { createFrameReader } from '../../logs/frames.ts';
-import { type Platform, requireCapability } from '../../platform/platform.ts';
-
-export type TimedLine = { readonly at: number; readonly text: string };
+import { streamLogLines, type TimedLine } from '../../platform/log-lines.ts';
+import type { Platform } from '../../platform/platform.ts';
 
 /** What one request may deliver in one period. A follower that exceeds it is replaced by one sample each period. */
 const budget = { lines: 500, bytes: 2 * 2 ** 20, periodMs: 2_000 };
 /** The first read asks for this many lines, too. */
 export const maxKeptLines = 1_000;
-const maxLineLength = 4_000;
 /** A crash loop slows the engine. */
 const readTimeoutMs = 3_000;
 /** The lines of one message arrive separately, and are passed on together. */
@@ -85,46 +81,12 @@ export class LogTail {
   ): Promise<void> {
     const after = this.#cursor;
     const since = `${Math.floor(after / 1_000)}.0`;
-    const { stream, framed } = await requireCapability(this.#platform, 'logs')(this.#id, { ...range, since }, signal);
-    const split = createLineSplitter(framed, (line) => {
-      const timed = parseTimedLine(line);
-      if (timed === null || timed.at <= after) return;
-      this.#cursor = Math.max(this.#cursor, timed.at);
-      lines.push(timed);
-    });
-
-    try {
-      for await (const chunk of stream as AsyncIterable<Uint8Array>) {
-        split(chunk);
-        if (!mayContinue(chunk.length)) break;
-      }
-    } catch (cause) {
-      if (cause instanceof TypeError) throw cause;
-      throw new StackError('closed', 'the log stream ended unexpectedly', { cause });
-    }
+    const onLine = (line: TimedLine): void => {
+      if (line.at <= after) return;
+      this.#cursor = Math.max(this.#cursor, line.at);
+      lines.push(line);
+    };
+    const log = { platform: this.#platform, id: this.#id };
+    await streamLogLines(log, { ...range, since }, { signal, onLine, mayContinue });
   }
-}
-
-function createLineSplitter(isFramed: boolean, onLine: (line: string) => void): (chunk: Uint8Array) => void {
-  const decoder = new TextDecoder();
-  let unfinished = '';
-  function addText(bytes: Uint8Array): void {
-    const lines = (unfinished + decoder.decode(bytes, { stream: !isFramed })).split('\n');
-    unfinished = (lines.pop() ?? '').slice(0, maxLineLength);
-    for (const line of lines) onLine(line.slice(0, maxLineLength));
-  }
-  if (!isFramed) return addText;
-
-  const frames = createFrameReader((_kind, bytes, from, to) => addText(bytes.subarray(from, to)));
-  return (chunk) => {
-    if (frames.push(chunk) !== -1) throw new StackError('garbage', 'the log stream has an invalid frame');
-  };
-}
-
-/** The engine puts a timestamp and a space before each line. `Date.parse` drops what is below a millisecond. */
-function parseTimedLine(line: string): TimedLine | null {
-  const space = line.indexOf(' ');
-  const stamp = line.slice(0, Math.max(0, space));
-  const at = Date.parse(stamp) + Number(`0.${/\.\d{3}(\d+)/.exec(stamp)?.[1] ?? 0}`);
-  return Number.isNaN(at) ? null : { at, text: line.slice(space + 1).trimEnd() };
 }

@@ -1,26 +1,18 @@
-import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { readFramedOutput } from '../../platform/demux.ts';
-import type { LogRange, Platform } from '../../platform/platform.ts';
-import { requireCapability } from '../../platform/platform.ts';
+import { logTimeoutMs, readLogLines } from '../../platform/log-lines.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { DoctorFacts } from './doctor-facts.ts';
 import type { ReadFailureCollector } from './read-failures.ts';
-import type { MemberLogSource } from './sessions.ts';
 
 /** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
 const tailLineCount = 120;
-/** The timeout is long because a crash loop slows the engine, and the log is the only evidence of its cause. */
-const logTimeoutMs = 6_000;
-const defaultMaxBytes = 256 * 1024;
 /** After three restarts, an uptime below this counts as a crash loop. The restart delay can reach 1 min (moby restartmanager). */
 const crashLoopWindowMs = 120_000;
 /** After this uptime the engine considers a start successful and resets the restart delay (moby restartmanager). */
 const stableAfterMs = 10_000;
-/** The timestamp that the engine puts before each line, such as `2026-01-02T03:04:05.678Z `. */
-const timestampPrefix = /^\d{4}-\d\d-\d\dT[\d:.]+Z /;
 
 /** Whether a container is in a crash loop: it is restarting now, or has just been restarted and not for the first time. */
 export function isCrashLooping(
@@ -65,38 +57,8 @@ export async function readLogTails(
   return Object.fromEntries(await Promise.all(entries));
 }
 
-/** Reads a range of a container's log, truncated to the size limit. @throws StackError */
-export async function readLogText(
-  { platform, id }: MemberLogSource,
-  range: LogRange,
-  maxBytes = defaultMaxBytes,
-): Promise<string> {
-  const openLog = requireCapability(platform, 'logs');
-  const { stream, framed } = await openLog(id, range, AbortSignal.timeout(logTimeoutMs));
-  // A framed stream mixes stdout and stderr, with a header before each chunk.
-  const read = framed ? readFramedOutput : readPlainOutput;
-  return read(stream, maxBytes).catch((cause: unknown) => {
-    throw new StackError('closed', 'the log stream ended unexpectedly', { cause });
-  });
-}
-
 async function readTail(platform: Platform, details: ContainerDetails): Promise<readonly string[]> {
-  const text = await readLogText({ platform, id: details.container.id }, { tail: tailLineCount });
+  const lines = await readLogLines({ platform, id: details.container.id }, { tail: tailLineCount });
   const redact = createLogRedactor(details.env);
-  return text
-    .split(/\r?\n/)
-    .map((line) => toPlainPostgresLine(line.replace(timestampPrefix, '')))
-    .map((line) => redact(sanitizeLine(line)))
-    .filter((line) => line.trim() !== '');
-}
-
-async function readPlainOutput(stream: AsyncIterable<Uint8Array>, maxBytes: number): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of stream) {
-    chunks.push(chunk);
-    length += chunk.length;
-    if (length >= maxBytes) break;
-  }
-  return Buffer.concat(chunks).subarray(0, maxBytes).toString();
+  return lines.map(({ text }) => redact(sanitizeLine(toPlainPostgresLine(text)))).filter((line) => line.trim() !== '');
 }

@@ -2,7 +2,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Snapshot, StrandedClient } from '../../model/snapshot.ts';
-import type { Platform } from '../../platform/platform.ts';
+import type { ContainerLog } from '../../platform/log-lines.ts';
 import type { OpenProbe } from './connection.ts';
 import type { ClientLibrary, ClientRuntime } from './drills/client-libraries.ts';
 import type { QueryExample, StatementLoad } from './statements.ts';
@@ -65,9 +65,6 @@ export type ClientRemedy = Readonly<{ of: 'stranded' | 'late' | 'hangs'; text: s
 /** A remedy that applies only to clients with one of these runtimes, or to all clients if `runtimes` is absent. */
 export type RuntimeSpecificRemedy = ClientRemedy & { readonly runtimes?: readonly ClientRuntime[] };
 
-/** Access to a member's log. `id` is the id of its container. */
-export type MemberLogSource = { readonly platform: Pick<Platform, 'logs'>; readonly id: string };
-
 /** Queries about a system's clients. Unsupported ones are omitted. All of them can throw StackError. */
 export type ClientQueries = {
   /** Lists the sessions. The system's `end-session` action terminates one. */
@@ -84,10 +81,10 @@ export type ClientQueries = {
   readonly writing?: (
     sessions: readonly Session[],
     access: MemberAccess,
-    log: MemberLogSource,
+    log: ContainerLog,
   ) => Promise<readonly Session[]>;
   /** Whether the member was the previous leader and lost that role recently. */
-  readonly wasLeader?: (client: StrandedClient, snapshot: Snapshot, log: MemberLogSource) => Promise<boolean>;
+  readonly wasLeader?: (client: StrandedClient, snapshot: Snapshot, log: ContainerLog) => Promise<boolean>;
   readonly remedies?: readonly RuntimeSpecificRemedy[];
   readonly libraries?: readonly ClientLibrary[];
 };

@@ -1,5 +1,5 @@
 import { findMemberByAddress } from '../../base/members.ts';
-import { readLogText } from '../kit/facts-logs.ts';
+import { readLogLines } from '../../platform/log-lines.ts';
 import type { ClientQueries } from '../kit/sessions.ts';
 import { loadPostgresSessions } from '../postgres/index.ts';
 
@@ -20,6 +20,7 @@ export const patroniClientQueries: ClientQueries = {
       return findMemberByAddress(patroni ?? [], previousFailover.newLeader)?.name === member;
 
     // The history omits the first leader, so check the log. A standby logs "read-only connections" and does not match.
-    return /initialized a new cluster|ready to accept connections/.test(await readLogText(log, {}));
+    const lines = await readLogLines(log, {});
+    return lines.some(({ text }) => /initialized a new cluster|ready to accept connections/.test(text));
   },
 };

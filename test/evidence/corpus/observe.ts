@@ -7,7 +7,7 @@ import { problemsOf } from '../../../source/model/finding.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { connectPlatform } from '../../../source/platform/connect.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
-import { readLogText } from '../../../source/systems/kit/facts-logs.ts';
+import { readLogLines } from '../../../source/platform/log-lines.ts';
 import { statementWork } from '../../../source/systems/postgres/work/work.ts';
 import { countRedisCommands } from '../../../source/systems/redis/inspection/command-counts.ts';
 import { redisInspection } from '../../../source/systems/redis/inspection/inspection.ts';
@@ -81,7 +81,8 @@ export async function recordProject(name: string, project: string, baselineCli: 
     container: { id },
     pid,
   } of containers) {
-    logs[id] = (await readLogText({ platform, id }, { since, tail: 1_000 }, 2 ** 20)).split('\n').filter(Boolean);
+    const lines = await readLogLines({ platform, id }, { since, tail: 1_000 });
+    logs[id] = lines.map(({ at, text }) => `${new Date(at).toISOString()} ${text}`);
     listeners[id] = (await platform.listeningPorts?.({ id, pid })) ?? [];
   }
 

@@ -1,4 +1,4 @@
-import { readLogText } from '../../kit/facts-logs.ts';
+import { readLogLines } from '../../../platform/log-lines.ts';
 import type { ClientQueries } from '../../kit/sessions.ts';
 import { openActivityProbe } from '../statements/activity.ts';
 import { explainSessionQuery, fetchFullQueryText } from './explain.ts';
@@ -18,7 +18,8 @@ const findWritingSessions: NonNullable<ClientQueries['writing']> = async (sessio
   if (rolledBack.length === 0) return writers;
 
   const halfMinuteAgo = Math.floor(Date.now() / 1_000) - 30;
-  const text = await readLogText(log, { tail: 200, since: String(halfMinuteAgo) });
+  const lines = await readLogLines(log, { tail: 200, since: String(halfMinuteAgo) });
+  const text = lines.map((line) => line.text).join('\n');
   return rejectedClientWrite.test(text) ? [...writers, ...rolledBack] : writers;
 };
 

@@ -5,10 +5,10 @@ import { ignoreError } from '../../../base/debug.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
+import { type ContainerLog, readLogLines } from '../../../platform/log-lines.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import type { ExaminedMember } from '../../kit/connection.ts';
 import { quoteForShell } from '../../kit/connection-strings.ts';
-import { readLogText } from '../../kit/facts-logs.ts';
 
 /** `configFile` is from INFO. @throws StackError */
 export async function findUnwritableFolder(target: ExaminedMember, configFile: string): Promise<readonly Finding[]> {
@@ -22,8 +22,7 @@ export async function findUnwritableFolder(target: ExaminedMember, configFile: s
   const folder = posix.dirname(configFile);
   const isOwnFolder = platform.local && details.pid !== null ? await isWritableByOwner(details.pid, folder) : null;
   if (isOwnFolder === true) return [];
-  if (isOwnFolder === null && !(await readLogText({ platform, id }, { tail: 200 })).includes('not able to save'))
-    return [];
+  if (isOwnFolder === null && !(await hasFailedToSave({ platform, id }))) return [];
 
   const processes = await requireCapability(platform, 'processes')({ id, pid: details.pid });
   const user = processes.find(({ argv }) => argv.includes('[sentinel]'))?.owner;
@@ -37,6 +36,12 @@ export async function findUnwritableFolder(target: ExaminedMember, configFile: s
   const command = `chown ${options.user ?? 'USER'} ${path} && chmod u+w ${path}`;
   const fix = `As root in each such container, run: ${command}\nThen run SENTINEL FLUSHCONFIG. The mount must not be read-only.`;
   return [createReason('sentinel.config-not-saved', 'degraded', name, sanitizeLine(text), fix)];
+}
+
+/** A Sentinel saves only after a change, so the line may be much older than those that the inspection keeps. */
+async function hasFailedToSave(log: ContainerLog): Promise<boolean> {
+  const lines = await readLogLines(log, { tail: 200 });
+  return lines.some(({ text }) => text.includes('not able to save'));
 }
 
 /** Returns null if the folder's mode does not tell, or may not be read. */
