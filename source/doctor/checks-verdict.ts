@@ -39,7 +39,7 @@ export const platformVerdictChecks: readonly DoctorCheck[] = [
   createVerdictCheck(
     'containers.status',
     'containers',
-    'the verdict on the containers is ok',
+    'status should find no problem in the containers',
     (finding, state) => finding.system === 'containers' && !isFromOrchestrator(finding, state),
   ),
   createVerdictCheck(

@@ -16,7 +16,12 @@ const verdictChecks: readonly DoctorCheck[] = [
   ...platformVerdictChecks,
   ...systemNames.map((name, index) => {
     const id = doctors[index]?.verdictCheckId ?? `${name}.inspection`;
-    return createVerdictCheck(id, name, `the verdict on ${systems[name].title} is ok`, ({ system }) => system === name);
+    return createVerdictCheck(
+      id,
+      name,
+      `status should find no problem in ${systems[name].title}`,
+      ({ system }) => system === name,
+    );
   }),
 ];
 

@@ -32,7 +32,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
     pattern:
       /initdb: (?:error: )?could not (?:change permissions of|create|access) directory "([^"]+)": (?:Operation not permitted|Permission denied)/,
     cause: 'the user that runs PostgreSQL may not set up the data directory $1',
-    fix: 'Use a named volume for the data, or chown the mounted folder to the container’s user (user: in the Compose file).',
+    fix: 'Give the mounted folder or volume to the container’s user with chown (user: in the Compose file). If a host folder cannot change its owner, use a named volume.',
     source: 'the messages of initdb 15',
   },
   {
