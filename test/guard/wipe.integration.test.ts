@@ -26,6 +26,12 @@ const obstacles = [
     undo: psql("alter role rep password 'hidden2'"),
   },
   { cause: /REPLICATION/, apply: psql('alter role rep noreplication'), undo: psql('alter role rep replication') },
+  {
+    cause: /max_replication_slots/,
+    apply: psql(`select pg_create_physical_replication_slot('spare' || n) from generate_series(
+      1 + (select count(*) from pg_replication_slots), current_setting('max_replication_slots')::int) as n`),
+    undo: psql("select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name like 'spare%'"),
+  },
 ];
 
 test('a replica is reinitialised only if it could copy the leader again', async () => {
@@ -52,6 +58,19 @@ test('a replica is reinitialised only if it could copy the leader again', async 
       signal: new AbortController().signal,
     };
 
+    // Patroni would drop the slots that it does not know.
+    await stack.compose(
+      'exec',
+      '-T',
+      leader,
+      'patronictl',
+      '-c',
+      '/db.yml',
+      'edit-config',
+      '--force',
+      '--set',
+      'ignore_slots=[{type: physical}]',
+    );
     for (const { cause, apply, undo } of obstacles) {
       await stack.compose('exec', '-T', leader, 'sh', '-c', apply);
       expect((await action?.preview(context))?.refused).toMatch(cause);
