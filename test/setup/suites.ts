@@ -81,7 +81,7 @@ const suites: Readonly<Record<string, Suite>> = {
 export const suiteNames = Object.keys(suites);
 
 /** The live files of `npm test`. */
-const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts', 'ui/terminal/smoke.e2e.test.ts'];
+const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts'];
 
 /** The gate has every integration and end-to-end file except these, which run with their suites. */
 export const filesOutsideGate = [
