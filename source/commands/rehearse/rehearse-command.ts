@@ -58,8 +58,8 @@ async function rehearseProcess(dependencies: CommandDependencies, request: Rehea
   const env = { ...userEnv, ...buildRelayVariables(relays, { ...userEnv, ...flags.envFileVariables }, addresses) };
   const launcher = argv.length === 0 ? null : createProcessLauncher(argv, env, signal);
   const areRelaysNamed = addresses.length > 0;
-  const requiresFreePort = launcher !== null && !flags.yes;
-  const options = { ...settings, argv, launcher, relays, areRelaysNamed, requiresFreePort, env, signal, print };
+  const startsProcess = launcher !== null;
+  const options = { ...settings, argv, launcher, relays, areRelaysNamed, startsProcess, env, signal, print };
   try {
     return await reportRehearsal(options, request.formatRepeat);
   } finally {

@@ -13,6 +13,8 @@ import type { TracedRequest } from './request-log.ts';
 import { listIds, type TestWrites } from './writes.ts';
 
 const minStartTimeoutMs = 60_000;
+/** A server that cannot get its port is expected to exit within this time. */
+const portConflictMs = 15_000;
 const slowStartMs = 5_000;
 const retryIntervalMs = 100;
 const maxRefusals = 3;
@@ -85,10 +87,11 @@ export class Application {
   }
 
   /** Starts or restarts it, and waits until it works. @throws StackError `precondition` */
-  async start(): Promise<void> {
+  async start(occupiedOrigin: string | null = null): Promise<void> {
     const { launcher, client, setup, writes, limitMs, print } = this.#options;
     writes?.log.close();
     await launcher?.start();
+    if (occupiedOrigin !== null) await this.#ruleOutSecondInstance(occupiedOrigin);
 
     const timeoutMs = Math.max(minStartTimeoutMs, limitMs);
     const notice = setTimeout(() => print(`  still waiting for it: ${client.describeLastAnswer()}`), slowStartMs);
@@ -126,6 +129,20 @@ export class Application {
     const isStalled = !this.hasExited() && !(await this.#waitForLastWrite(limitMs));
     return this.withExit(
       isStalled ? { health: 'stalled', why: 'new writes are acknowledged, but not stored' } : working,
+    );
+  }
+
+  /** A command that keeps running may be a worker, to which the program at `origin` passes its work. */
+  async #ruleOutSecondInstance(origin: string): Promise<void> {
+    const { launcher, print, signal } = this.#options;
+    const delay = formatSeconds(portConflictMs);
+    print(`  another program listens at ${origin}, and gets the test writes in ${delay}; Ctrl+C prevents that`);
+    const waiting = { intervalMs: retryIntervalMs, timeoutMs: portConflictMs, signal };
+    if (!(await waitUntil(() => this.hasExited(), waiting))) return;
+
+    const hint = 'stop that program, or use --attach for a container';
+    throw notStartedError(
+      `${launcher?.describeExit()} at its start, and another program listens at ${origin}; ${hint}`,
     );
   }
 

@@ -1,6 +1,5 @@
-/** Keeps the test writes away from an instance of the application that is running already, perhaps on another database. */
+/** Finds an instance of the application that is running already, perhaps on another database. */
 import type { AppRequest } from '../../base/app.ts';
-import { StackError } from '../../base/errors.ts';
 import { sendAppRequest } from '../app/app.ts';
 
 const timeoutMs = 3_000;
@@ -20,16 +19,12 @@ function findOrigin(write: AppRequest): string | undefined {
   return undefined;
 }
 
-/** Call it before the application is started. @throws StackError `precondition` */
-export async function rejectOtherInstance(write: AppRequest): Promise<void> {
+/** Returns the write's origin if something answers there. Call it before the application is started. */
+export async function findOccupiedOrigin(write: AppRequest): Promise<string | null> {
   const origin = findOrigin(write);
-  if (origin === undefined) return;
+  if (origin === undefined) return null;
   // With an expected status, no redirect is followed.
   const answer = await sendAppRequest({ url: origin, method: 'HEAD', status: 200 }, timeoutMs);
   const isClosed = 'failure' in answer && answer.failure.code === 'app.connection-failed';
-  if (isClosed || gatewayStatuses.includes(answer.status ?? 0)) return;
-
-  const problem = `Another program already listens at ${origin}, and would get the test writes`;
-  const hint = 'stop it, or use --attach for a container. If it passes its work to your command, add --yes';
-  throw new StackError('precondition.app-not-started', `${problem}; ${hint}`);
+  return isClosed || gatewayStatuses.includes(answer.status ?? 0) ? null : origin;
 }

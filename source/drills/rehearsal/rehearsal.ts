@@ -12,7 +12,7 @@ import { runCutTrial } from './cut-trial.ts';
 import { collectEvidence } from './evidence.ts';
 import { runFaultTrial } from './fault-trial.ts';
 import { learnWritePath } from './learn.ts';
-import { rejectOtherInstance } from './other-instance.ts';
+import { findOccupiedOrigin } from './other-instance.ts';
 import { isPointNamed, selectPoints } from './points.ts';
 import type { PlannedTrial, Rehearsal, RehearsalOptions } from './state.ts';
 import { findServerError, recordLateExit, runTrials } from './trials.ts';
@@ -78,9 +78,9 @@ export async function runRehearsal(options: RehearsalOptions, onProgress?: OnPro
 
 async function rehearse(rehearsal: Rehearsal): Promise<void> {
   const { application, relays, writes, only, print } = rehearsal;
-  if (rehearsal.requiresFreePort && writes !== null) await rejectOtherInstance(writes.app.write);
+  const occupiedOrigin = rehearsal.startsProcess && writes !== null ? await findOccupiedOrigin(writes.app.write) : null;
   print('starting the application');
-  await application.start();
+  await application.start(occupiedOrigin);
   if (writes !== null) {
     print('learning the statements of one write');
     await writes.proveRead();

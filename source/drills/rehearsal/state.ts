@@ -32,8 +32,8 @@ export type RehearsalOptions = RehearsalSettings & {
   readonly areRelaysNamed: boolean;
   /** Null if the write is a command that connects to the database itself. */
   readonly launcher: AppLauncher | null;
-  /** Nothing may answer at the write's address before the application is started. */
-  readonly requiresFreePort?: boolean;
+  /** The application is a new process, so whatever already answers at the write's address is another one. */
+  readonly startsProcess?: boolean;
   /** The application's command and variables. They identify its libraries, and its secrets. */
   readonly argv: readonly string[];
   readonly env: NodeJS.ProcessEnv;

@@ -7,6 +7,7 @@ import type { AppRequest } from '../../../source/base/app.ts';
 import { sendAppRequest } from '../../../source/drills/app/app.ts';
 import { AppClient } from '../../../source/drills/rehearsal/app-client.ts';
 import { Application } from '../../../source/drills/rehearsal/application.ts';
+import { findOccupiedOrigin } from '../../../source/drills/rehearsal/other-instance.ts';
 import { reportRehearsal } from '../../../source/drills/rehearsal/report.ts';
 import { TestWrites } from '../../../source/drills/rehearsal/writes.ts';
 
@@ -26,9 +27,7 @@ async function serve(status: number) {
   return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/orders` };
 }
 
-/** The rehearsal is interrupted when it starts the application. */
-function rehearseUntilStart(write: AppRequest) {
-  const interrupt = new AbortController();
+function rehearse(write: AppRequest, changes: object) {
   const options = {
     ...common,
     apps: [{ write }],
@@ -39,11 +38,10 @@ function rehearseUntilStart(write: AppRequest) {
     workerDelayMs: 0,
     relays: [],
     areRelaysNamed: false,
-    requiresFreePort: true,
+    startsProcess: true,
     argv: [],
     env: {},
-    launcher: { ...launcher, start: async () => interrupt.abort() },
-    signal: interrupt.signal,
+    ...changes,
   };
   return reportRehearsal(options, String);
 }
@@ -54,16 +52,39 @@ test.each<[string, (url: string) => AppRequest]>([
   ['a command without a scheme', (url) => ({ command: `curl -d a=1 ${url.replace('http://', '')}` })],
 ])('another instance gets no write that is given as %s', async (_, toWrite) => {
   const { url, requests } = await serve(404);
-  const report = await rehearseUntilStart(toWrite(url));
+  const describeExit = vi.fn<() => string | null>(() => 'exited with 1').mockReturnValueOnce(null);
+  const report = await rehearse(toWrite(url), { launcher: { ...launcher, describeExit } });
   expect(report).toMatchObject({ verdict: 'not-run', codes: ['precondition.app-not-started'] });
   expect(requests).toEqual(['HEAD /']);
 });
 
 test('a proxy that waits for its application is no other instance', async () => {
   const { url } = await serve(502);
-  const { codes, why } = await rehearseUntilStart({ url });
+  expect(await findOccupiedOrigin({ url })).toBeNull();
+});
+
+test('Ctrl+C after the warning about another program prevents every write', async () => {
+  const { url, requests } = await serve(200);
+  const interrupt = new AbortController();
+  const print = (line: string) => line.includes(new URL(url).origin) && interrupt.abort();
+  const { codes, why } = await rehearse({ url }, { print, signal: interrupt.signal });
+  expect(requests).toEqual(['HEAD /']);
   expect(codes).toEqual(['drill.stopped']);
   expect(why).not.toContain('drill');
+});
+
+test('a worker that keeps running beside a web server is rehearsed', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const client = new AppClient({}, common.limitMs);
+  client.send = vi.fn(async () => ({ status: 201, body: '' }));
+  const writes = new TestWrites({ write: { url: 'http://app/' } }, client, common.limitMs, signal);
+  const starting = new Application({ ...common, client, writes, checks: [] }).start('http://app');
+  await vi.advanceTimersByTimeAsync(14_000);
+  expect(client.send).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(2_000);
+  await starting;
+  expect(client.send).toHaveBeenCalled();
 });
 
 test.each([
