@@ -108,11 +108,12 @@ export class OutcomeWatch {
   }
 
   #describe(group: ErrorGroup, loggedBy: string | null): OutcomeInput {
-    const samples = this.#statements.get(group)?.samples ?? [];
+    const series = this.#statements.get(group);
+    const samples = series?.samples ?? [];
     const clients = this.#listRunningClients();
     const address = samples.at(-1)?.session?.address ?? null;
     const client = loggedBy ?? clients.find(({ details }) => hasAddress(details, address))?.name ?? null;
-    return { group, client, clients, samples };
+    return { group, client, clients, samples, isSampled: series?.failure === null };
   }
 
   #isStatementOpen(group: ErrorGroup): boolean {

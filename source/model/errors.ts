@@ -23,6 +23,8 @@ export type ErrorOutcome = {
   readonly text: string;
   /** The client, if its session or its answers show it. */
   readonly client?: string | undefined;
+  /** The client answers an occasional invalid request with 5xx, so those answers show no failure. */
+  readonly isInvalidInput?: true | undefined;
   /** What the server's catalog shows to be the cause. */
   readonly cause?: { readonly text: string; readonly fix: string } | undefined;
 };

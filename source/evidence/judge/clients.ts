@@ -81,7 +81,9 @@ export function judgeClients(
   }
 
   const judged = [...evidence.reasons, ...findings.values()];
-  const unexplained = symptoms.filter((symptom) => needsFinding(symptom, judged, context));
+  const unexplained = symptoms.filter(
+    (symptom) => !isInvalidInput(symptom, errors) && needsFinding(symptom, judged, context),
+  );
   const notes =
     findings.size > 0
       ? []
@@ -195,6 +197,11 @@ function toNote(error: ErrorRow, context: ClientContext): Finding {
   const note = createReason('containers.outcome-unknown', 'ok', client ?? error.member, sanitizeLine(text));
   return { ...note, evidence: [quoteError(error, context)] };
 }
+
+/** An application that logs only its failed requests seems to fail them all. */
+const isInvalidInput = ({ code, member }: Finding, errors: readonly ErrorRow[]): boolean =>
+  code === 'containers.requests-failing' &&
+  errors.some(({ outcome }) => outcome?.isInvalidInput && outcome.client === member);
 
 /** A web server that is no client of the stack only passes on the failures of another. */
 function needsFinding({ code, member }: Finding, judged: readonly Finding[], { evidence }: ClientContext): boolean {

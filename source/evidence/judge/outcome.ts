@@ -2,7 +2,7 @@
  * Decides whether the work that meets a recurring error gets done. The first of these that applies decides:
  *
  *   the session is a person's console             typed
- *   a client answers with 5xx at the same times   failing
+ *   a client answers with 5xx at the same times   failing, unless that is rare invalid input beside work that succeeds
  *   the catalog proves a fault                    failing
  *   a client answers with 4xx at the same times   handled
  *   the error is an answer, such as "it exists"   handled, unless nothing else is written or answered
@@ -24,6 +24,8 @@ export type OutcomeInput = {
   readonly client: string | null;
   readonly clients: readonly Readonly<{ name: string; responses: readonly ResponseSecond[] }>[];
   readonly samples: StatementSeries['samples'];
+  /** The server is being asked about this statement, and has not failed to answer. */
+  readonly isSampled: boolean;
 };
 type Sample = OutcomeInput['samples'][number];
 
@@ -39,6 +41,8 @@ const stalls = {
 /** An answer belongs to an error within this time. */
 const sameRequestMs = 1_200;
 const comparedSeconds = 10;
+/** Beyond this many 5xx a second, the invalid values are probably the application's own. */
+const maxInvalidInputRate = 0.25;
 /** No person repeats one mistake this often. */
 const minRepetitions = 10;
 
@@ -58,14 +62,14 @@ export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
   const cause = samples.at(-1)?.cause;
   const toLine = (text: string): string => group.origin.redact(sanitizeLine(text));
   return {
-    result: outcome.result,
+    ...outcome,
     text: toLine(outcome.text),
     client: outcome.client ?? input.client ?? undefined,
     cause: cause && { text: toLine(cause.text), fix: toLine(cause.fix) },
   };
 }
 
-export const isUndecided = (input: OutcomeInput): boolean => decide(input) === undecided;
+export const isUndecided = (input: OutcomeInput): boolean => decide(input).text === undecided.text;
 
 function decide(input: OutcomeInput): ErrorOutcome {
   const { group, samples } = input;
@@ -76,8 +80,11 @@ function decide(input: OutcomeInput): ErrorOutcome {
     return { result: 'typed', text: `it comes from ${session.application}` };
 
   const failed = findCoincidingAnswers(input, 'failed');
-  if (failed)
-    return { result: 'failing', client: failed.name, text: `it ${describeFailedResponses(failed.responses)}` };
+  if (failed) {
+    const text = `it ${describeFailedResponses(failed.responses)}`;
+    const outcome = judgeInvalidInput(input, failed.responses) ?? { result: 'failing', text };
+    return { ...outcome, client: failed.name };
+  }
   if (cause?.isProof) return { result: 'failing', text: `the statement has failed ${plural(group.count, 'time')}` };
 
   const rejected = findCoincidingAnswers(input, 'rejected');
@@ -87,6 +94,39 @@ function decide(input: OutcomeInput): ErrorOutcome {
 
 const countFailures = ({ seconds }: ErrorGroup, from: Sample, to: Sample): number =>
   seconds.filter(({ at }) => at > from.at && at <= to.at).reduce((sum, { count }) => sum + count, 0);
+
+/**
+ * Many applications pass an invalid parameter on to the server, and answer its error with 500. Miniflux 2.2 and Gitea
+ * 1.25 do so for a search term that is not UTF-8. Only proof of other work keeps that out of the verdict.
+ */
+function judgeInvalidInput(
+  { group, samples, isSampled }: OutcomeInput,
+  responses: readonly ResponseSecond[],
+): ErrorOutcome | null {
+  if (!group.last.isAboutParameter || !areFailuresRare(responses)) return null;
+
+  const first = samples[0];
+  const last = samples.at(-1);
+  const failedCount = sumResponses(responses, 'failed');
+  const servedCount = sumResponses(responses, 'total') - sumResponses(responses, 'rejected') - failedCount;
+  const hasTableSuccess = first && last && hasSuccess(first, last, countFailures(group, first, last), group);
+  if (servedCount > 2 * failedCount || hasTableSuccess)
+    return {
+      result: 'unknown',
+      text: 'it answers invalid input with 5xx, and other work succeeds',
+      isInvalidInput: true,
+    };
+
+  const sampledMs = (last?.at ?? 0) - (first?.at ?? 0);
+  const maySucceed = isSampled && sampledMs < stalls.rare.ms;
+  return maySucceed ? { ...undecided, isInvalidInput: true } : null;
+}
+
+function areFailuresRare(responses: readonly ResponseSecond[]): boolean {
+  const [first, ...later] = responses.filter(({ failed }) => failed > 0);
+  const spanMs = (later.at(-1)?.at ?? 0) - (first?.at ?? 0);
+  return sumResponses(later, 'failed') <= (maxInvalidInputRate * spanMs) / 1_000;
+}
 
 /** A client may insert first, and take a duplicate to mean that the row exists. It then goes on with its work. */
 function judgeAnswer({ group, clients, samples }: OutcomeInput): ErrorOutcome | null {

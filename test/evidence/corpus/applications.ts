@@ -25,6 +25,13 @@ const duplicates = {
 };
 const amounts = 'create table orders (amount int check (amount > 0))';
 const keepLogging = (text: string): string => `setInterval(() => console.log('${text}'), 1000)`;
+/** Like Miniflux, it logs only the requests that fail. */
+const invalidSearches = (isInvalid: string, otherWork = "await search('a')") => ({
+  sql: orders,
+  work: `const search = (term) => query('select * from orders where note = $1', term);
+    const log = ({ message }) => console.log('level=ERROR msg="Internal Server Error" error=%j request.method=GET response.status_code=500', 'pq: ' + message);
+    if (${isInvalid}) await search(String.fromCharCode(0)).catch(log); else { ${otherWork} }`,
+});
 
 export const applicationCases = {
   'sequence-behind': { sql: importedOrders, work: insert, expected: /setval\('public.orders_id_seq'/ },
@@ -97,6 +104,8 @@ export const applicationCases = {
     work: `const client = await pool.connect(); await client.query('begin; insert into orders default values'); await client.query('commit').finally(() => client.release())`,
     expected: /orders_tenant_fkey/,
   },
+  'own-invalid-values': { ...invalidSearches('n % 2'), expected: /invalid byte sequence/ },
+  'only-invalid-values': { ...invalidSearches('n % 7 === 1', ''), expected: /invalid byte sequence/ },
   'wrong-key-type': { work: `await redis.set('jobs', 1); await redis.lpush('jobs', n)`, expected: /WRONGTYPE.*LPUSH/ },
   'waits-forever': { script: keepLogging('Waiting for the database'), expected: /client-waiting.*Waiting for the/ },
 
@@ -112,6 +121,7 @@ export const applicationCases = {
     logsRequests: true,
     expected: null,
   },
+  'rare-invalid-input': { ...invalidSearches('n % 7 === 1'), expected: null },
   'invalid-ids': {
     sql: orders,
     work: `await query('select * from orders where id = $1', n % 2 ? 'x' : 1)`,

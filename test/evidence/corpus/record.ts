@@ -2,6 +2,7 @@
  * Records cases for the corpus, with the verdict of another build as their baseline:
  *
  *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js applications [NAME…]
+ *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js links
  *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js faults        on a running stack with the profile proxy
  *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js project PROJECT NAME
  *
@@ -14,6 +15,8 @@ import { defineForeignStack } from '../../helpers/foreign-stack.ts';
 import { project as includedProject } from '../../helpers/stack.ts';
 import { rolesOf, runChange } from '../changes.ts';
 import { postgresService, standbyService } from '../errors/application.ts';
+import { broken, healthy } from '../links/services.ts';
+import { toComposeFile } from '../links/stack.ts';
 import { reportedFaults } from '../reported-faults.ts';
 import { type ApplicationCase, applicationCases, toService } from './applications.ts';
 import { inspectProject, recordProject } from './observe.ts';
@@ -97,7 +100,25 @@ async function recordFaults(): Promise<void> {
   }
 }
 
+async function recordLinks(): Promise<void> {
+  const setUps = { 'healthy-links': healthy, 'broken-links': { ...healthy, ...broken } };
+  for (const [name, services] of Object.entries(setUps)) {
+    if (!isWanted(name)) continue;
+
+    const project = `corpus-${name}`;
+    const stack = defineForeignStack(project, { 'compose.yaml': toComposeFile(services) });
+    try {
+      await stack.start();
+      await sleep(2 * warmUpMs);
+      await record(name, project);
+    } finally {
+      await stack.end();
+    }
+  }
+}
+
 if (mode === 'faults') await recordFaults();
+else if (mode === 'links') await recordLinks();
 else if (mode === 'project') await record(names[1] ?? '', names[0] ?? '');
 else
   for (const [name, application] of Object.entries(applicationCases))
