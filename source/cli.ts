@@ -3,7 +3,7 @@ import process from 'node:process';
 import { debug } from './base/debug.ts';
 import { errorCodeOf, StackError, shellExitCodes, toProblem } from './base/errors.ts';
 import { isUtf8Locale } from './base/locale.ts';
-import { enableOptimizingCompiler, keepHeapSmall } from './base/low-memory.ts';
+import { enableOptimizingCompiler, keepHeapSmall, stopYoungGenerationGrowth } from './base/low-memory.ts';
 import type { ParsedArguments } from './commands/arguments.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
 import type { ScreenFlags } from './commands/flags.ts';
@@ -83,6 +83,7 @@ async function applyFlags(parsed: ParsedArguments): Promise<ScreenFlags> {
     await applySslFlags(parsed.flags, env);
   }
   if (!isInteractive || command !== null) enableOptimizingCompiler();
+  else stopYoungGenerationGrowth();
 
   const loadScreen = async () => (await import('./ui/run.tsx')).loadUiModules();
   const opensScreen = isInteractive && (command === null || command === 'replay');

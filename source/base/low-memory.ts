@@ -12,9 +12,14 @@ export function enableOptimizingCompiler(): void {
   setFlagsFromString('--turbofan');
 }
 
+/** Loading modules grows the young generation to 16 MB, and it can stay that large in a flood of log lines. */
+export function stopYoungGenerationGrowth(): void {
+  setFlagsFromString('--semi-space-growth-factor=1');
+}
+
 /** Collects garbage early and keeps the young generation small. Call it after startup, which it would slow down. */
 export function keepHeapSmall(): void {
+  stopYoungGenerationGrowth();
   // Frequent collections would also discard the bytecode of functions that run only every few seconds.
-  for (const flag of ['--optimize-for-size', '--semi-space-growth-factor=1', '--no-flush-bytecode'])
-    setFlagsFromString(flag);
+  for (const flag of ['--optimize-for-size', '--no-flush-bytecode']) setFlagsFromString(flag);
 }
