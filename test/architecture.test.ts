@@ -206,7 +206,15 @@ test('the first frame loads only the entry points of the logs, detail and palett
   ]);
 });
 
-test('the first frame loads 236 files at most', () => {
+test('the screen and its layers import the code that attaches and relays only on use', () => {
+  const screen = ['cli.ts', 'ui/run.tsx', 'ui/App.tsx', 'commands/screen-dependencies.ts', 'ui/frame/draw-layers.ts'];
+  const own = [...loadedWith(...screen).seen].filter((file) =>
+    /\/(attach|relay|rehearsal|rehearse|trace)\//.test(file),
+  );
+  expect(own.sort()).toEqual(['ui/trace/commands.ts', 'ui/trace/feature.ts']);
+});
+
+test('the first frame loads 229 files at most', () => {
   const first = [
     'cli.ts',
     'commands/hosts.ts',
@@ -216,12 +224,10 @@ test('the first frame loads 236 files at most', () => {
     'ui/App.tsx',
     'drills/controller.ts',
     'actions/actions.ts',
-    'actions/consoles.ts',
-    'actions/connections.ts',
     'doctor/doctor.ts',
     'sessions/sessions.ts',
   ];
-  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(236);
+  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(229);
 });
 
 test('what the screen loads for every stack has no client of Redis, etcd or Docker, and no schema or process library', () => {

@@ -1,3 +1,4 @@
+import type { SystemName } from '../base/topology.ts';
 import type { Action } from '../systems/kit/types.ts';
 import { containerActions } from './container-actions.ts';
 import { recreateActions } from './container-recreate.ts';
@@ -9,9 +10,12 @@ import { stackUpDownActions } from './stack-up-down.ts';
 
 const needingLifecycle = (action: Action): Action => ({ ...action, needs: 'lifecycle' });
 
-/** Loads all actions in menu order, except those generated from the compose file's profiles. */
-export async function loadActionCatalogue(): Promise<readonly Action[]> {
-  const systems = await loadSystemOperations();
+/**
+ * Loads the general actions and those of these systems (by default, of all) in menu order. The actions that are
+ * generated from the compose file's profiles are not included.
+ */
+export async function loadActionCatalogue(systemNames?: readonly SystemName[]): Promise<readonly Action[]> {
+  const systems = await loadSystemOperations(systemNames);
   const bySystem = sortDependentsFirst(systems).map(({ actions }) => actions);
   const actions = [
     ...containerActions.map((action) => (action.id === 'container.restart' ? action : needingLifecycle(action))),

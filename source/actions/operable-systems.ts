@@ -1,7 +1,7 @@
 import { StackError } from '../base/errors.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
-import { splitIntoClusters } from '../systems/by-system.ts';
+import { splitIntoClusters, systemNames } from '../systems/by-system.ts';
 import type { DumpOperations, SystemOperations } from '../systems/kit/actions/operations.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -14,16 +14,13 @@ export type SystemWithOperations = SystemOperations & {
   readonly holdsData: boolean;
 };
 
-/** Loads the operations of every system, in registry order. */
-export const loadSystemOperations = (): Promise<readonly SystemWithOperations[]> =>
+/** Loads the operations of these systems. The default is every system, in registry order. */
+export const loadSystemOperations = (names: readonly Name[] = systemNames): Promise<readonly SystemWithOperations[]> =>
   Promise.all(
-    Object.entries<System>(systems).map(async ([system, { title, dependsOn = [], writes, operations }]) => ({
-      ...(await operations()),
-      system: system as Name,
-      title,
-      dependsOn,
-      holdsData: writes?.ledger !== undefined,
-    })),
+    names.map(async (system) => {
+      const { title, dependsOn = [], writes, operations }: System = systems[system];
+      return { ...(await operations()), system, title, dependsOn, holdsData: writes?.ledger !== undefined };
+    }),
   );
 
 /** Sorts the systems so that those that depend on another system come first, such as Patroni before etcd. */

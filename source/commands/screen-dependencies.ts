@@ -1,5 +1,6 @@
 import { ignoreError } from '../base/debug.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
+import type { SystemName } from '../base/topology.ts';
 import { startAddressPrefix } from '../config/startup.ts';
 import type { AttachController } from '../drills/attach/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
@@ -7,9 +8,9 @@ import type { MemberAccess } from '../model/access.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { platformTraitsAt } from '../platform/address.ts';
-import { systemOfMember } from '../systems/by-system.ts';
+import { systemNames, systemOfMember } from '../systems/by-system.ts';
 import type { Doctor } from '../systems/kit/check.ts';
-import type { PasswordPrompts } from '../systems/kit/console-types.ts';
+import type { ConnectionStringSource, ConsoleFinder, PasswordPrompts } from '../systems/kit/console-types.ts';
 import type { DrillController, DrillMonitor, JournalEntry } from '../systems/kit/drills/types.ts';
 import type { Action, ActionController } from '../systems/kit/types.ts';
 import type { StackSwitcher, UiDependencies } from '../ui/dependencies.ts';
@@ -181,18 +182,35 @@ async function createScreenDrills(options: ScreenDependenciesOptions): Promise<D
   });
 }
 
+/** Loads the general actions with the first data, and a system's own when the system first appears. */
+export function followActionCatalogue(store: Monitor['store']): () => readonly Action[] {
+  let catalogue: readonly Action[] = [];
+  let seenSystems: readonly SystemName[] | null = null;
+
+  async function load(names: readonly SystemName[]): Promise<void> {
+    const { loadActionCatalogue } = await import('../actions/catalogue.ts');
+    const actions = await loadActionCatalogue(names);
+    // Another system may have appeared in the meantime.
+    if (names === seenSystems) catalogue = actions;
+  }
+
+  store.subscribe(() => {
+    const snapshot = store.get()?.snapshot;
+    const isPresent = (name: SystemName) =>
+      snapshot?.[name] != null || snapshot?.containers.some(({ role }) => role === name);
+    const names = systemNames.filter((name) => seenSystems?.includes(name) || isPresent(name));
+    if (names.length === seenSystems?.length) return;
+    seenSystems = names;
+    void load(names);
+  });
+  return () => catalogue;
+}
+
 /** Returns a function that lists the actions that have loaded so far and that the platform supports. */
 function loadBuiltInActionsLazily(monitor: Monitor): () => readonly Action[] {
-  let catalogue: readonly Action[] = [];
+  const listCatalogue = followActionCatalogue(monitor.store);
   let memberActions: readonly Action[] = [];
 
-  // Load the action catalogue after the first data arrives; until then there is nothing to act on.
-  const unsubscribe = monitor.store.subscribe(() => {
-    unsubscribe();
-    void import('../actions/catalogue.ts').then(async ({ loadActionCatalogue }) => {
-      catalogue = await loadActionCatalogue();
-    });
-  });
   // Members without containers can be stopped and started only if the user's members file has commands for that.
   const unsubscribeFromFaults = monitor.store.subscribe(() => {
     const { state, faults } = monitor.store.get()?.snapshot.engine ?? {};
@@ -207,6 +225,7 @@ function loadBuiltInActionsLazily(monitor: Monitor): () => readonly Action[] {
   });
 
   return () => {
+    const catalogue = listCatalogue();
     // `lacks` lists the capabilities that the platform does not have. It is absent if the platform has all of them.
     const lacks = monitor.store.get()?.snapshot.engine.lacks;
     if (lacks === undefined) return catalogue;
@@ -262,23 +281,31 @@ async function createScreenConsoles(
   options: ScreenDependenciesOptions,
 ): Promise<Pick<UiDependencies, 'consoles' | 'connections' | 'sessions'>> {
   const { flags, env, monitor } = options;
-  const [{ createConsoleFinder }, { createConnectionStringSource }, { createSessionMonitor }] = await Promise.all([
-    import('../actions/consoles.ts'),
-    import('../actions/connections.ts'),
-    import('../sessions/sessions.ts'),
-  ]);
+  const { createSessionMonitor } = await import('../sessions/sessions.ts');
   const latest = () => monitor.store.get();
   const open = once(async () => {
     const { openConsoleDependencies } = await import('./console-dependencies.ts');
     return openConsoleDependencies({ host: flags.host ?? null, env, project: () => projectNameOf(options) || null });
   });
+  let connections: ConnectionStringSource | undefined;
 
-  return {
-    consoles: flags.readOnly ? null : createConsoleFinder(open),
-    connections: createConnectionStringSource({
+  const findConsole: ConsoleFinder['find'] = async (...args) => {
+    const { createConsoleFinder } = await import('../actions/consoles.ts');
+    return createConsoleFinder(open).find(...args);
+  };
+
+  async function refreshConnections(): Promise<void> {
+    const { createConnectionStringSource } = await import('../actions/connections.ts');
+    connections ??= createConnectionStringSource({
       discover: async () => (await open()).discover(),
       report: () => latest()?.report ?? null,
-    }),
+    });
+    return connections.refresh();
+  }
+
+  return {
+    consoles: flags.readOnly ? null : { find: findConsole },
+    connections: { list: () => connections?.list() ?? [], refresh: refreshConnections },
     sessions: createSessionMonitor({
       report: () => latest()?.report ?? null,
       discover: async () => {

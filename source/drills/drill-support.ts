@@ -1,6 +1,7 @@
 import type { DrillSupport } from '../systems/kit/drills/drill-support.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import { measuredSystems, proxyWriteSupportOf } from './measured-systems.ts';
 
 async function loadDrillSupport(): Promise<ReadonlyMap<string, DrillSupport>> {
   const loaded = await Promise.all(
@@ -16,3 +17,8 @@ async function loadDrillSupport(): Promise<ReadonlyMap<string, DrillSupport>> {
 
 /** Each system's drill support, by system name. All of it is loaded when this module is first imported. */
 export const drillSupportBySystem = await loadDrillSupport();
+
+const loadProxyPredictor = async (system: string) => [system, await proxyWriteSupportOf(system)?.predict?.()] as const;
+
+/** For each proxy, the function that adds its delay to its backend's predicted downtime. */
+export const predictorsByProxy = new Map(await Promise.all(measuredSystems().map(loadProxyPredictor)));

@@ -215,7 +215,7 @@ export type ProxyWriteSupport = {
   /** Returns the names or addresses of all servers that a proxy may use. Pure. */
   readonly serversOf?: (snapshot: Snapshot, proxy: string) => readonly string[];
   /** Adds the delay of the proxy's health checks and retries to the backend's prediction. If omitted, nothing is added. */
-  readonly predict?: (input: PredictionInput, backend: DowntimePrediction) => DowntimePrediction;
+  readonly predict?: () => Promise<(input: PredictionInput, backend: DowntimePrediction) => DowntimePrediction>;
   readonly role?: undefined;
   readonly ledger?: undefined;
   readonly heartbeat?: undefined;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { parseComposeFile } from '../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
 import {

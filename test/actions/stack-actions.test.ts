@@ -5,7 +5,7 @@ import { rollingRestartAction } from '../../source/actions/rolling-restart.ts';
 import { stackPauseActions } from '../../source/actions/stack-pause.ts';
 import { stackUpDownActions } from '../../source/actions/stack-up-down.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { parseComposeFile } from '../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import { cancelledMessage } from '../../source/systems/kit/preview.ts';
 import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
 import { healthySnapshot, missing, noLeader, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { RunSubprocess } from '../../source/base/run.ts';
 import { readMachineFacts } from '../../source/doctor/doctor-facts.ts';
 import type { ComposeProject } from '../../source/platform/compose/compose.ts';
-import { parseComposeFile } from '../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { findDriftedContainers } from '../../source/platform/docker/deploy/drift.ts';
 import { readEngineFacts } from '../../source/platform/docker/diagnostics.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { emptyMemberFacts } from '../../source/doctor/facts-stack.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { parseComposeFile } from '../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { EngineFacts } from '../../source/platform/diagnostics.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';

@@ -27,7 +27,7 @@ export const turnstile: System = {
         const postgres = direct?.postgres ?? null;
         return { ...access, postgres: postgres && { ...postgres, endpoint: access.endpoint } };
       }),
-    predict: (_, behind) =>
+    predict: async () => (_, behind) =>
       behind.maxMs === 0
         ? predictNoDowntime(behind.why)
         : sumPredictionSteps([

@@ -3,8 +3,8 @@ import type { StackState } from '../../model/view.ts';
 import { isImitation, traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
 import { type PredictionInput, predictNoDowntime } from '../../systems/kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Drill, DrillFacts, DrillPlan } from '../../systems/kit/drills/types.ts';
-import { drillSupportBySystem } from '../drill-support.ts';
-import { findBackendSystem, measuredSystems, proxyWriteSupportOf } from '../measured-systems.ts';
+import { drillSupportBySystem, predictorsByProxy } from '../drill-support.ts';
+import { findBackendSystem, measuredSystems } from '../measured-systems.ts';
 import { equivalentFault } from './offer.ts';
 
 /** Shifts a prediction for staggered faults: the last fault determines recovery, but times count from the first. */
@@ -47,7 +47,7 @@ export function predictDowntime(
     stackState,
     facts,
     quorumOf: (system) => drillSupportBySystem.get(system)?.quorumImpact?.(input) ?? null,
-    throughProxy: (proxy, backend) => proxyWriteSupportOf(proxy)?.predict?.(input, backend) ?? backend,
+    throughProxy: (proxy, backend) => predictorsByProxy.get(proxy)?.(input, backend) ?? backend,
   };
   const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);
   if (isImitation(drill)) {

@@ -9,9 +9,10 @@ import {
   type SubprocessOptions,
   type SubprocessResult,
 } from '../../base/run.ts';
-import { type ComposeFile, parseComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
+import { type ComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
 import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';
 import type { ComposeVariables } from './compose-variables.ts';
+import { parseComposeFile } from './parse-compose-file.ts';
 import { type AdjustableAddresses, readAdjustableAddresses } from './saved-addresses.ts';
 import { secretsFilePath } from './secrets.ts';
 import { shippedComposeDir } from './shipped.ts';

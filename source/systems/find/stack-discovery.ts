@@ -8,7 +8,6 @@ import {
   type ComposeFile,
   type ComposeService,
   declaredSystemOf,
-  parseComposeFile,
   usesAdvancedComposeSyntax,
 } from '../../platform/compose/compose-file.ts';
 import {
@@ -209,6 +208,7 @@ async function loadCompose(files: ComposeFilePaths, project: string | null): Pro
     const [text = '', ...overrideTexts] = texts;
     if (!texts.some(usesAdvancedComposeSyntax)) {
       const { saved } = readAdjustableAddresses({ env: process.env, stack: project ?? '' }, text, defaults);
+      const { parseComposeFile } = await import('../../platform/compose/parse-compose-file.ts');
       const file = parseComposeFile(text, { ...defaults, ...process.env, ...saved }, overrideTexts);
       return file === null ? unreadable : { result: { file, active }, parsed: Promise.resolve({ file, active }) };
     }

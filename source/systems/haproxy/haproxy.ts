@@ -7,7 +7,6 @@ import { postgresSystemNames } from '../postgres/index.ts';
 import type { System } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { haproxyPane } from './pane.ts';
-import { predictHaproxyDowntime } from './predict.ts';
 import { assessHaproxy, type HaproxyReport, type HaproxyRow, listHaproxyServers } from './rules.ts';
 import type { HaproxyStatus } from './stats.ts';
 
@@ -91,7 +90,7 @@ export const haproxy: System<Haproxy> = {
     serversOf: listHaproxyServers,
     connections: async (proxies, direct) =>
       (await import('./write-connections.ts')).connectionsThroughHaproxy(proxies, direct),
-    predict: predictHaproxyDowntime,
+    predict: async () => (await import('./predict.ts')).predictHaproxyDowntime,
   },
   operations: async () => (await import('./actions.ts')).haproxyOperations,
   undo: { 'restore-state': async () => (await import('./admin-state.ts')).runAdminStateUndo },

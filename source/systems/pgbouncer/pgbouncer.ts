@@ -6,7 +6,6 @@ import type { System } from '../system.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { pgbouncerPane } from './pane.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
-import { predictPgbouncerDowntime } from './predict.ts';
 import { assessPgbouncer, listConfiguredHosts, type PgbouncerReport, type PgbouncerRow } from './rules.ts';
 
 /** Reports the members that were paused or resumed between two reports. */
@@ -50,7 +49,7 @@ export const pgbouncer: System<Pgbouncer> = {
     serversOf: listConfiguredHosts,
     connections: async (proxies, direct) =>
       (await import('./pooled-routes.ts')).connectionsThroughPgbouncer(proxies, direct),
-    predict: predictPgbouncerDowntime,
+    predict: async () => (await import('./predict.ts')).predictPgbouncerDowntime,
   },
   operations: async () => (await import('./actions.ts')).pgbouncerOperations,
   undo: { resume: async () => (await import('./pause.ts')).runPauseUndo },

@@ -12,10 +12,7 @@ export const passwordFeature: Feature = {
     context.dependencies.passwords === null ? {} : passwordEffects(context.dependencies.passwords, context),
 };
 
-function passwordEffects(
-  prompts: PasswordPrompts,
-  { monitor, state, setState, loaded }: FeatureContext,
-): FeatureEffects {
+function passwordEffects(prompts: PasswordPrompts, { monitor, state, setState }: FeatureContext): FeatureEffects {
   /** The logins that were asked for and not answered. */
   const offered = new Set<string>();
   let isAnswering = false;
@@ -39,9 +36,9 @@ function passwordEffects(
     // After a typing mistake the user types the same password again, so the same server must ask.
     const question = questions.find(({ subject }) => subject === answered?.subject) ?? questions[0];
     const { layers, typing, past } = state();
-    // `past` is null in the live view. `drawLayers` is null until the code that draws dialogs has been loaded.
+    // `past` is null in the live view.
     const isIdle = layers.length === 0 && typing === false && past === null && !isAnswering;
-    if (question !== undefined && isIdle && loaded.current.drawLayers !== null) open(question);
+    if (question !== undefined && isIdle) open(question);
   }
 
   async function askOnRequest(): Promise<void> {

@@ -2,9 +2,6 @@ import { drawActionDialog, drawActionInputDialog } from '../actions/action-dialo
 import { drawActionMenu } from '../actions/action-menu.ts';
 import { drawActionProgress } from '../actions/action-progress.ts';
 import { closeTopActionLayers } from '../actions/state-actions.ts';
-import { buildClientsPane } from '../activity/clients.ts';
-import { buildErrorsPane } from '../activity/errors.ts';
-import { buildStatementsPane } from '../activity/statements.ts';
 import { drawConnectionStringsMenu } from '../connections/connections.ts';
 import { drawDetailScreen } from '../detail/detail.ts';
 import { drawDoctorScreen } from '../doctor/doctor.ts';
@@ -22,8 +19,6 @@ import { drawTopologyScreen } from '../topology/topology.ts';
 import { drawDialog } from './dialogs.ts';
 import type { Panel } from './panel.ts';
 import type { AreaSize, Menu, RenderedScreen, ScreenModel } from './screen.ts';
-
-export const activityContents = { clients: buildClientsPane, statements: buildStatementsPane, errors: buildErrorsPane };
 
 /** Draws the top layer, together with the part of the lower layers that it leaves visible. */
 export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {

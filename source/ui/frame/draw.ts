@@ -36,7 +36,7 @@ export function drawScreen(model: ScreenModel): RenderedScreen {
 
   const body: AreaSize = { columns, lines: rows - 2 - reasons.length };
   const isOverview = state.layers.length === 0 && state.pane !== topologyPane;
-  // `drawLayers` is loaded after the first frame. Until then, the overview is drawn in its place.
+  // `drawLayers` is loaded on first use. Until then, the overview is drawn in its place.
   const layered = isOverview ? null : model.drawLayers?.(model, body);
   const { lines, layout } = layered ?? drawOverview(model, body);
 

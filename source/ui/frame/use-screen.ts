@@ -1,6 +1,7 @@
 import { useApp, useWindowSize } from 'ink';
 import { useEffect, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import { ignoreError } from '../../base/debug.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Theme } from '../../text/theme.ts';
 import { actionRunStatus } from '../actions/state-actions.ts';
@@ -120,7 +121,7 @@ export function useScreen(props: ScreenProps): {
       loaded,
     };
     const effects: readonly FeatureEffects[] = [
-      layerLoaderEffects(context),
+      drawingLoaderEffects(context),
       ...features.map(({ createEffects }) => createEffects(context)),
     ];
     return { context, effects };
@@ -137,28 +138,43 @@ export function useScreen(props: ScreenProps): {
   return { context, effects, drawn };
 }
 
-/** After the first frame, loads the code for drawing layers. All keys except the quit keys wait for it. */
-function layerLoaderEffects({ loaded, state, layout, redraw }: FeatureContext): FeatureEffects {
-  let loading: Promise<void> | null = null;
-  const load = async (): Promise<void> => {
-    try {
-      const { drawLayers, activityContents } = await import('./draw-layers.ts');
-      loaded.current = { ...loaded.current, drawLayers, activityContents };
-      if (state().pane === topologyPane || layout().showsActivity) redraw();
-    } finally {
-      loading = null;
-    }
+/** These intents open no layer, so they need not wait for the code that draws one. */
+const overviewIntents: readonly KeyIntent['ui'][] = [
+  'quit',
+  'quit-now',
+  'move',
+  'page',
+  'jump',
+  'pane',
+  'pane-step',
+  'filter',
+];
+
+/** Loads the activity panes after the first frame, and the code that draws layers when a key or a frame needs it. */
+function drawingLoaderEffects({ loaded, layout, redraw }: FeatureContext): FeatureEffects {
+  const loadActivityPanes = async (): Promise<void> => {
+    const { activityContents } = await import('../activity/contents.ts');
+    loaded.current = { ...loaded.current, activityContents };
   };
+  const loadLayers = async (): Promise<void> => {
+    const [{ drawLayers }] = await Promise.all([import('./draw-layers.ts'), loadActivityPanes()]);
+    loaded.current = { ...loaded.current, drawLayers };
+  };
+  // A key that opens a layer retries, and reports the error.
+  const ignoreLoadError = ignoreError('load a part of the screen');
+
   return {
-    load({ ui }) {
-      if (loaded.current.drawLayers !== null || ui === 'quit' || ui === 'quit-now') return null;
-      loading ??= load();
-      return loading;
-    },
+    load: ({ ui }) => (loaded.current.drawLayers !== null || overviewIntents.includes(ui) ? null : loadLayers()),
     start() {
-      loading = load();
-      loading.catch(ignoreError('load a part of the screen')); // the first key press retries and reports the error
+      loadActivityPanes().then(() => layout().showsActivity && redraw(), ignoreLoadError);
       return undefined;
+    },
+    useFrame({ state: { layers, pane } }) {
+      // A password prompt, a click and the user's settings open a view without a key.
+      const isCodeMissing = loaded.current.drawLayers === null && (layers.length > 0 || pane === topologyPane);
+      useEffect(() => {
+        if (isCodeMissing) loadLayers().then(redraw, ignoreLoadError);
+      });
     },
   };
 }

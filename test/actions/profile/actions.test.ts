@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { profileActions } from '../../../source/actions/profile/actions.ts';
-import { parseComposeFile } from '../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { stateFromSnapshot } from '../fake-dependencies.ts';
 

@@ -9,7 +9,8 @@ import {
   type ProfilePlanInput,
 } from '../../../source/actions/profile/plan-input.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
-import { type ComposeFile, parseComposeFile } from '../../../source/platform/compose/compose-file.ts';
+import type { ComposeFile } from '../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { stackStateOf } from '../../drills/stack-state.ts';
 import * as h from '../../helpers/snapshots.ts';
 

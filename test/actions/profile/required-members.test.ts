@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listDeclaredMembers } from '../../../source/actions/profile/declared-members.ts';
 import type { RunSubprocess } from '../../../source/base/run.ts';
-import { parseComposeFile, servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { listProjectVolumes } from '../../../source/platform/docker/cli-queries.ts';
 import {
   parsePatroniStoredState,

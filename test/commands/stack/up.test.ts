@@ -11,7 +11,8 @@ import { findContainersOutsideProfile } from '../../../source/commands/stack/up-
 import { serviceProgressRow, waitForHealthyServices } from '../../../source/commands/stack/up-wait.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
-import { parseComposeFile, servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import type { ActionDependencies } from '../../../source/systems/kit/types.ts';

@@ -2,7 +2,8 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { measuredSystems } from '../../../source/drills/measured-systems.ts';
+import { predictorsByProxy } from '../../../source/drills/drill-support.ts';
+import { measuredSystems, proxyWriteSupportOf } from '../../../source/drills/measured-systems.ts';
 import { openLedgerThroughProxy } from '../../../source/drills/observe/ledgers.ts';
 import { tallyWrites } from '../../../source/drills/observe/tally.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
@@ -16,9 +17,13 @@ import { startPostgres } from '../fake-postgres.ts';
 import { planOf, stackStateOf } from '../stack-state.ts';
 import { turnstile } from '../turnstile.ts';
 
-beforeAll(() => {
+beforeAll(async () => {
   Object.assign(systems, { turnstile });
-  return () => Reflect.deleteProperty(systems, 'turnstile');
+  predictorsByProxy.set('turnstile', await proxyWriteSupportOf('turnstile')?.predict?.());
+  return () => {
+    Reflect.deleteProperty(systems, 'turnstile');
+    predictorsByProxy.delete('turnstile');
+  };
 });
 
 const member = { name: 'turnstile1', container: 'paws-turnstile1-1', aliases: [] };

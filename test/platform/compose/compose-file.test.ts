@@ -5,10 +5,10 @@ import { inferActiveProfile, requireProfile } from '../../../source/platform/com
 import {
   type ComposeFile,
   listComposeProfiles,
-  parseComposeFile,
   servicesInProfile,
 } from '../../../source/platform/compose/compose-file.ts';
 import { interpolateVariables } from '../../../source/platform/compose/compose-variables.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { errorWith } from '../error-with.ts';
 
 function read(text: string, variables: Record<string, string> = {}): ComposeFile {

@@ -1,7 +1,8 @@
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import type { ComposeProject } from '../../../source/platform/compose/compose.ts';
-import { parseComposeFile, servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import {
   checkFreeDisk,
   checkFreeMemory,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { parseComposeFile } from '../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../source/platform/compose/secrets.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { writePrivateFile } from '../../../source/platform/state-dir.ts';

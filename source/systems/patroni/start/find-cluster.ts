@@ -23,12 +23,13 @@ import {
 } from '../../kit/fields.ts';
 import { firstAnswer } from '../../kit/first-answer.ts';
 import { loadLibpq, loadPostgresQueries } from '../../postgres/index.ts';
-import { fetchPatroniJson } from '../actions/rest.ts';
-import { readMemberKeys } from '../dcs/etcd/member-keys.ts';
-import { type LocalConfiguration, readEtcdctlAddress, readLocalConfiguration } from './configuration.ts';
+import type { LocalConfiguration } from './configuration.ts';
 
 const { resolveStartLogins } = await loadLibpq();
 const { querySectionsOnce } = await loadPostgresQueries();
+
+/** Every postgres:// address is searched, so the YAML parser and the HTTP clients load only when they are needed. */
+const loadConfigurationReader = () => import('./configuration.ts');
 
 /** One member's description of its cluster. `scope` is the cluster's name, and `systemId` PostgreSQL's identifier. */
 type Listing = {
@@ -45,7 +46,7 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
   const isFile = address.scheme === 'file';
   const isPostgres = address.scheme.startsWith('postgres');
   const path = isFile ? `/${address.path}` : env.PATRONICTL_CONFIG_FILE;
-  const fileConfig = path ? await readLocalConfiguration(path, env, rules) : null;
+  const fileConfig = path ? await (await loadConfigurationReader()).readLocalConfiguration(path, env, rules) : null;
   const { servers: postgresServers, loginTo } = await resolveStartLogins(address, env, search.accessOf);
 
   async function findListing(): Promise<Listing | null> {
@@ -87,6 +88,7 @@ export async function findPatroniCluster(search: ClusterSearch, rules: Discovery
     ...(local?.otherDcs && { store: local.otherDcs }),
   };
 
+  const { readEtcdctlAddress } = await loadConfigurationReader();
   const etcd = local?.otherDcs ? null : (local?.etcd ?? readEtcdctlAddress(env));
   const stores = await findEtcd(etcd, search);
   const keys = await readKeysIn(stores, local, search);
@@ -105,6 +107,7 @@ function warnOfOtherGroups(scope: string, members: readonly ListedMember[]): voi
 async function readKeysIn({ etcd }: ListedCluster['systems'], local: LocalConfiguration | null, search: ClusterSearch) {
   const { members = [], settings = {} } = etcd ?? {};
   const access = await Promise.all(members.map((member) => search.accessOf('etcd', member, settings)));
+  const { readMemberKeys } = await import('../dcs/etcd/member-keys.ts');
   return readMemberKeys(access, local?.namespace);
 }
 
@@ -114,6 +117,7 @@ async function askMember(
   { accessOf }: ClusterSearch,
   expectedScope?: string | null,
 ): Promise<Listing> {
+  const { fetchPatroniJson } = await import('../actions/rest.ts');
   const access = await accessOf('patroni', member, {});
   const subject = joinHostPort(member.host, access.endpoint?.port ?? null);
   const [status, cluster] = await Promise.all(['/patroni', '/cluster'].map((path) => fetchPatroniJson(access, path)));

@@ -1,0 +1,152 @@
+import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
+import type { ComposeFile, ComposeService, PublishedPort } from './compose-file.ts';
+import { type ComposeVariables, interpolateVariables, parseSingleVariableName } from './compose-variables.ts';
+
+/** Matches the start of `${NAME?…}` and `${NAME:?…}`. */
+const requiredVariablePattern = /\$\{(\w+):?\?/g;
+/** Matches a value that consists of one such variable. */
+const onlyRequiredVariablePattern = /^\$\{(\w+):?\?[^}]*\}$/;
+
+/** Parses the relevant parts of a compose file (compose-spec), merging `overrides` in order; null if it is invalid. */
+export function parseComposeFile(
+  text: string,
+  variables: ComposeVariables,
+  overrides: readonly string[] = [],
+): ComposeFile | null {
+  let raw: unknown = parseYamlMapping(text);
+  for (const override of overrides) raw = mergeConfig(raw, parseYamlMapping(override));
+  if (!isRecord(raw) || !isRecord(raw.services)) return null;
+
+  const services = Object.entries(raw.services).map(([name, body]) =>
+    parseService(name, isRecord(body) ? body : {}, variables),
+  );
+  const required = [text, ...overrides].join('\n').matchAll(requiredVariablePattern);
+
+  return {
+    name: typeof raw.name === 'string' ? interpolateVariables(raw.name, variables) : null,
+    services,
+    subnets: networksOf(raw).flatMap((network) => parseSubnets(network, variables)),
+    requiredVariables: [...new Set([...required].map((match) => match[1] ?? ''))],
+  };
+}
+
+function parseService(name: string, body: Record<string, unknown>, variables: ComposeVariables): ComposeService {
+  const interpolate = (value: unknown) => interpolateVariables(String(value ?? ''), variables);
+  const environment = Object.entries(toStringMap(body.environment));
+  const labels = Object.entries(toStringMap(body.labels));
+  const addresses = networksOf(body).flatMap((network) => [network.ipv4_address, network.ipv6_address]);
+
+  return {
+    name,
+    profiles: toList(body.profiles).map(interpolate),
+    image: body.image === undefined ? null : interpolate(body.image),
+    argv: [...toArgv(body.entrypoint), ...toArgv(body.command)].map(interpolate),
+    environment: Object.fromEntries(environment.map(([key, value]) => [key, interpolate(value)])),
+    labels: Object.fromEntries(labels.map(([key, value]) => [key, interpolate(value)])),
+    ports: toList(body.ports).flatMap((port) => parsePort(port, variables)),
+    memoryLimitBytes: parseSize(interpolate(body.mem_limit)) ?? parseSize(interpolate(readDeployMemoryLimit(body))),
+    buildTarget: parseBuildTarget(body.build, interpolate),
+    volumes: toList(body.volumes).flatMap((volume) => parseVolume(volume, interpolate)),
+    aliases: [body.hostname, body.container_name, ...addresses].map(interpolate).filter((alias) => alias !== ''),
+    required: findRequiredVariables(environment),
+  };
+}
+
+function findRequiredVariables(environment: readonly [key: string, value: string][]): ComposeService['required'] {
+  const entries: [key: string, variable: string][] = [];
+  for (const [key, value] of environment) {
+    const variable = onlyRequiredVariablePattern.exec(value)?.[1];
+    if (variable !== undefined) entries.push([key, variable]);
+  }
+  return Object.fromEntries(entries);
+}
+
+/** Parses the short (`127.0.0.1:6379:6379/tcp`) or long port syntax. Skips ranges and engine-assigned ports. */
+function parsePort(port: unknown, variables: ComposeVariables): PublishedPort[] {
+  const { hostIp, published, target } = isRecord(port)
+    ? { hostIp: String(port.host_ip ?? ''), published: String(port.published ?? ''), target: String(port.target ?? '') }
+    : splitPort(String(port));
+  const hostPort = Number(interpolateVariables(published, variables));
+  const containerPort = Number(interpolateVariables(target, variables).split('/')[0]);
+  if (!Number.isInteger(hostPort) || hostPort <= 0 || !Number.isInteger(containerPort)) return [];
+
+  const variable = parseSingleVariableName(published);
+  return [{ hostIp: interpolateVariables(hostIp, variables), hostPort, port: containerPort, variable }];
+}
+
+/** Splits at the colons outside `${…}` and `[…]`. */
+function splitPort(text: string): { hostIp: string; published: string; target: string } {
+  const parts = text.match(/(?:\$\{[^}]*\}|\[[^\]]*\]|[^:])+/g) ?? [];
+  return { hostIp: parts.slice(0, -2).join(':'), published: parts.at(-2) ?? '', target: parts.at(-1) ?? '' };
+}
+
+/** Parses the short (`data:/var/lib:ro`) or long volume syntax. */
+function parseVolume(volume: unknown, interpolate: (value: unknown) => string): { name: string; target: string }[] {
+  const isLongSyntax = isRecord(volume);
+  if (isLongSyntax && volume.type !== 'volume') return [];
+  const [name = '', target = ''] = isLongSyntax
+    ? [interpolate(volume.source), interpolate(volume.target)]
+    : interpolate(volume).split(':');
+  // Skip bind mounts (the source is a path) and anonymous volumes (only a target).
+  return /^[\w][\w.-]*$/.test(name) && target !== '' ? [{ name, target }] : [];
+}
+
+const networksOf = ({ networks }: Record<string, unknown>) =>
+  Object.values(isRecord(networks) ? networks : {}).filter(isRecord);
+
+function parseSubnets(network: Record<string, unknown>, variables: ComposeVariables): ComposeFile['subnets'] {
+  if (!isRecord(network.ipam)) return [];
+  return toList(network.ipam.config)
+    .filter(isRecord)
+    .map((entry) => entry.subnet)
+    .filter((subnet) => typeof subnet === 'string')
+    .map((subnet) => {
+      const firstVariable = /\$\{(\w+)/.exec(subnet)?.[1] ?? null;
+      return { cidr: interpolateVariables(subnet, variables), variable: firstVariable };
+    });
+}
+
+function parseBuildTarget(build: unknown, interpolate: (value: unknown) => string): string | null {
+  if (typeof build === 'string') return '';
+  return isRecord(build) ? interpolate(build.target) : null;
+}
+
+function readDeployMemoryLimit(body: Record<string, unknown>): unknown {
+  const limits = isRecord(body.deploy) && isRecord(body.deploy.resources) ? body.deploy.resources.limits : null;
+  return isRecord(limits) ? limits.memory : '';
+}
+
+/** Parses a size such as `192m`, `1.5g`, `268435456` or `64mb`. */
+function parseSize(text: string): number | null {
+  const match = /^([\d.]+)\s*([bkmg]?)b?$/i.exec(text);
+  if (match === null) return null;
+
+  const [, amount, unit] = match;
+  const exponent = unit ? 'bkmg'.indexOf(unit.toLowerCase()) : 0;
+  return Number(amount) * 1024 ** exponent;
+}
+
+/** Merges like Compose (compose-spec, 13-merge.md): maps by key; lists are appended, except command and entrypoint. */
+function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
+  if (override === null || override === undefined) return base;
+  if (key === 'environment' || key === 'labels') return { ...toStringMap(base), ...toStringMap(override) };
+  if (isRecord(base) && isRecord(override)) {
+    const changed = Object.entries(override).map(([name, value]) => [name, mergeConfig(base[name], value, name)]);
+    return { ...base, ...Object.fromEntries(changed) };
+  }
+
+  const shouldAppend = Array.isArray(base) && Array.isArray(override) && key !== 'command' && key !== 'entrypoint';
+  return shouldAppend ? [...base, ...override] : override;
+}
+
+/** Normalizes a map or a list of `KEY=value` strings to a map. */
+function toStringMap(value: unknown): Record<string, string> {
+  if (isRecord(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, String(item ?? '')]));
+  const assignments = toList(value).map((entry) => String(entry).split('='));
+  return Object.fromEntries(assignments.map(([key = '', ...rest]) => [key, rest.join('=')]));
+}
+
+const toArgv = (value: unknown): string[] =>
+  typeof value === 'string' ? value.split(/\s+/).filter(Boolean) : toList(value).map(String);
+
+const toList = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);
