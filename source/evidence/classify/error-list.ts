@@ -112,7 +112,7 @@ export function toErrorRows(
     row.isOngoing ? { ...row, outcome: judge(group, row.client) } : row;
   for (const group of groups.filter(({ origin }) => origin.side === 'client')) {
     const row = toRow(group, isOngoing(group), now);
-    const twin = ofServers.findLast((other) => isSameError(other, group));
+    const twin = findTwin(group, ofServers);
     if (twin === undefined) {
       rows.push(withOutcome(row, group));
       continue;
@@ -130,6 +130,14 @@ export function toErrorRows(
   const rank = (row: ErrorRow): number => Number(row.isOngoing) + Number(isFailure(row));
   const kept = rows.sort((a, b) => rank(b) - rank(a) || b.lastAt - a.lastAt).slice(0, maxRows);
   return kept.sort((a, b) => b.lastAt - a.lastAt);
+}
+
+/** Two clients may get one error for different statements, which only the time tells apart. */
+function findTwin(client: ErrorGroup, ofServers: readonly ErrorGroup[]): ErrorGroup | undefined {
+  const distance = ({ seconds }: ErrorGroup): number =>
+    Math.min(...seconds.map(({ at }) => Math.abs(at - client.lastAt)));
+  const candidates = ofServers.filter((other) => isSameError(other, client));
+  return candidates.sort((a, b) => distance(b) - distance(a)).at(-1);
 }
 
 function isSameError(server: ErrorGroup, client: ErrorGroup): boolean {

@@ -79,6 +79,8 @@ test.for([
   ['/* from x */ INSERT INTO "Shop"."Orders" select * from b', 'insert Shop Orders'],
   ['with due as (select id from jobs for update skip locked) update only Runs set a = 1', 'update  runs'],
   ['select extract(year from at) from orders', 'select  orders'],
+  ['select (select true from files where id = o.id) from orders o', 'select  orders'],
+  ['with due as (select id from jobs) select * from due', 'select  jobs'],
   ['call close_books()', 'other  '],
 ] as const)('the target of %s', ([statement, expected]) => {
   expect(Object.values(findStatementTarget({ text: '', statement })).join(' ')).toBe(expected);

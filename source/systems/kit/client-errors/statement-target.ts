@@ -18,19 +18,27 @@ function findOperation(first = '', second = ''): StatementTarget['operation'] | 
   return second === 'update' && !['for', 'do', 'key', 'on', 'then'].includes(first) ? 'update' : null;
 }
 
+/** The outermost table comes first, because a subquery may never run. */
 function listTargets(sql: string): readonly StatementTarget[] {
   const tokens = listTokens(sql).filter(({ text }) => text.toLowerCase() !== 'only');
   const words = tokens.map(({ text }) => text.toLowerCase());
-  const targets: StatementTarget[] = [];
+  const isQueryName = (index: number): boolean =>
+    words[index + 1] === 'as' && ['(', 'materialized', 'not'].includes(words[index + 2] ?? '');
+  const queryNames = new Set(tokens.filter((_, index) => isQueryName(index)).map(toName));
+  const targets: (StatementTarget & { readonly depth: number })[] = [];
+  let depth = 0;
   for (const [index, token] of tokens.entries()) {
+    if (token.text === '(') depth++;
+    if (token.text === ')') depth--;
     const operation = findOperation(words[index - 2], words[index - 1]);
     const name = toName(token);
     if (operation === null || name === null || words[index - 4] === 'extract') continue;
 
-    if (words[index + 1] === '.') targets.push({ operation, schema: name, table: toName(tokens[index + 2]) });
-    else targets.push({ operation, schema: null, table: name });
+    if (words[index + 1] === '.') targets.push({ operation, schema: name, table: toName(tokens[index + 2]), depth });
+    else if (operation !== 'select' || !queryNames.has(name))
+      targets.push({ operation, schema: null, table: name, depth });
   }
-  return targets;
+  return targets.sort((a, b) => a.depth - b.depth).map(({ depth: _, ...target }) => target);
 }
 
 /** Prefers a write to a read, and the table that the error names. A function's statement is in the error's context. */
