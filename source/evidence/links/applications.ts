@@ -1,5 +1,6 @@
 /** Builds the links of one container from its variables, its connections and its errors. */
 
+import { isIP } from 'node:net';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
 import { type ClientSettings, defaultPorts } from '../../config/clients/settings.ts';
 import { pairServers } from '../../config/clients/strings.ts';
@@ -135,7 +136,9 @@ export async function judgeApplication(
       ({ link }) =>
         link.member === server.name &&
         link.system === server.system &&
-        (link.connections || link.problem?.step === 'tls'),
+        (link.connections ||
+          link.problem?.step === 'tls' ||
+          (link.problem?.step === 'network' && link.state === 'failing')),
     );
     if (count > 0 && !isListed) links.push({ link: createObservedLink(label, 'application', server, count) });
   }
@@ -313,7 +316,8 @@ async function judgeTarget(
   const hasCrashed = problem?.step === 'url' && errors.length === 0 && isEnding;
   const isExternal = route.isExternal === true && problem === null;
   const server = isExternal ? null : route.server;
-  const isFailing = hasCrashed || (error !== undefined && server !== null);
+  const isFailing =
+    hasCrashed || (reachesServer && isCutOff(client, settings, route)) || (error !== undefined && server !== null);
   const state = isFailing ? 'failing' : stateOf(count);
   const link: Link = {
     client: formatContainerLabel(client.container),
@@ -331,6 +335,16 @@ async function judgeTarget(
     detail: isExternal ? 'it is outside the stack' : (route.detail ?? detail ?? explainState(state)),
   };
   return { link, error };
+}
+
+/**
+ * Whether a client's connections to a server must be dead. They stay established after it has left the network, and a
+ * client that waits on one logs nothing. A published port, or an address that Podman routes, may still work.
+ */
+function isCutOff({ networks }: ContainerDetails, { servers }: ClientSettings, { server, problem }: Route): boolean {
+  if (problem?.step !== 'network') return false;
+  const isPublished = server?.details?.ports.some(({ hostPort }) => hostPort !== null) ?? true;
+  return networks.length === 0 || (!isPublished && servers.every(({ host }) => isIP(host) === 0));
 }
 
 const markIfStopped = ({ container }: ContainerDetails): Pick<Link, 'isClientStopped'> =>

@@ -212,7 +212,10 @@ function routeToMember(trip: Trip, server: Server): Route {
     return { server, port };
   if (shared.length === 0 && network !== undefined) {
     const text = `they share no network: ${label} is on ${listNetworks(client).join(', ') || 'none'}, and ${name} on ${network}`;
-    const fix = `Add ${network.replace(`${details.container.project}_`, '')} to the networks of ${label}.`;
+    const fix =
+      client.networks.length === 0
+        ? `Connect it again: docker network connect --alias ${client.container.service ?? label} ${network} ${client.container.name}`
+        : `Add ${network.replace(`${details.container.project}_`, '')} to the networks of ${label}.`;
     return { server, port, problem: { step: 'network', text, fix } };
   }
   if (shared.join() !== 'bridge' || isIP(host) !== 0) return { server, port };

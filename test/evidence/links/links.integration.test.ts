@@ -1,5 +1,6 @@
 // @module-tag heavy
 
+import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import { runCli } from '../../helpers/cli.ts';
@@ -50,6 +51,12 @@ test('each broken client gets its first failing step, and unused variables raise
   const { verdict }: Report = JSON.parse(output);
   const aboutLinks = verdict.reasons.filter(({ code }) => /link-|entry-point/.test(code));
   expect(aboutLinks).toMatchObject([{ code: 'containers.link-doubtful', level: 'ok', member: 'web' }]);
+
+  // A client that has left its network logs nothing, and its connections look established.
+  await docker.getNetwork(`${project}_default`).disconnect({ Container: `${project}-web-1` });
+  await expect.poll(async () => listFailedSteps(await status()), polling).toEqual({ web: 'network' });
+  await execa('sh', ['-c', /docker network connect [\w -]+/.exec(output)?.[0] ?? 'false']);
+  await expect.poll(async () => listFailedSteps(await status()), polling).toEqual({});
 
   // The server now trusts paws-top's address, as the official image trusts a tunnel's.
   const { IPAM } = await docker.getNetwork(`${project}_default`).inspect();
