@@ -60,7 +60,7 @@ export const redis: System<Redis> = {
   replicationSets: findRedisReplicationSets,
   locateSettings: (snapshot, member) =>
     locateCommandLineSettings(snapshot.redis ?? [], member, {
-      hint: 'CONFIG SET changes it only until the next start.',
+      hint: 'With CONFIG SET, a change lasts only until the next start.',
     }),
   assess: (snapshot, { sentinel }) => assessRedis(snapshot, sentinel?.shared ?? null),
   canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),
