@@ -292,12 +292,13 @@ function chooseRoute(routes: readonly Route[], connections: Connections): Route 
 }
 
 async function judgeTarget(
-  { client, connections }: Application,
+  application: Application,
   { settings, routes }: Target,
   candidates: readonly ErrorRow[],
   check: Check,
   now: number,
 ): Promise<JudgedLink> {
+  const { client, connections } = application;
   const route = chooseRoute(routes, connections);
   // Without a port, the error of a client that reaches the server is more likely about another local service.
   const reachesServer = route.server !== null && Boolean(connections.get(route.server));
@@ -316,8 +317,7 @@ async function judgeTarget(
   const hasCrashed = problem?.step === 'url' && errors.length === 0 && isEnding;
   const isExternal = route.isExternal === true && problem === null;
   const server = isExternal ? null : route.server;
-  const isFailing =
-    hasCrashed || (reachesServer && isCutOff(client, settings, route)) || (error !== undefined && server !== null);
+  const isFailing = hasCrashed || isCutOff(application, settings, route) || (error !== undefined && server !== null);
   const state = isFailing ? 'failing' : stateOf(count);
   const link: Link = {
     client: formatContainerLabel(client.container),
@@ -341,10 +341,14 @@ async function judgeTarget(
  * Whether a client's connections to a server must be dead. They stay established after it has left the network, and a
  * client that waits on one logs nothing. A published port, or an address that Podman routes, may still work.
  */
-function isCutOff({ networks }: ContainerDetails, { servers }: ClientSettings, { server, problem }: Route): boolean {
-  if (problem?.step !== 'network') return false;
-  const isPublished = server?.details?.ports.some(({ hostPort }) => hostPort !== null) ?? true;
-  return networks.length === 0 || (!isPublished && servers.every(({ host }) => isIP(host) === 0));
+function isCutOff(
+  { client, connections }: Application,
+  { servers }: ClientSettings,
+  { server, problem }: Route,
+): boolean {
+  if (problem?.step !== 'network' || server === null || !connections.get(server)) return false;
+  const isPublished = server.details?.ports.some(({ hostPort }) => hostPort !== null) ?? true;
+  return client.networks.length === 0 || (!isPublished && servers.every(({ host }) => isIP(host) === 0));
 }
 
 const markIfStopped = ({ container }: ContainerDetails): Pick<Link, 'isClientStopped'> =>

@@ -212,10 +212,7 @@ function routeToMember(trip: Trip, server: Server): Route {
     return { server, port };
   if (shared.length === 0 && network !== undefined) {
     const text = `they share no network: ${label} is on ${listNetworks(client).join(', ') || 'none'}, and ${name} on ${network}`;
-    const fix =
-      client.networks.length === 0
-        ? `Connect it again: docker network connect --alias ${client.container.service ?? label} ${network} ${client.container.name}`
-        : `Add ${network.replace(`${details.container.project}_`, '')} to the networks of ${label}.`;
+    const fix = adviseNetwork(client, network, details.container.project);
     return { server, port, problem: { step: 'network', text, fix } };
   }
   if (shared.join() !== 'bridge' || isIP(host) !== 0) return { server, port };
@@ -226,4 +223,12 @@ function routeToMember(trip: Trip, server: Server): Route {
     port,
     suspicion: { step: 'network', text: 'the default bridge network resolves no container names', fix },
   };
+}
+
+/** Compose gives every container a network, so one without any has been disconnected. */
+function adviseNetwork({ container, networks }: ContainerDetails, network: string, project: string | null): string {
+  const { name, service } = container;
+  if (networks.length === 0)
+    return `Connect it again: docker network connect --alias ${service ?? name} ${network} ${name}`;
+  return `Add ${network.replace(`${project}_`, '')} to the networks of ${displayName(container)}.`;
 }
