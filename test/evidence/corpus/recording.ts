@@ -8,7 +8,7 @@ import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 
 export type Recording = {
-  /** The verdict that the build given with --against had at the same time, and the codes of its problems. */
+  /** The verdict that the build given with --against had just afterwards, and the codes of its problems. */
   readonly baseline: { readonly level: Level; readonly codes: readonly string[] };
   /** The result of polling, at the start. */
   readonly snapshot: Snapshot;
