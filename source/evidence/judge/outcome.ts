@@ -29,8 +29,14 @@ export type OutcomeInput = {
 };
 type Sample = OutcomeInput['samples'][number];
 
+type Decision = ErrorOutcome & { readonly isOpen?: true };
+
 /** The outcome while further samples may decide it. */
-const undecided: ErrorOutcome = { result: 'unknown', text: 'it is too early to tell whether the work gets done' };
+const undecided: Decision = {
+  isOpen: true,
+  result: 'unknown',
+  text: 'it is too early to tell whether the work gets done',
+};
 
 /** An idle session reports its counts up to 10 s late (src/backend/utils/activity/pgstat.c, PGSTAT_IDLE_INTERVAL). */
 const stalls = {
@@ -58,7 +64,7 @@ export function hasStalled(spanMs: number, failures: number, hasSucceeded: boole
 
 export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
   const { group, samples } = input;
-  const outcome = decide(input);
+  const { isOpen: _, ...outcome } = decide(input);
   const cause = samples.at(-1)?.cause;
   const toLine = (text: string): string => group.origin.redact(sanitizeLine(text));
   return {
@@ -69,9 +75,9 @@ export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
   };
 }
 
-export const isUndecided = (input: OutcomeInput): boolean => decide(input).text === undecided.text;
+export const isUndecided = (input: OutcomeInput): boolean => decide(input).isOpen === true;
 
-function decide(input: OutcomeInput): ErrorOutcome {
+function decide(input: OutcomeInput): Decision {
   const { group, samples } = input;
   const { session, cause } = samples.at(-1) ?? {};
   // In a container of the stack, psql is a script's.
@@ -102,11 +108,13 @@ const countFailures = ({ seconds }: ErrorGroup, from: Sample, to: Sample): numbe
 function judgeInvalidInput(
   { group, samples, isSampled }: OutcomeInput,
   responses: readonly ResponseSecond[],
-): ErrorOutcome | null {
+): Decision | null {
   if (!group.last.isAboutParameter || !areFailuresRare(responses)) return null;
 
   const first = samples[0];
   const last = samples.at(-1);
+  if (last?.cause?.isProof) return null;
+
   const failedCount = sumResponses(responses, 'failed');
   const servedCount = sumResponses(responses, 'total') - sumResponses(responses, 'rejected') - failedCount;
   const hasTableSuccess = first && last && hasSuccess(first, last, countFailures(group, first, last), group);
@@ -129,7 +137,7 @@ function areFailuresRare(responses: readonly ResponseSecond[]): boolean {
 }
 
 /** A client may insert first, and take a duplicate to mean that the row exists. It then goes on with its work. */
-function judgeAnswer({ group, clients, samples }: OutcomeInput): ErrorOutcome | null {
+function judgeAnswer({ group, clients, samples }: OutcomeInput): Decision | null {
   const { sqlState, text } = group.last;
   const statement = group.last.statement ?? '';
   // NOWAIT asks whether another client has the lock.
@@ -156,7 +164,7 @@ function judgeAnswer({ group, clients, samples }: OutcomeInput): ErrorOutcome | 
   };
 }
 
-function judgeInvalidStatement({ group, client, samples }: OutcomeInput): ErrorOutcome | null {
+function judgeInvalidStatement({ group, client, samples }: OutcomeInput): Decision | null {
   const { sqlState, statement, context, isBeforeExecution } = group.last;
   if (statement === null) return null;
 
@@ -193,7 +201,7 @@ function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 
     });
 }
 
-function judgeCounters({ group, samples: all }: OutcomeInput): ErrorOutcome {
+function judgeCounters({ group, samples: all }: OutcomeInput): Decision {
   const last = all.at(-1);
   if (last?.counters == null || !losesWork(group))
     return { result: 'unknown', text: 'nothing shows whether the work gets done' };

@@ -60,6 +60,11 @@ test.for(failing)('$name is not OK, whatever the words of its error', async ({ n
   await fc.assert(property, { numRuns: 3 });
 });
 
+test('rare 5xx answers are not taken for invalid input if no other work can be seen', async () => {
+  const { verdict } = await replay({ ...loadRecording('rare-invalid-input'), readings: {} });
+  expect(verdict.level).toBe('degraded');
+});
+
 test('an error whose outcome cannot be read is quoted in a note, and listed as not checked', async () => {
   const { verdict, evidence } = await replay({ ...loadRecording('rejecting-trigger'), readings: {} });
   expect(verdict.reasons).toMatchObject([
