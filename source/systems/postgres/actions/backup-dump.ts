@@ -1,6 +1,7 @@
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
+import type { StackState } from '../../../model/view.ts';
 import { writeFileAtomically } from '../../kit/atomic-file.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { createDumpScanner, type DumpSummary } from '../backup/dump-summary.ts';
@@ -14,7 +15,7 @@ import type { PostgresSystemName } from '../servers.ts';
 
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const idleTimeoutMs = 60_000;
-const leaderCheckTimeoutMs = 5_000;
+const leaderCheckTimeoutMs = 15_000;
 const noBackupNote = 'no backup was saved';
 
 export const pgDumpallArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
@@ -80,8 +81,7 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
       if (path.endsWith('.gz')) await pipeline(process.stdio, scanChunks, createGzip(), file, pipelineOptions);
       else await pipeline(process.stdio, scanChunks, file, pipelineOptions);
     } catch (error) {
-      if (signal.aborted)
-        throw new StackError('precondition.interrupted', `interrupted; ${noBackupNote}`, { cause: error });
+      if (signal.aborted) throw interruptedError(error);
       if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // a file system error
       const reason = idleTimeout.signal.aborted ? `sent no data for ${idleTimeoutMs / 1_000} s` : 'was disconnected';
       throw await incompleteDumpError(options, reason, error);
@@ -101,15 +101,23 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
   });
 }
 
-/** Returns the leader according to the next snapshot, or null if there is no leader. */
-async function fetchCurrentLeader({ system, dependencies }: DumpLeaderOptions): Promise<string | null> {
+/** Returns the next leader that a snapshot shows, or null. A server that is busy with the dump can miss a poll. */
+async function fetchCurrentLeader({ system, dependencies, signal }: DumpLeaderOptions): Promise<string | null> {
   const since = Date.now();
-  const waitOptions = { timeoutMs: leaderCheckTimeoutMs, what: 'the leader has been polled again' };
-  const state = await dependencies
-    .waitUntil(({ snapshot }) => snapshot.at >= since, waitOptions)
-    .catch(() => dependencies.stackState());
-  return state?.report[system]?.leader ?? null;
+  const hasLeader = ({ snapshot, report }: StackState): boolean =>
+    snapshot.at >= since && report[system]?.leader != null;
+  const waitOptions = { timeoutMs: leaderCheckTimeoutMs, what: 'the leader has been polled again', signal };
+  try {
+    await dependencies.waitUntil(hasLeader, waitOptions);
+  } catch (error) {
+    if (signal.aborted) throw interruptedError(error);
+    if (!(error instanceof StackError)) throw error;
+  }
+  return dependencies.stackState()?.report[system]?.leader ?? null;
 }
+
+const interruptedError = (cause: unknown): StackError =>
+  new StackError('precondition.interrupted', `interrupted; ${noBackupNote}`, { cause });
 
 async function incompleteDumpError(options: DumpLeaderOptions, reason: string, cause?: unknown): Promise<StackError> {
   const { leader } = options;
@@ -119,6 +127,7 @@ async function incompleteDumpError(options: DumpLeaderOptions, reason: string, c
 }
 
 function leaderChangedError({ member }: DumpLeaderOptions['leader'], to: string | null): StackError {
-  const change = to === null ? `${member} is no longer the leader` : `the leader changed from ${member} to ${to}`;
+  const change =
+    to === null ? `${member} no longer answers as the leader` : `the leader changed from ${member} to ${to}`;
   return new StackError('precondition.leader-changed', `${change}; ${noBackupNote}; run the backup again`);
 }

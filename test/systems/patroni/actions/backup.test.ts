@@ -11,7 +11,7 @@ import { createRestoreAction } from '../../../../source/systems/postgres/actions
 import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';
 import { type FakeProcess, fakeExec, fakePatroniMember } from '../../../actions/fake-exec.ts';
 import { sampleDump } from '../../../actions/sample-dump.ts';
-import { healthySnapshot } from '../../../helpers/snapshots.ts';
+import { healthySnapshot, noLeader, withChanges } from '../../../helpers/snapshots.ts';
 
 const system = { name: 'patroni', title: 'Patroni', leaderRole: 'leader' } as const;
 const backupAction = createBackupAction(system);
@@ -113,6 +113,32 @@ test('discards the dump if the leader changed while it was taken', async () => {
     code: 'precondition.leader-changed',
     message: expect.stringMatching(/patroni2.*patroni3/),
   });
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+test('keeps the dump if the leader misses a poll', async () => {
+  const { run, change, dependencies } = setUp((process) => {
+    change(withChanges(healthySnapshot(), noLeader));
+    dumping(process);
+  });
+  const { waitUntil } = dependencies;
+  dependencies.waitUntil = async (isMet, options) => {
+    const since = Date.now();
+    const waiting = waitUntil(isMet, options);
+    await waitUntil(({ snapshot }) => snapshot.at > since, options);
+    change(healthySnapshot());
+    return waiting;
+  };
+  await run(backupAction, 'x.sql');
+  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe(sampleDump());
+});
+
+test('discards the dump if no leader answers afterwards', async () => {
+  const { run, change } = setUp((process) => {
+    change(withChanges(healthySnapshot(), noLeader));
+    dumping(process);
+  });
+  await expect(run(backupAction, 'x.sql')).rejects.toMatchObject({ code: 'precondition.leader-changed' });
   expect(readdirSync(folder)).toEqual([]);
 });
 
