@@ -57,6 +57,7 @@ export async function learnWritePath(context: LearningContext): Promise<WritePat
   const clean: Awaited<ReturnType<typeof traceWrite>>[] = [];
   while (clean.length < tracedWrites) clean.push(await traceWrite(context, awaitedKeys, watchMs));
   writes.log.requireWithinLimits();
+  if (writes.hasRead) await learnRead(context, clean[0]?.id ?? '');
 
   const traces = clean.map(({ logged }) => logged);
   const regular = selectRegularStatements(traces);
@@ -120,6 +121,13 @@ async function measureReadDelays({ writes, limitMs, signal }: LearningContext): 
   // A framework may end the transaction of a read after it has sent the response.
   await pause(quietMs, signal);
   return delays;
+}
+
+function learnRead({ writes, signal }: LearningContext, id: string): Promise<void> {
+  return writes.log.learnRead(async () => {
+    await writes.countCopies(id);
+    await pause(quietMs, signal);
+  });
 }
 
 const storesData = ({ changes, rows }: TracedStatement): boolean => rows !== 0 && changes.some(isStored);

@@ -107,6 +107,10 @@ export class RequestLog implements TraceListener {
   readonly #byId = new Map<string | undefined, TracedRequest>();
   readonly #logged = new WeakMap<TracedStatement, LoggedStatement>();
   readonly #transactions = new WeakMap<object, Transaction>();
+  /** The texts of the writes that the read makes, such as a session's update. */
+  readonly #writesOfRead = new Set<string>();
+  #isLearningRead = false;
+  #summedTexts: ReadonlySet<string> | null = null;
   #current: TracedRequest | null = null;
   #isIdle = false;
   #runningChecks = 0;
@@ -136,6 +140,23 @@ export class RequestLog implements TraceListener {
     return run().finally(() => this.#runningChecks--);
   }
 
+  /** Requests are judged by their sum during `run`, so these writes count for the last one even after a read. */
+  async sumWrites<T>(texts: readonly string[], run: () => Promise<T>): Promise<T> {
+    this.#summedTexts = new Set(texts);
+    try {
+      return await run();
+    } finally {
+      this.#summedTexts = null;
+    }
+  }
+
+  /** Call it while no request has work left. */
+  async learnRead(read: () => Promise<void>): Promise<void> {
+    this.#isLearningRead = true;
+    await read();
+    this.#isLearningRead = false;
+  }
+
   async learnBackground(wait: () => Promise<void>): Promise<void> {
     this.close();
     this.#isIdle = true;
@@ -161,10 +182,11 @@ export class RequestLog implements TraceListener {
     if (statement.changes.some(({ action }) => action === 'add'))
       for (const earlierId of earlierIds) this.#byId.get(earlierId)?.batches.push(statement);
     if (this.#isIdle && id === undefined) this.background.addRequest(statement);
+    if (this.#isLearningRead && statement.role === 'write') this.#writesOfRead.add(statement.text);
     const named = this.#byId.get(id);
     logged.mentionsId = named !== undefined && named === request;
     if (named !== undefined) this.#name(logged, named);
-    const owner = named ?? transaction.named ?? request;
+    const owner = named ?? transaction.named ?? request ?? this.#findOwnerInSum(statement);
     if (owner === null) return false;
     if (owner !== request) {
       if (statement.role === 'write') this.#assign(logged, owner);
@@ -199,6 +221,13 @@ export class RequestLog implements TraceListener {
     if (isCaused && isFirstPart && this.#reach(logged, request, 'answer')) return true;
     if (!hasData || logged.hasData || statement.carriesId) return false;
     return this.#onData(logged, bytes, isCaused);
+  }
+
+  /** Returns the request for which a statement without an id counts, although none is in progress. */
+  #findOwnerInSum(statement: TracedStatement): TracedRequest | null {
+    if (!this.#summedTexts?.has(statement.text)) return null;
+    if (this.#writesOfRead.has(statement.text) || this.background.includes(statement, true)) return null;
+    return this.requests.at(-1) ?? null;
   }
 
   /** A poll or a blocking command belongs to a request if it returns the job. Only that answer is worth losing. */

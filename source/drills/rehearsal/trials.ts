@@ -26,7 +26,14 @@ async function restart({ application, print }: Rehearsal): Promise<void> {
   await application.start();
 }
 
-async function observeTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
+function observeTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
+  const { writes, path } = rehearsal;
+  if (planned.point !== undefined || writes === null || path === null) return runTrial(rehearsal, planned);
+  const texts = path.expectation.writes.map(({ example }) => example.statement.text);
+  return writes.log.sumWrites(texts, () => runTrial(rehearsal, planned));
+}
+
+async function runTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
   const { writes, signal } = rehearsal;
   const earlierWrites = writes?.log.requests.length;
   const observation = await planned.run();

@@ -55,6 +55,18 @@ test('a late transaction belongs to the request whose id it carries', () => {
   expect([listVerbs(first), listVerbs(second)]).toEqual([['UPDATE', 'INSERT', 'DELETE'], []]);
 });
 
+test("a sum has the late writes without an id, but neither a read's nor a timer's", async () => {
+  const { log, send, begin } = createLog();
+  const [ofRead = '', ofTimer = '', ofRequest = ''] = ['a', 'b', 'c'].map((table) => `DELETE FROM ${table}`);
+  await log.learnRead(async () => send(ofRead));
+  await log.learnBackground(async () => send(ofTimer));
+  const request = begin();
+  const texts = [ofRead, ofTimer, ofRequest];
+  await log.sumWrites(texts, () => log.check(async () => send(...texts, 'DELETE FROM d')));
+  send(ofRequest);
+  expect(request.statements.map(({ text }) => text)).toEqual([ofRequest]);
+});
+
 test('a batch counts for each request in it, but a reference does not', () => {
   const { send, begin } = createLog();
   const first = begin();
