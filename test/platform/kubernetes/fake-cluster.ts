@@ -2,8 +2,7 @@
  * An API server with just enough behaviour for faults: pods that are created, evicted and deleted, watches, ephemeral
  * containers, and commands. It keeps what a fault has done to the member, and can fail any request.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { createServer } from 'node:https';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
@@ -11,7 +10,7 @@ import { WebSocketServer } from 'ws';
 import { addressOf, selectTarget } from '../../../source/platform/kubernetes/client/kubeconfig.ts';
 import { connectKubernetes } from '../../../source/platform/kubernetes/kubernetes.ts';
 import type { ContainerStatus, Pod } from '../../../source/platform/kubernetes/objects.ts';
-import { base64, ca, cert, folderWith, key, kubeconfigOf, listen, reply } from './mock-server.ts';
+import { folderWith, kubeconfigOf, listen, reply } from './mock-server.ts';
 
 type State = NonNullable<ContainerStatus['state']>;
 type Result = { readonly output?: string; readonly exitCode?: number };
@@ -141,7 +140,8 @@ export async function startFakeCluster(initial: readonly Pod[]) {
     }
   }
 
-  const server = createServer({ ca, cert, key }, (request, response) => void handle(request, response));
+  // Handshakes would take most of these tests' time. api.test.ts covers TLS.
+  const server = createServer((request, response) => void handle(request, response));
   new WebSocketServer({ server }).on('connection', (socket, request) => {
     const { pathname, searchParams: query } = new URL(request.url ?? '', 'https://api.test');
     const command = query.getAll('command').join(' ');
@@ -159,7 +159,7 @@ export async function startFakeCluster(initial: readonly Pod[]) {
   });
 
   const { port } = await listen(server);
-  const cluster = { server: `https://127.0.0.1:${port}`, 'certificate-authority-data': base64(ca) };
+  const cluster = { server: `http://127.0.0.1:${port}` };
   const kubeconfig = join(folderWith({ config: kubeconfigOf(`fake-${port}`, cluster) }), 'config');
   const platform = await connectKubernetes(addressOf(await selectTarget({ kubeconfig }, {})), {});
   onTestFinished(platform.close);
