@@ -6,6 +6,7 @@ import type { ContainerControl } from '../../../source/platform/platform.ts';
 import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { runOnSimulatedClock } from '../../helpers/simulated-clock.ts';
 import { untilTestEnds } from './fault-context.ts';
 import { prepareTestFault, type TestFaultContext } from './prepare.ts';
 
@@ -89,7 +90,7 @@ test.each([
 
 test('a fault that the engine accepts, but that has no effect, is an error', async () => {
   const { inject } = await prepared({ kind: 'pause' });
-  await expect(inject()).rejects.toMatchObject({ code: 'rejected.fault-ineffective' });
+  await expect(runOnSimulatedClock(inject)).rejects.toMatchObject({ code: 'rejected.fault-ineffective' });
 });
 
 test('isolate saves the settings of every network before disconnecting', async () => {

@@ -1,0 +1,147 @@
+/** Runs a whole rehearsal against a simulated application, whose tables show what was really stored. */
+import { vi } from 'vitest';
+import type { AppRequest } from '../../../source/base/app.ts';
+import { pause, withTimeout } from '../../../source/base/wait.ts';
+import * as requests from '../../../source/drills/app/app.ts';
+import { reportRehearsal } from '../../../source/drills/rehearsal/report.ts';
+import type { RehearsalSettings } from '../../../source/drills/rehearsal/state.ts';
+import { runOnSimulatedClock } from '../../helpers/simulated-clock.ts';
+import { type Answer, type Connection, type Query, simulateServer } from './simulated-server.ts';
+
+/** The defaults are those of a correct application that inserts one row, and answers a failure with 500. */
+export type Shop = {
+  /** It acknowledges a failed write, and repeats it at this interval. */
+  readonly retryMs?: number | undefined;
+  /** It acknowledges at once, and writes after this time. */
+  readonly workerMs?: number | undefined;
+  readonly ignoresFailures?: boolean;
+  readonly isIdempotent?: boolean;
+  readonly updatesStock?: boolean;
+  readonly usesTransaction?: boolean;
+  readonly exitsAfterRetry?: boolean;
+  readonly keepsReadOnlyConnections?: boolean;
+  readonly hasNoQueryTimeout?: boolean;
+  readonly connectsPerRequest?: boolean;
+};
+
+const queryTimeoutMs = 1_000;
+const toFailure = (code: string): requests.AppFailure => ({ failure: { code, text: code }, isRefused: false });
+
+function simulateShop(shop: Shop) {
+  const server = simulateServer();
+  const orders = new Map<string, { rows: number; stockUpdates: number; isAcknowledged: boolean }>();
+  const pool: Connection[] = [];
+  let process = { hasExited: true };
+
+  function findOrder(id: string) {
+    const order = orders.get(id) ?? { rows: 0, stockUpdates: 0, isAcknowledged: false };
+    orders.set(id, order);
+    return order;
+  }
+
+  function listQueries(id: string): Query[] {
+    const order = findOrder(id);
+    const text = `INSERT INTO orders VALUES ('${id}')${shop.isIdempotent ? ' ON CONFLICT DO NOTHING' : ''}`;
+    const isSkipped = shop.isIdempotent && order.rows > 0;
+    const writes: Query[] = [isSkipped ? { text, rows: 0 } : { text, rows: 1, store: () => order.rows++ }];
+    if (shop.updatesStock && !isSkipped)
+      writes.push({ text: 'UPDATE stock SET n = n - 1 WHERE id = 1', rows: 1, store: () => order.stockUpdates++ });
+    return shop.usesTransaction ? [{ text: 'BEGIN' }, ...writes, { text: 'COMMIT' }] : writes;
+  }
+
+  async function tryToStore(id: string): Promise<boolean> {
+    const connection = pool.pop() ?? server.connect();
+    let answer: Answer = 'ok';
+    for (const query of listQueries(id)) if (answer === 'ok') answer = await server.send(connection, query);
+    if (answer === 'silence') await (shop.hasNoQueryTimeout ? new Promise(() => {}) : pause(queryTimeoutMs));
+
+    const isKept = answer === 'ok' || (answer === 'read-only' && shop.keepsReadOnlyConnections);
+    if (isKept && !shop.connectsPerRequest) pool.push(connection);
+    else server.close(connection);
+    return answer === 'ok';
+  }
+
+  /** An exit or a restart discards the work that is waiting. */
+  async function storeLater(id: string, delayMs: number, isRetry: boolean): Promise<void> {
+    const owner = process;
+    await pause(delayMs);
+    if (owner.hasExited) return;
+    const isStored = await tryToStore(id);
+    if (isRetry && shop.exitsAfterRetry) owner.hasExited = true;
+    if (!isStored && shop.retryMs !== undefined) await storeLater(id, shop.retryMs, true);
+  }
+
+  async function write(id: string): Promise<requests.AppResponse | requests.AppFailure> {
+    if (shop.workerMs !== undefined) void storeLater(id, shop.workerMs, false);
+    else if (!(await tryToStore(id))) {
+      if (shop.retryMs !== undefined) void storeLater(id, shop.retryMs, true);
+      else if (!shop.ignoresFailures) return { ...toFailure('app.wrong-status'), status: 500 };
+    }
+    findOrder(id).isAcknowledged = true;
+    return { status: 201, body: '' };
+  }
+
+  async function answer(request: AppRequest, timeoutMs: number) {
+    await pause(1);
+    if (process.hasExited || !('url' in request)) return { ...toFailure('app.refused'), isRefused: true };
+    const id = new URL(request.url).pathname.slice(1);
+    if (request.method === 'POST') return withTimeout(write(id), timeoutMs, () => toFailure('app.timeout'));
+    return { status: 200, body: String(findOrder(id).rows) };
+  }
+
+  const launcher = {
+    async start() {
+      process.hasExited = true;
+      for (const connection of pool.splice(0)) server.close(connection);
+      process = { hasExited: false };
+    },
+    // It runs on, so that the tables also show what the rehearsal did not wait for.
+    async stop() {},
+    describeExit: () => (process.hasExited ? 'exited with 1' : null),
+    readOutput: () => [],
+  };
+
+  const isDamaged = (): boolean =>
+    [...orders.values()].some(
+      ({ rows, stockUpdates, isAcknowledged }) =>
+        rows > 1 || (isAcknowledged && rows === 0) || (shop.updatesStock && stockUpdates !== rows),
+    );
+  return { relay: server.relay, launcher, answer, isDamaged };
+}
+
+export async function rehearseSimulatedShop(shop: Shop, settings: Partial<RehearsalSettings> & { hasRead?: boolean }) {
+  const { relay, launcher, answer, isDamaged } = simulateShop(shop);
+  const url = 'http://127.0.0.1/{id}';
+  const read = { request: { url }, withinMs: 0 };
+  const options = {
+    apps: [{ write: { url, method: 'POST' }, ...(settings.hasRead && { read }) }],
+    setup: null,
+    verify: null,
+    accepted: [],
+    only: [],
+    limitMs: 10_000,
+    settleMs: 65_000,
+    workerDelayMs: 0,
+    ...settings,
+    relays: [relay],
+    areRelaysNamed: true,
+    launcher,
+    argv: [],
+    env: {},
+    signal: new AbortController().signal,
+    print() {},
+  };
+
+  const spy = vi.spyOn(requests, 'sendAppRequest').mockImplementation(answer);
+  try {
+    return await runOnSimulatedClock(async () => {
+      const { verdict, why, rehearsal } = await reportRehearsal(options, String);
+      await pause(600_000);
+      const trials = rehearsal?.trials ?? [];
+      const outcomes = trials.map(({ id, outcome }) => `${id.replace(/-\w{4}:/, ':')} ${outcome}`);
+      return { verdict, why, outcomes, isDamaged: isDamaged() };
+    });
+  } finally {
+    spy.mockRestore();
+  }
+}

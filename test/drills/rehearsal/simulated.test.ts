@@ -1,0 +1,56 @@
+/** Whole rehearsals with their default waits, on a simulated clock. */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { rehearseSimulatedShop, type Shop } from './simulated-shop.ts';
+
+describe.each([{ hasRead: true }, { hasRead: false }])('hasRead: $hasRead', ({ hasRead }) => {
+  const twice = hasRead ? 'duplicated' : 'repeated';
+
+  test.each<[string, Shop, string]>([
+    ['a retry just before the timeout', { retryMs: 9_000 }, twice],
+    ['a job that the queue delivers again after a minute', { workerMs: 500, retryMs: 60_000 }, twice],
+    ['an exit during the last wait', { retryMs: 2_000, isIdempotent: true, exitsAfterRetry: true }, 'exited'],
+  ])('%s fails the rehearsal', async (_, shop, outcome) => {
+    const result = await rehearseSimulatedShop(shop, { hasRead, only: ['answer-lost'] });
+    expect(result).toMatchObject({ verdict: 'failed', outcomes: [`insert:answer-lost ${outcome}`] });
+  });
+
+  test('a write without the id that a worker repeats after an outage is not missing', async () => {
+    const shop = { workerMs: 14, retryMs: 8_000, updatesStock: true };
+    const result = await rehearseSimulatedShop(shop, { hasRead, only: ['outage'] });
+    expect(result).toMatchObject({ verdict: 'passed', isDamaged: false });
+  });
+});
+
+test('a longer timeout finds a later retry', async () => {
+  const result = await rehearseSimulatedShop({ retryMs: 30_000 }, { only: ['answer-lost'], limitMs: 40_000 });
+  expect(result.outcomes).toEqual(['insert:answer-lost repeated']);
+});
+
+test.each<[Shop, string, string]>([
+  [{}, 'recovered', 'recovered'],
+  [{ connectsPerRequest: true }, 'unaffected', 'unaffected'],
+  [{ keepsReadOnlyConnections: true }, 'failing', 'recovered'],
+  [{ hasNoQueryTimeout: true }, 'recovered', 'hanging'],
+])('the pool %o is %s after a demotion, and %s after a black hole', async (shop, demotion, blackhole) => {
+  const { outcomes } = await rehearseSimulatedShop(shop, { only: ['demotion', 'blackhole'] });
+  expect(outcomes).toEqual([`postgres:demotion ${demotion}`, `postgres:blackhole ${blackhole}`]);
+});
+
+test('a rehearsal fails if the tables are damaged, and passes if they are not', async () => {
+  const shops = fc.record({
+    retryMs: fc.option(fc.integer({ min: 10, max: 9_000 }), { nil: undefined, freq: 3 }),
+    workerMs: fc.option(fc.nat(2_000), { nil: undefined, freq: 2 }),
+    ignoresFailures: fc.boolean(),
+    isIdempotent: fc.boolean(),
+    updatesStock: fc.boolean(),
+    usesTransaction: fc.boolean(),
+    connectsPerRequest: fc.boolean(),
+  });
+  const selections = fc.constantFrom([], ['answer-lost'], ['cut-before'], ['outage']);
+  const property = fc.asyncProperty(shops, fc.boolean(), selections, async (shop, hasRead, only) => {
+    const { verdict, why, isDamaged } = await rehearseSimulatedShop(shop, { hasRead, only });
+    expect(verdict, why).toBe(isDamaged ? 'failed' : 'passed');
+  });
+  await fc.assert(property, { numRuns: 20 });
+});
