@@ -73,7 +73,10 @@ export type Snapshot = {
   readonly evidence?: Evidence;
   /** Results of the heartbeat writes; absent if none are sent. */
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
-} & BySystem<MembersBySystem>;
+} & BySystem<MembersOrNone>;
+
+/** With `--cluster`, any system that is left out is null, also in a recording. */
+type MembersOrNone = { readonly [Kind in SystemName]: MembersBySystem[Kind] | null };
 
 /** Names what paws-top is connected to, for messages. */
 export const platformTitleOf = (

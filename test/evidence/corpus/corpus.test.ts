@@ -3,6 +3,8 @@ import { expect, test } from 'vitest';
 import { levelRanks } from '../../../source/base/levels.ts';
 import { problemsOf } from '../../../source/model/finding.ts';
 import { createReason } from '../../../source/model/member-reasons.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
+import { narrowSnapshotToCluster } from '../../../source/stack/clusters.ts';
 import { applicationCases } from './applications.ts';
 import { listRecordings, loadRecording, type Recording } from './recording.ts';
 import { replay } from './replay.ts';
@@ -41,6 +43,19 @@ test.for(failing)('$name has one root cause', async ({ name, expected }) => {
   const roots = problemsOf(verdict).filter(({ cause }) => cause === undefined);
   expect(roots).toMatchObject([{ member: 'web', level: 'degraded' }]);
   expect(roots.map(({ code, text, evidence, fix }) => [code, text, evidence, fix]).join()).toMatch(expected ?? '');
+});
+
+test('selecting the only cluster by name changes no finding', () => {
+  const snapshots = listRecordings()
+    .map(loadRecording)
+    .map(({ snapshot, probed }) => ({ ...snapshot, evidence: probed }))
+    .filter(({ patroni }) => patroni !== null);
+  expect(snapshots.length).toBeGreaterThan(30);
+  for (const snapshot of snapshots) {
+    const { verdict, patroni } = assessSnapshot(snapshot);
+    const selected = narrowSnapshotToCluster(snapshot, patroni?.scope ?? '') ?? snapshot;
+    expect(assessSnapshot(selected).verdict).toEqual(verdict);
+  }
 });
 
 function replaceErrors(recording: Recording, words: string): Recording {
