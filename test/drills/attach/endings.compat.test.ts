@@ -129,7 +129,7 @@ test('a screen that is suspended releases its fault, and a shell from it does no
   terminal.signal('SIGSTOP');
   await shop.expectToWork('web').finally(() => terminal.signal('SIGCONT'));
 
-  await press('q', /web +running/);
+  await press('q', /Containers/);
   await press('/web\re', /app@\w+:/);
   await request('web', 'order/1');
   await press('exit\r', /ATTACHED/);
