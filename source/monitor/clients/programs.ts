@@ -104,6 +104,10 @@ async function findOwners(inodes: ReadonlySet<string>): Promise<ReadonlyMap<stri
   const ownersByInode = new Map<string, Owner | null>();
   if (inodes.size === 0) return ownersByInode;
 
+  // Our own probes' connections would be closed before the search reaches us, and it would then read every process.
+  for (const inode of listSocketInodes(process.pid)) if (inodes.has(inode)) ownersByInode.set(inode, null);
+  if (ownersByInode.size === inodes.size) return ownersByInode;
+
   const pids = (await listDirectory('/proc')).map(Number).filter(Number.isInteger);
   const network = readLink('/proc/self/ns/net');
   for (const pid of pids.sort((a, b) => b - a)) {

@@ -21,15 +21,16 @@ const moveTo = (row: number, column: number): string => `\x1b[${row + 1};${colum
 
 export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
   let rows: readonly string[] = [];
-  let written: readonly string[] = [];
+  let written: readonly SplitRow[] = [];
 
   const invalidate = (): void => {
     written = [];
   };
 
   const flush = (): void => {
-    const update = rows.map((text, row) => updateRow(row, written[row], text)).join('');
-    written = rows;
+    const next = rows.map((text, row) => (written[row]?.text === text ? written[row] : splitRow(text)));
+    const update = next.map((after, row) => updateRow(row, written[row], after)).join('');
+    written = next;
     // Without an alternate screen, the shell's prompt appears where the cursor is left.
     if (update !== '') stdout.write(`${beginFrame}${update}${moveTo(rows.length - 1, 0)}${endFrame}`);
   };
@@ -55,21 +56,24 @@ export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
 }
 
 /**
- * Returns the output that turns `before` into `after`. Both are split into runs (words or styled pieces), and only the
- * changed runs are written. The whole row is rewritten if either cannot be split, or if their widths differ.
+ * Returns the output that turns `before` into `after`. Only the changed runs (words or styled pieces)
+ * are written. The whole row is rewritten if either cannot be split, or if their widths differ.
  */
-function updateRow(row: number, before: string | undefined, after: string): string {
+function updateRow(row: number, before: SplitRow | undefined, after: SplitRow): string {
   if (before === after) return '';
 
-  const oldRuns = splitIntoRuns(before);
-  const newRuns = splitIntoRuns(after);
+  const oldRuns = before?.runs ?? null;
+  const newRuns = after.runs;
   if (oldRuns === null || newRuns === null || oldRuns.at(-1)?.end !== newRuns.at(-1)?.end)
-    return `${moveTo(row, 0)}${eraseToEnd}${after.trimEnd()}`;
+    return `${moveTo(row, 0)}${eraseToEnd}${after.text.trimEnd()}`;
 
   let update = '';
   let cursor = -1;
+  let oldIndex = 0;
   for (const { start, end, text } of newRuns) {
-    if (oldRuns.some((old) => old.start === start && old.text === text)) continue;
+    while ((oldRuns[oldIndex]?.start ?? start) < start) oldIndex++;
+    const old = oldRuns[oldIndex];
+    if (old?.start === start && old.text === text) continue;
     update += start === cursor ? text : moveTo(row, start) + text;
     cursor = end;
   }
@@ -79,13 +83,15 @@ function updateRow(row: number, before: string | undefined, after: string): stri
 /** A part of a row that can be written on its own, and the columns that it covers. */
 type Run = { readonly start: number; readonly end: number; readonly text: string };
 
+type SplitRow = { readonly text: string; readonly runs: readonly Run[] | null };
+
+const splitRow = (text: string): SplitRow => ({ text, runs: splitIntoRuns(text) });
+
 /** Text between a style and the code that ends it (see theme.ts), or unstyled text up to the next gap. */
 const runPattern = /\x1b\[[\d;]+m([^\x1b]*)\x1b\[(?:0|22|27|39|22;39)m|[^\x1b ]+ *| +/gy;
 
 /** Returns null for a row with links, nested styles, or characters whose width terminals may disagree about. */
-function splitIntoRuns(row: string | undefined): readonly Run[] | null {
-  if (row === undefined) return null;
-
+function splitIntoRuns(row: string): readonly Run[] | null {
   const runs: Run[] = [];
   let length = 0;
   for (const [text, visible = text] of row.matchAll(runPattern)) {
