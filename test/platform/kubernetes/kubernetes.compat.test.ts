@@ -1,7 +1,7 @@
 // @module-tag heavy
 // @module-tag slow
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { drillWithWriter, pollOptions, setUpCluster } from './session.ts';
 
 // The manual tests beside this file run every drill, the operators' layouts and the failures of the cluster itself.
@@ -86,8 +86,11 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
     await paws.waitUntilOk();
     const report = await paws.drill('redis-master-kill');
     expect(report, report.why).toMatchObject({ verdict: 'passed', healed: true });
-    const { stdout } = await paws.run(`logs ${report.target} --no-follow`);
-    expect(stdout.match(/Ready to accept connections/g)).toHaveLength(2);
+    // The runs are chosen by the pod's status, which may still be the old one when the new server answers.
+    await vi.waitFor(async () => {
+      const { stdout, stderr } = await paws.run(`logs ${report.target} --no-follow`);
+      expect(stdout.match(/Ready to accept connections/g), stderr + stdout).toHaveLength(2);
+    }, pollOptions);
     const events = (await paws.run('events --json')).stdout
       .trim()
       .split('\n')
