@@ -10,7 +10,7 @@ import { WebSocketServer } from 'ws';
 import { addressOf, selectTarget } from '../../../source/platform/kubernetes/client/kubeconfig.ts';
 import { connectKubernetes } from '../../../source/platform/kubernetes/kubernetes.ts';
 import type { ContainerStatus, Pod } from '../../../source/platform/kubernetes/objects.ts';
-import { folderWith, kubeconfigOf, listen, reply } from './mock-server.ts';
+import { base64, ca, folderWith, kubeconfigOf, listen, reply } from './mock-server.ts';
 
 type State = NonNullable<ContainerStatus['state']>;
 type Result = { readonly output?: string; readonly exitCode?: number };
@@ -140,7 +140,7 @@ export async function startFakeCluster(initial: readonly Pod[]) {
     }
   }
 
-  // Handshakes would take most of these tests' time. api.test.ts covers TLS.
+  // Plain HTTP spares a handshake for each watch and command. api.test.ts covers TLS.
   const server = createServer((request, response) => void handle(request, response));
   new WebSocketServer({ server }).on('connection', (socket, request) => {
     const { pathname, searchParams: query } = new URL(request.url ?? '', 'https://api.test');
@@ -159,7 +159,8 @@ export async function startFakeCluster(initial: readonly Pod[]) {
   });
 
   const { port } = await listen(server);
-  const cluster = { server: `http://127.0.0.1:${port}` };
+  // Without a CA, each client would load all of the system's.
+  const cluster = { server: `http://127.0.0.1:${port}`, 'certificate-authority-data': base64(ca) };
   const kubeconfig = join(folderWith({ config: kubeconfigOf(`fake-${port}`, cluster) }), 'config');
   const platform = await connectKubernetes(addressOf(await selectTarget({ kubeconfig }, {})), {});
   onTestFinished(platform.close);
