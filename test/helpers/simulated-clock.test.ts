@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { pause, whenAborted, withTimeout } from '../../source/base/wait.ts';
+import { pause, waitUntil, whenAborted, withTimeout } from '../../source/base/wait.ts';
 import { runOnSimulatedClock } from './simulated-clock.ts';
 
 test.each<[string, (ms: number) => Promise<unknown>]>([
@@ -16,4 +16,10 @@ test.each<[string, (ms: number) => Promise<unknown>]>([
   });
   expect(elapsedMs).toBe(60_000);
   await wait(1);
+});
+
+test('a poll that began earlier does not move the simulated clock', async () => {
+  let polls = 0;
+  const polling = waitUntil(() => ++polls === 5, { intervalMs: 1, timeoutMs: Number.POSITIVE_INFINITY });
+  expect(await runOnSimulatedClock(() => polling.then(() => Date.now()), 0)).toBe(0);
 });

@@ -1,4 +1,5 @@
 /** Puts every kind of timer that paws-top uses on a simulated clock. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { vi } from 'vitest';
@@ -6,6 +7,23 @@ import { pause } from '../../source/base/wait.ts';
 
 /** Work that takes longer than this is assumed never to end. */
 const maxSimulatedMs = 3_600_000;
+
+const simulation = new AsyncLocalStorage<true>();
+
+/** Unit test files share a process. A poll that an earlier one has left running must not move the simulated clock. */
+function installFakeTimers(now: number): void {
+  const real = { setTimeout, setInterval };
+  vi.useFakeTimers({
+    now,
+    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],
+  });
+  for (const name of ['setTimeout', 'setInterval'] as const) {
+    const selective = new Proxy(globalThis[name], {
+      apply: (fake, _, args) => Reflect.apply(simulation.getStore() ? fake : real[name], undefined, args),
+    });
+    Reflect.set(globalThis, name, selective);
+  }
+}
 
 async function sleep<Value>(ms = 1, value?: Value, options?: { signal?: AbortSignal | undefined }): Promise<Value> {
   await pause(ms, options?.signal);
@@ -20,8 +38,8 @@ function abortAfter(ms: number): AbortSignal {
 }
 
 /** Runs `work`, and skips to the next timer whenever it waits. Real sockets and processes would therefore time out. */
-export async function runOnSimulatedClock<Result>(work: () => Promise<Result>): Promise<Result> {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'] });
+export async function runOnSimulatedClock<Result>(work: () => Promise<Result>, now = Date.now()): Promise<Result> {
+  installFakeTimers(now);
   // Vitest replaces only the global timers.
   const spies = [
     vi.spyOn(timers, 'setTimeout').mockImplementation(sleep),
@@ -29,8 +47,8 @@ export async function runOnSimulatedClock<Result>(work: () => Promise<Result>): 
   ];
   syncBuiltinESMExports();
   try {
-    const running = work();
-    await advanceUntilSettled(running);
+    const running = simulation.run(true, work);
+    await simulation.run(true, advanceUntilSettled, running);
     return await running;
   } finally {
     for (const spy of spies) spy.mockRestore();

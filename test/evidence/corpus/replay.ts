@@ -1,5 +1,5 @@
 /** Diagnoses a recording on a simulated clock. Only the engine and the servers' answers are replaced. */
-import { vi } from 'vitest';
+import { pause } from '../../../source/base/wait.ts';
 import { createStackInspection, type Inspections, loadInspections } from '../../../source/evidence/inspect.ts';
 import { ClientWatch } from '../../../source/evidence/watch.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
@@ -9,6 +9,7 @@ import type { LogRange, Platform } from '../../../source/platform/platform.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { systemNames } from '../../../source/systems/by-system.ts';
 import type { SystemInspection } from '../../../source/systems/kit/inspection.ts';
+import { runOnSimulatedClock } from '../../helpers/simulated-clock.ts';
 import type { Recording } from './recording.ts';
 
 function createPlatform({ logs, listeners }: Recording): Platform {
@@ -61,20 +62,17 @@ export async function replay(recording: Recording): Promise<Report> {
   const watch = new ClientWatch({ isContinuous: false, getState, now, onEvidence() {}, emit() {} }, () => {});
   const inspect = createStackInspection({ now, readFailovers: async () => [] });
 
-  vi.useFakeTimers({ now: snapshot.at, toFake: ['Date', 'setTimeout', 'clearTimeout'] });
-  try {
+  async function diagnose(): Promise<Report> {
     watch.follow(state);
     const fromLogs = await inspect(
       { ...state, platform, containers, access, logins: [], readLog: watch.readLog },
       inspections,
     );
-    await Promise.all([watch.collect(inspections), vi.runAllTimersAsync()]);
+    await watch.collect(inspections);
     // The probes may end long after the logs were read.
-    vi.advanceTimersByTime(10_000);
+    await pause(10_000);
     watch.setEvidence({ ...fromLogs, ...probed, reasons: [...probed.reasons, ...fromLogs.reasons] });
     return assessSnapshot({ ...snapshot, ...watch.read() });
-  } finally {
-    watch.stop();
-    vi.useRealTimers();
   }
+  return runOnSimulatedClock(() => diagnose().finally(() => watch.stop()), snapshot.at);
 }
