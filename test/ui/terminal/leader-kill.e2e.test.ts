@@ -70,7 +70,7 @@ test('a Patroni leader that is killed from the screen is replaced without data l
   expect(outageMs).toBeGreaterThan(250);
   const injectedAt = Date.parse(report.injectedAt ?? '');
   const recentAcks = acks.filter((at) => at >= injectedAt - 2_000);
-  // This setup overstates the downtime (benchmarks.md, "Accuracy"). stack/cascade.e2e.test.ts allows no such surplus.
+  // This setup overstates the downtime (benchmarks.md, "Accuracy").
   expectSameDowntime(outageMs, recentAcks, 250, 750);
 });
 
