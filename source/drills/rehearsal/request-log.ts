@@ -3,7 +3,7 @@
  *
  *     it, or its transaction, carries an id ─────► that id's request, however late
  *     the idle application sends it too ─────────► none, unless its answer delivers the job
- *     otherwise ─────────────────────────────────► the request in progress
+ *     otherwise ─────────────────────────────────► the request in progress; within `sumWrites`, the last one
  *
  * The same rules apply while learning and while cutting, so a *trigger*, such as "the second COMMIT that this request
  * causes", means the same moment in both.
