@@ -22,8 +22,29 @@ export type ContainerState =
 
 export type ContainerHealth = 'none' | 'starting' | 'healthy' | 'unhealthy';
 
+/** What a container is to its Compose project. Each field is absent if it does not apply. */
+export type ServiceFacts = {
+  /** The service is declared, has not been started, and is not needed. Its state is `missing` or `created`. */
+  readonly isNotStarted?: true;
+  /** It is meant to exit: another service waits for it to complete, or `docker compose run` started it. */
+  readonly isJob?: true;
+  /** The Compose files have changed since the container was created. */
+  readonly differsFromFile?: true;
+  /** The dependencies that keep a created container from starting. */
+  readonly waitsFor?: readonly { readonly service: string; readonly until: 'started' | 'healthy' | 'completed' }[];
+  /** Its published TCP ports. `hostIp` is null if the port is published on all addresses. */
+  readonly ports?: readonly { readonly hostIp: string | null; readonly hostPort: number; readonly port: number }[];
+};
+
+/** A Compose project as a whole. */
+export type ProjectStatus = {
+  readonly state: 'stopped' | 'starting' | 'running' | 'stopping';
+  /** The profiles that are switched on. */
+  readonly profiles: readonly string[];
+};
+
 /** A container as the engine describes it. A missing one has an empty id. */
-export type Container = {
+export type Container = ServiceFacts & {
   readonly id: string;
   readonly name: string;
   /** Compose service, or null outside of Compose. */

@@ -3,7 +3,14 @@
 import type { ErrorFields } from '../base/errors.ts';
 import type { Level } from '../base/levels.ts';
 import type { ReadingStatus } from '../base/reading.ts';
-import type { ConnectionRoute, ContainerHealth, ContainerState, SystemName } from '../base/topology.ts';
+import type {
+  ConnectionRoute,
+  ContainerHealth,
+  ContainerState,
+  ProjectStatus,
+  ServiceFacts,
+  SystemName,
+} from '../base/topology.ts';
 import type { BySystem, ReportsBySystem } from './by-system.ts';
 import type { Evidence } from './evidence.ts';
 import type { Finding } from './finding.ts';
@@ -19,7 +26,9 @@ export type MemberRowBase = ErrorFields & {
   readonly via: ConnectionRoute | null;
 };
 
-export type ContainerRow = ErrorFields & {
+export type ContainerRow = ErrorFields & ServiceFacts & ContainerFields;
+
+type ContainerFields = {
   readonly name: string;
   readonly service: string | null;
   /** The replica name, such as `api-2`, if the service is scaled. */
@@ -70,6 +79,10 @@ export type Report = {
   readonly verdict: { readonly level: Level; readonly reasons: readonly Finding[] };
   readonly engine: ErrorFields & { readonly state: 'connected' | 'reconnecting'; readonly version: string | null };
   readonly containers: readonly ContainerRow[];
+  /** The running containers of `docker compose run`, which the verdict does not judge; absent if there are none. */
+  readonly oneOffs?: readonly ContainerRow[];
+  /** Absent unless the stack is a Compose project whose files are on this machine. */
+  readonly project?: ProjectStatus;
   /** Absent if there is only one host. */
   readonly hosts?: readonly HostRow[];
   /** Clients that are still connected to a former leader; absent if there are none. */
