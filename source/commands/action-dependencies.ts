@@ -1,13 +1,7 @@
 import { StackError } from '../base/errors.ts';
-import {
-  type ComposeProject,
-  createComposeRunner,
-  findCompose,
-  loadComposeProject,
-} from '../platform/compose/compose.ts';
-import { pickComposeContainer, readComposeFileLabels } from '../platform/compose/compose-files.ts';
+import { createComposeRunner, findCompose } from '../platform/compose/compose.ts';
+import { findComposeProject } from '../platform/compose/project/find.ts';
 import { connectPlatform } from '../platform/connect.ts';
-import type { ContainerDetails } from '../platform/container.ts';
 import { createEngineCliRunners } from '../platform/engine-cli.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { DrillMonitor } from '../systems/kit/drills/types.ts';
@@ -63,7 +57,7 @@ export async function openActionDependencies(
       if (composeCli === null)
         throw new StackError('precondition.no-compose', 'Compose v2 not found: install docker-compose-plugin');
 
-      const composeProject = await resolveComposeProject(options, await containers());
+      const composeProject = await findComposeProject({ ...options, containers: await containers(), mayFetch: true });
       return {
         project: composeProject,
         withProfiles: (profiles) => createComposeRunner(run, { ...composeCli, project: composeProject, env, profiles }),
@@ -78,26 +72,4 @@ export async function openActionDependencies(
       await monitor.stop();
     },
   };
-}
-
-/** Loads `composeFile` if given. Otherwise loads the files that a container's labels name or, without containers, the shipped file. */
-export async function resolveComposeProject(
-  { composeFile, env, project }: Pick<ActionDependenciesOptions, 'composeFile' | 'env' | 'project'>,
-  containers: readonly ContainerDetails[],
-): Promise<ComposeProject> {
-  const container = pickComposeContainer(containers) ?? containers[0];
-  // A replaceable container belongs to an orchestrator, not to Compose.
-  if (container?.origin.isReplaceable) {
-    throw new StackError('precondition.swarm-stack', `"${project}" is a Swarm stack, so Compose cannot change it`);
-  }
-  if (composeFile !== null || container === undefined) return loadComposeProject({ project, env, composeFile });
-
-  const files = readComposeFileLabels(container);
-  if (files === null)
-    throw new StackError('precondition.no-compose-file', `no compose file is recorded in the labels of "${project}"`);
-
-  return loadComposeProject({ project, env, composeFile: files }).catch((error: unknown) => {
-    if (!(error instanceof StackError)) throw error;
-    throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });
-  });
 }

@@ -9,7 +9,10 @@ export const isRecord = (value: unknown): value is Record<string, unknown> =>
  * are not reported, because the parser's messages quote lines that may hold secrets. With `asTyped`, all values stay
  * strings, so that a password such as 0123 does not become a number.
  */
-export function parseYamlMapping(text: string, { asTyped = false } = {}): Readonly<Record<string, unknown>> | null {
+export function parseYamlMapping(
+  text: string,
+  { asTyped = false, maxAliasCount = 100 } = {},
+): Readonly<Record<string, unknown>> | null {
   const lines = text.replace(/\r\n?/g, '\n'); // includes classic Mac OS line endings
   const document = parseDocument(lines, {
     merge: true,
@@ -21,10 +24,17 @@ export function parseYamlMapping(text: string, { asTyped = false } = {}): Readon
   if (document.errors.length > 0) return null;
 
   try {
-    const tree: unknown = document.toJS();
+    const tree: unknown = document.toJS({ maxAliasCount });
     return isRecord(tree) ? tree : null;
   } catch (error) {
     logIgnoredError('resolve the aliases in YAML', error);
     return null; // undefined or excessive aliases are detected only here
   }
+}
+
+/** Returns the line of the first syntax error, or null. An error at the very end belongs to the last line with text. */
+export function findYamlErrorLine(text: string): number | null {
+  const lines = text.replace(/\r\n?/g, '\n').trimEnd();
+  const [error] = parseDocument(lines, { prettyErrors: false, logLevel: 'error' }).errors;
+  return error === undefined ? null : lines.slice(0, error.pos[0]).split('\n').length;
 }

@@ -14,6 +14,10 @@ export type ContainerDetails = {
   readonly labels: Readonly<Record<string, string>>;
   readonly origin: ContainerOrigin;
   readonly hostname: string;
+  /** When it was created (epoch ms), from which image, and for which user; absent if the platform does not say. */
+  readonly createdAt?: number | undefined;
+  readonly imageId?: string | undefined;
+  readonly user?: string | undefined;
   /** Process ID on the engine's machine; null if the container is not running. */
   readonly pid: number | null;
   /** The container has a TTY, so its output is one unframed stream. Absent if it has none or this is unknown. */
@@ -22,6 +26,8 @@ export type ContainerDetails = {
   readonly oomKilled?: true;
   /** The engine's error from a failed start, such as a port in use or a missing file. */
   readonly startError?: string;
+  /** When the container was last started, in epoch ms, even if it has exited since. */
+  readonly lastStartAt?: number | undefined;
   /** When the container last exited, in epoch ms; present only if it has been started again since. */
   readonly lastExitAt?: number;
   /** Container ports, published or only exposed; TCP only. */
@@ -50,6 +56,8 @@ export type ContainerDetails = {
     readonly type: string;
     /** The volume name. Anonymous volumes have a name of 64 hex digits. */
     readonly name: string | null;
+    /** For a bind mount, the path on the engine's machine. */
+    readonly source?: string | undefined;
   }[];
 };
 

@@ -42,6 +42,12 @@ export type SslPolicy = {
  */
 export type PortCheck = { readonly state: 'usable' | 'misrouted' | 'unverified'; readonly recheckAfterMs?: number };
 
+export type ImageDetails = {
+  readonly id: string;
+  readonly volumes: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+};
+
 export type ContainerRef = { readonly id: string; readonly pid: number | null };
 
 export type UsageSampler = {
@@ -201,6 +207,8 @@ export type Platform = Partial<Capabilities> & {
   readonly hasChangingAddresses?: boolean;
   /** Describes a container's file systems; null if the platform does not report them. @throws StackError */
   storage?(details: ContainerDetails): Promise<ContainerStorage | null>;
+  /** Returns null if the engine lacks the image. Absent on a platform of several hosts. @throws StackError */
+  inspectImage?(nameOrId: string): Promise<ImageDetails | null>;
   /** Whether a stack has any volume here. Absent on a platform of several hosts. */
   hasVolumes?(project: string): Promise<boolean>;
   close(): void;

@@ -26,6 +26,9 @@ export type ContainerStorage = {
   readonly unit: string;
 };
 
+/** A path at which a container's replacement mounts something else. Both sides are descriptions, or null for no mount. */
+export type Remount = { readonly path: string; readonly from: string | null; readonly to: string | null };
+
 const isWithinFolder = (path: string, folder: string): boolean =>
   path === folder || path.startsWith(folder.replace(/\/?$/, '/'));
 

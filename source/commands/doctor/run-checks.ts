@@ -1,10 +1,10 @@
 import { doctorChecks } from '../../doctor/checks.ts';
 import { evaluateChecks } from '../../doctor/diagnose.ts';
 import { readDoctorFacts } from '../../doctor/doctor-facts.ts';
+import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
 import type { DoctorFacts } from '../../systems/kit/doctor-facts.ts';
-import { resolveComposeProject } from '../action-dependencies.ts';
 import type { Flags } from '../flags.ts';
 
 /** Connects to the engine and runs all checks. @throws StackError if the project file or an engine response is invalid */
@@ -25,7 +25,7 @@ export async function runDoctorChecks(options: {
     project,
     connect: () => connectPlatform({ host, env }),
     stackState,
-    compose: (containers, stack) => resolveComposeProject({ composeFile, env, project: stack ?? 'paws' }, containers),
+    compose: (containers, stack) => findComposeProject({ composeFile, env, project: stack ?? 'paws', containers }),
   });
   return evaluateChecks(facts, doctorChecks, { at: Date.now(), tookMs: performance.now() - startedAt });
 }

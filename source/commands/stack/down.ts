@@ -12,6 +12,7 @@ import {
 } from '../../platform/compose/compose.ts';
 import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
 import type { ProjectResources, ResourceRemover } from '../../platform/compose/engine.ts';
+import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { removeSavedAddresses } from '../../platform/compose/saved-addresses.ts';
 import { ensureSecrets, removeSecrets } from '../../platform/compose/secrets.ts';
 import { observabilityLabel } from '../../platform/compose/shipped.ts';
@@ -22,7 +23,6 @@ import type { Platform } from '../../platform/platform.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
 import { observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
-import { resolveComposeProject } from '../action-dependencies.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
@@ -86,7 +86,7 @@ async function takeDown(
 
   const containers = (await platform.list()).filter(({ container }) => container.project === target.name);
   // Null if the Compose files that created the containers can no longer be read.
-  const project = await resolveComposeProject({ ...options, project: target.name }, containers).catch(
+  const project = await findComposeProject({ ...options, project: target.name, containers }).catch(
     ignoreError('read the Compose project', null),
   );
 

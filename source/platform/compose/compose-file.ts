@@ -8,6 +8,15 @@ export type PublishedPort = {
   readonly variable: string | null;
 };
 
+export type ServiceDependency = {
+  readonly service: string;
+  readonly condition: 'started' | 'healthy' | 'completed';
+  /** If false, the dependency counts only while one of its profiles is active. */
+  readonly isRequired: boolean;
+  /** The dependent service is to restart whenever this one does. */
+  readonly restarts: boolean;
+};
+
 /** A service as defined in the compose file, with variables interpolated. `environment` may contain secrets. */
 export type ComposeService = {
   readonly name: string;
@@ -28,6 +37,12 @@ export type ComposeService = {
   readonly aliases: readonly string[];
   /** For each environment entry of the form `KEY: ${NAME:?…}`, maps KEY to NAME. */
   readonly required: Readonly<Record<string, string>>;
+  readonly dependsOn: readonly ServiceDependency[];
+  /** The number of containers that the file asks for. */
+  readonly scale: number;
+  /** The restart policy, such as `no` or `unless-stopped`. */
+  readonly restart: string;
+  readonly hasHealthCheck: boolean;
 };
 
 export type ComposeFile = {

@@ -9,10 +9,11 @@ import {
   type SubprocessOptions,
   type SubprocessResult,
 } from '../../base/run.ts';
+import { findYamlErrorLine } from '../../config/yaml.ts';
 import { type ComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
 import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';
 import type { ComposeVariables } from './compose-variables.ts';
-import { parseComposeFile } from './parse-compose-file.ts';
+import { listRequiredVariables, parseComposeFile } from './parse-compose-file.ts';
 import { type AdjustableAddresses, readAdjustableAddresses } from './saved-addresses.ts';
 import { secretsFilePath } from './secrets.ts';
 import { shippedComposeDir } from './shipped.ts';
@@ -24,6 +25,8 @@ export type ComposeProject = Omit<ComposeFilePaths, 'envFiles'> & {
   readonly envFiles: readonly string[];
   readonly isShipped: boolean;
   readonly file: ComposeFile;
+  /** Whether `include` or `extends` may load further files. */
+  readonly hasHiddenFiles?: boolean;
   /** Values for interpolation: those of `envFiles`, overridden by the environment. */
   readonly variables: ComposeVariables;
   /** Present only for paws-top's own files. The saved values are part of `variables`. */
@@ -45,6 +48,8 @@ export async function loadComposeProject(options: {
   readonly engine?: string | undefined;
   readonly shipped?: string;
   readonly run?: RunSubprocess;
+  /** Lets Compose fetch a remote `include` or `extends`. Only a change that the user asked for may set it. */
+  readonly mayFetch?: boolean | undefined;
 }): Promise<ComposeProject> {
   const { composeFile } = options;
   const shipped = shippedComposeFiles(options.shipped ?? shippedComposeDir());
@@ -67,19 +72,68 @@ export async function loadComposeProject(options: {
   const addresses = stack === undefined ? undefined : readAdjustableAddresses({ ...options, stack }, text, defaults);
   Object.assign(variables, addresses?.saved);
 
-  const { run = createSubprocessRunner(options.env) } = options;
-  const canParseDirectly = isShipped || !texts.some(usesAdvancedComposeSyntax);
-  const file = canParseDirectly
-    ? parseComposeFile(text, variables, overrideTexts)
-    : await resolveWithCompose(run, { ...files, envFiles, name: explicitName });
+  const hasHiddenFiles = !isShipped && texts.some(usesAdvancedComposeSyntax);
+  const parsed = hasHiddenFiles ? null : parseComposeFile(text, variables, overrideTexts);
+  const location = { ...files, envFiles, name: explicitName };
+  const file = parsed ?? (await askCompose(location, { ...options, texts, variables, hasHiddenFiles }));
   if (file === null) throw new StackError('usage.invalid-compose-file', `${path} is not a valid compose file`);
 
   const name = explicitName ?? normalizeName(file.name || basename(folder));
-  return { name, path, overrides, folder, envFiles, isShipped, file, variables, addresses };
+  return {
+    name,
+    path,
+    overrides,
+    folder,
+    envFiles,
+    isShipped,
+    file,
+    hasHiddenFiles,
+    variables,
+    addresses,
+  };
+}
+
+/** Compose also accepts some YAML that our parser rejects, such as several documents, so it has the last word on that. */
+async function askCompose(
+  location: ProjectLocation,
+  options: {
+    readonly texts: readonly string[];
+    readonly variables: ComposeVariables;
+    readonly hasHiddenFiles: boolean;
+    readonly env: NodeJS.ProcessEnv;
+    readonly run?: RunSubprocess;
+    readonly mayFetch?: boolean | undefined;
+  },
+): Promise<ComposeFile | null> {
+  const { texts, variables, run = createSubprocessRunner(options.env) } = options;
+  const syntaxError = findSyntaxError([location.path, ...location.overrides], texts);
+  if (syntaxError === null && !options.hasHiddenFiles) return null;
+
+  const env = { ...fillRequiredVariables(texts, variables), ...(options.mayFetch ? {} : offlineEnv) };
+  return resolveWithCompose(run, location, env).catch((error: unknown) => Promise.reject(syntaxError ?? error));
+}
+
+/** Even `config` runs git or downloads an artifact for a remote file, unless these are set (docker/compose, pkg/remote). */
+export const offlineEnv = { COMPOSE_EXPERIMENTAL_GIT_REMOTE: 'false', COMPOSE_EXPERIMENTAL_OCI_REMOTE: 'false' };
+
+/** A required value may have come from the shell that started the project. This stand-in is valid even as a port. */
+function fillRequiredVariables(texts: readonly string[], variables: ComposeVariables): Record<string, string> {
+  const unset = listRequiredVariables(texts).filter((name) => !variables[name]);
+  return Object.fromEntries(unset.map((name) => [name, '1']));
+}
+
+function findSyntaxError(paths: readonly string[], texts: readonly string[]): StackError | null {
+  for (const [index, text] of texts.entries()) {
+    const line = findYamlErrorLine(text);
+    if (line === null) continue;
+    const message = `${paths[index]}, line ${line}: invalid YAML; \`docker compose config\` gives the details`;
+    return new StackError('usage.invalid-compose-file', message);
+  }
+  return null;
 }
 
 /** Normalizes a name taken from the file or its folder, like Compose (compose-go, NormalizeProjectName). */
-function normalizeName(name: string): string {
+export function normalizeName(name: string): string {
   return name
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, '')
@@ -89,7 +143,11 @@ function normalizeName(name: string): string {
 type ProjectLocation = ComposeFilePaths & { readonly envFiles: readonly string[]; readonly name: string | null };
 
 /** Lets Compose itself merge and interpolate the files. @throws StackError `precondition` */
-async function resolveWithCompose(run: RunSubprocess, location: ProjectLocation): Promise<ComposeFile | null> {
+async function resolveWithCompose(
+  run: RunSubprocess,
+  location: ProjectLocation,
+  env: Readonly<Record<string, string>>,
+): Promise<ComposeFile | null> {
   const compose = await findCompose(run);
   if (compose === null) {
     const message = `reading ${location.path} requires Compose v2, which is not installed`;
@@ -97,8 +155,17 @@ async function resolveWithCompose(run: RunSubprocess, location: ProjectLocation)
   }
 
   // Enable all profiles, or Compose omits the services of inactive ones.
-  const argv = [...compose.command, ...buildProjectArgs(location), '--profile', '*', 'config', '--format', 'json'];
-  const result = await run(argv, { cwd: location.folder, timeoutMs: 20_000 });
+  const argv = [
+    ...compose.command,
+    ...buildProjectArgs(location),
+    '--profile',
+    '*',
+    'config',
+    '--no-consistency',
+    '--format',
+    'json',
+  ];
+  const result = await run(argv, { cwd: location.folder, env, timeoutMs: 20_000 });
   if (result.exitCode === 0) return parseComposeFile(result.stdout, {});
 
   // Compose's error output is not shown because it may quote a secret.
@@ -172,6 +239,8 @@ export async function findCompose(run: RunSubprocess): Promise<{ command: readon
   const plugins = pluginRoots.map((root) => [join(root, 'docker/cli-plugins/docker-compose')]);
   for (const command of [['docker', 'compose'], ['docker-compose'], ...plugins]) {
     const result = await run([...command, 'version', '--short'], { timeoutMs: 10_000 });
+    // A build without a version, such as conda-forge's, prints this default (docker/compose, internal/variables.go).
+    if (result.exitCode === 0 && result.stdout.trim() === 'dev') return { command, version: 'dev' };
     const version = /^v?(\d+\.\d+[\w.+-]*)/.exec(result.stdout.trim())?.[1];
     if (result.exitCode === 0 && version !== undefined && Number.parseInt(version, 10) >= 2)
       return { command, version };

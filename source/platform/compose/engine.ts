@@ -1,5 +1,7 @@
 /** What a Compose project needs from the engine that runs it, beyond `Platform` and Compose itself. */
+
 import type { RunSubprocess } from '../../base/run.ts';
+import type { ContainerDetails } from '../container.ts';
 import type { StepProgress } from '../deployment.ts';
 import type { EngineWithTools } from '../engine-cli.ts';
 import type { Platform } from '../platform.ts';
@@ -46,6 +48,11 @@ export type ImageBuild = { run(compose: RunCompose): Promise<void> };
 export type EngineInventory = {
   /** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */
   listVolumes(project: string): Promise<ReadonlyMap<string, string>>;
+  /** Returns the containers whose image's name now stands for another image. `ids` has each name's current id. */
+  filterReplaced(
+    containers: readonly ContainerDetails[],
+    ids: ReadonlyMap<string, string>,
+  ): Promise<readonly ContainerDetails[]>;
   findMissingImages(names: readonly string[]): Promise<readonly string[]>;
 };
 

@@ -1,5 +1,5 @@
 import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
-import type { ComposeFile, ComposeService, PublishedPort } from './compose-file.ts';
+import type { ComposeFile, ComposeService, PublishedPort, ServiceDependency } from './compose-file.ts';
 import { type ComposeVariables, interpolateVariables, parseSingleVariableName } from './compose-variables.ts';
 
 /** Matches the start of `${NAME?…}` and `${NAME:?…}`. */
@@ -13,26 +13,44 @@ export function parseComposeFile(
   variables: ComposeVariables,
   overrides: readonly string[] = [],
 ): ComposeFile | null {
-  let raw: unknown = parseYamlMapping(text);
-  for (const override of overrides) raw = mergeConfig(raw, parseYamlMapping(override));
+  const raw = mergeComposeTexts([text, ...overrides]);
   if (!isRecord(raw) || !isRecord(raw.services)) return null;
 
   const services = Object.entries(raw.services).map(([name, body]) =>
     parseService(name, isRecord(body) ? body : {}, variables),
   );
-  const required = [text, ...overrides].join('\n').matchAll(requiredVariablePattern);
 
   return {
     name: typeof raw.name === 'string' ? interpolateVariables(raw.name, variables) : null,
     services,
     subnets: networksOf(raw).flatMap((network) => parseSubnets(network, variables)),
-    requiredVariables: [...new Set([...required].map((match) => match[1] ?? ''))],
+    requiredVariables: listRequiredVariables([text, ...overrides]),
   };
+}
+
+export function listRequiredVariables(texts: readonly string[]): readonly string[] {
+  const matches = [...texts.join('\n').matchAll(requiredVariablePattern)];
+  return [...new Set(matches.map((match) => match[1] ?? ''))];
+}
+
+/** Large projects merge one anchor into dozens of services. */
+const maxAliasCount = 10_000;
+
+/** Merges the files without interpolating them. Returns null if one of them is neither a mapping nor empty. */
+export function mergeComposeTexts(texts: readonly string[]): unknown {
+  let merged: unknown = null;
+  for (const text of texts) {
+    const mapping = parseYamlMapping(text, { maxAliasCount });
+    const hasContent = /^[ \t]*[^#\s-]/m.test(text);
+    if (mapping === null && hasContent) return null;
+    merged = mergeConfig(merged, mapping);
+  }
+  return merged;
 }
 
 function parseService(name: string, body: Record<string, unknown>, variables: ComposeVariables): ComposeService {
   const interpolate = (value: unknown) => interpolateVariables(String(value ?? ''), variables);
-  const environment = Object.entries(toStringMap(body.environment));
+  const environment = Object.entries(toEnvironmentMap(body.environment));
   const labels = Object.entries(toStringMap(body.labels));
   const addresses = networksOf(body).flatMap((network) => [network.ipv4_address, network.ipv6_address]);
 
@@ -49,8 +67,32 @@ function parseService(name: string, body: Record<string, unknown>, variables: Co
     volumes: toList(body.volumes).flatMap((volume) => parseVolume(volume, interpolate)),
     aliases: [body.hostname, body.container_name, ...addresses].map(interpolate).filter((alias) => alias !== ''),
     required: findRequiredVariables(environment),
+    dependsOn: parseDependencies(body.depends_on),
+    scale: Number(interpolate(body.scale ?? (isRecord(body.deploy) ? body.deploy.replicas : null)) || 1),
+    restart: interpolate(body.restart) || 'no',
+    hasHealthCheck: isRecord(body.healthcheck) && body.healthcheck.disable !== true,
   };
 }
+
+const conditions: Readonly<Record<string, ServiceDependency['condition']>> = {
+  service_healthy: 'healthy',
+  service_completed_successfully: 'completed',
+};
+
+export function parseDependencies(dependsOn: unknown): readonly ServiceDependency[] {
+  return Object.entries(toDependencyMap(dependsOn)).map(([service, body]) => {
+    const { condition, required, restart } = isRecord(body) ? body : {};
+    return {
+      service,
+      condition: conditions[String(condition)] ?? 'started',
+      isRequired: required !== false,
+      restarts: restart === true,
+    };
+  });
+}
+
+const toDependencyMap = (value: unknown): Record<string, unknown> =>
+  isRecord(value) ? value : Object.fromEntries(toList(value).map((name) => [name, {}]));
 
 function findRequiredVariables(environment: readonly [key: string, value: string][]): ComposeService['required'] {
   const entries: [key: string, variable: string][] = [];
@@ -75,8 +117,10 @@ function parsePort(port: unknown, variables: ComposeVariables): PublishedPort[] 
 }
 
 /** Splits at the colons outside `${…}` and `[…]`. */
-function splitPort(text: string): { hostIp: string; published: string; target: string } {
-  const parts = text.match(/(?:\$\{[^}]*\}|\[[^\]]*\]|[^:])+/g) ?? [];
+export const splitAtColons = (text: string): readonly string[] => text.match(/(?:\$\{[^}]*\}|\[[^\]]*\]|[^:])+/g) ?? [];
+
+export function splitPort(text: string): { hostIp: string; published: string; target: string } {
+  const parts = splitAtColons(text);
   return { hostIp: parts.slice(0, -2).join(':'), published: parts.at(-2) ?? '', target: parts.at(-1) ?? '' };
 }
 
@@ -129,7 +173,9 @@ function parseSize(text: string): number | null {
 /** Merges like Compose (compose-spec, 13-merge.md): maps by key; lists are appended, except command and entrypoint. */
 function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
   if (override === null || override === undefined) return base;
-  if (key === 'environment' || key === 'labels') return { ...toStringMap(base), ...toStringMap(override) };
+  if (key === 'environment') return { ...toEnvironmentMap(base), ...toEnvironmentMap(override) };
+  if (key === 'depends_on') return mergeConfig(toDependencyMap(base), toDependencyMap(override));
+  if (key === 'labels') return { ...toStringMap(base), ...toStringMap(override) };
   if (isRecord(base) && isRecord(override)) {
     const changed = Object.entries(override).map(([name, value]) => [name, mergeConfig(base[name], value, name)]);
     return { ...base, ...Object.fromEntries(changed) };
@@ -139,14 +185,24 @@ function mergeConfig(base: unknown, override: unknown, key = ''): unknown {
   return shouldAppend ? [...base, ...override] : override;
 }
 
+/** A name without a value takes its value from the shell (compose-spec, 05-services.md). */
+export function toEnvironmentMap(value: unknown): Record<string, string> {
+  const map = toStringMap(value);
+  const bareNames = isRecord(value)
+    ? Object.keys(value).filter((key) => value[key] === null)
+    : toList(value).map(String);
+  for (const name of bareNames) if (/^\w+$/.test(name)) map[name] = `$${name}`;
+  return map;
+}
+
 /** Normalizes a map or a list of `KEY=value` strings to a map. */
-function toStringMap(value: unknown): Record<string, string> {
+export function toStringMap(value: unknown): Record<string, string> {
   if (isRecord(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, String(item ?? '')]));
   const assignments = toList(value).map((entry) => String(entry).split('='));
   return Object.fromEntries(assignments.map(([key = '', ...rest]) => [key, rest.join('=')]));
 }
 
-const toArgv = (value: unknown): string[] =>
+export const toArgv = (value: unknown): string[] =>
   typeof value === 'string' ? value.split(/\s+/).filter(Boolean) : toList(value).map(String);
 
-const toList = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);
+export const toList = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
+import { readTextOrNull } from '../address.ts';
 import type { ContainerDetails } from '../container.ts';
 
 /** The label with the context hash on images built by `paws-top up`. Containers inherit their image's labels. */
@@ -13,6 +14,16 @@ export function shippedComposeDir(from: string = import.meta.dirname): string {
     if (existsSync(join(candidate, 'compose.yaml'))) return candidate;
   }
   throw new StackError('internal', 'the compose/ folder is missing from this installation; reinstall paws-top');
+}
+
+/**
+ * Whether this is the Compose file of an installation of paws-top, and not a user's file with our images and labels.
+ * The installation may be gone or on another machine, and then only its layout shows.
+ */
+export function isShippedFile(path: string): boolean {
+  if (!path.endsWith('/compose/compose.yaml')) return false;
+  const manifest = readTextOrNull(join(path, '../../package.json'));
+  return manifest === null ? !existsSync(path) : /"name":\s*"paws-top"/.test(manifest);
 }
 
 /** compose/observe.yaml sets this label. It tells that project apart from an unrelated one with the same name. */

@@ -10,6 +10,7 @@ import type { ContainerDetails, ContainerOrigin } from '../container.ts';
  */
 export type ContainerInspectResponse = Partial<{
   Id: string;
+  Created: string;
   Name: string | null;
   Path: string | null;
   Args: readonly string[] | null;
@@ -29,6 +30,8 @@ export type ContainerInspectResponse = Partial<{
   Image: string;
   Config: Partial<{
     Hostname: string;
+    User: string;
+    Volumes: Readonly<Record<string, unknown>> | null;
     Image: string;
     Env: readonly string[] | null;
     Labels: Readonly<Record<string, string>> | null;
@@ -48,7 +51,7 @@ export type ContainerInspectResponse = Partial<{
     Tmpfs: Readonly<Record<string, string>> | null;
   }> | null;
   NetworkSettings: Partial<{ Ports: RawPorts; Networks: Readonly<Record<string, RawNetwork | null>> | null }> | null;
-  Mounts: readonly { Destination?: string; Type?: string; Name?: string }[] | null;
+  Mounts: readonly { Destination?: string; Type?: string; Name?: string; Source?: string }[] | null;
 }>;
 type RawHealth = {
   readonly Status?: string;
@@ -80,6 +83,10 @@ export function toContainerDetails(raw: ContainerInspectResponse): ContainerDeta
     labels,
     origin: originFromLabels(labels),
     hostname: raw.Config?.Hostname ?? '',
+    createdAt: toTime(raw.Created) ?? undefined,
+    lastStartAt: toTime(raw.State?.StartedAt) ?? undefined,
+    imageId: raw.Image,
+    user: raw.Config?.User,
     pid: raw.State?.Pid || null,
     ...(raw.Config?.Tty ? { tty: true as const } : {}),
     ...(raw.State?.OOMKilled ? { oomKilled: true as const } : {}),
@@ -190,7 +197,7 @@ function toTime(text: string | undefined): number | null {
   return time > 0 ? time : null; // 0001-01-01 means never
 }
 
-function toEnv(lines: readonly string[]): Record<string, string> {
+export function toEnv(lines: readonly string[]): Record<string, string> {
   const env: Record<string, string> = {};
   for (const line of lines) {
     const equalsIndex = line.indexOf('=');
@@ -271,10 +278,11 @@ function toMounts(
   raw: NonNullable<ContainerInspectResponse['Mounts']>,
   tmpfs: Readonly<Record<string, string>>,
 ): NonNullable<ContainerDetails['mounts']> {
-  const listed = raw.map(({ Destination = '', Type = '', Name }) => ({
+  const listed = raw.map(({ Destination = '', Type = '', Name, Source }) => ({
     destination: Destination,
     type: Type,
     name: Name ?? null,
+    source: Type === 'bind' ? Source : undefined,
   }));
   const inMemory = Object.keys(tmpfs)
     .map((path) => ({ destination: posix.resolve('/', path), type: 'tmpfs', name: null }))

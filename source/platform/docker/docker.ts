@@ -8,7 +8,7 @@ import { recordRoundTrip } from '../../base/timeout-multiplier.ts';
 import type { ContainerDetails, ContainerEvent } from '../container.ts';
 import { demuxExecStream } from '../demux.ts';
 import { resolveContainerEndpoint } from '../endpoints.ts';
-import type { Capabilities, ClockSkew, ExecOptions, LogRange, LogStream, Platform } from '../platform.ts';
+import type { Capabilities, ClockSkew, ExecOptions, ImageDetails, LogRange, LogStream, Platform } from '../platform.ts';
 import { isNotFoundError } from '../platform.ts';
 import {
   parseListeningPorts,
@@ -20,7 +20,7 @@ import {
 } from '../processes.ts';
 import { closeTunnels } from '../tunnel.ts';
 import { createContainerControl } from './control.ts';
-import { type ContainerInspectResponse, type Labels, toContainerDetails } from './details.ts';
+import { type ContainerInspectResponse, type Labels, toContainerDetails, toEnv } from './details.ts';
 import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
 import { openContainerLog } from './logs.ts';
 import { createPublishedPortCheck } from './port-check.ts';
@@ -118,6 +118,17 @@ class ContainerReader {
       this.#hasTtyById.set(id, tty);
     }
     return openContainerLog(this.#docker, { id, tty }, range, signal);
+  }
+}
+
+async function inspectImage(docker: Docker, nameOrId: string): Promise<ImageDetails | null> {
+  const call = { operation: 'inspect image', path: `/images/${encodeURI(nameOrId)}/json`, timeoutMs };
+  try {
+    const { Id = '', Config } = (await getJson(docker, call)) as Pick<ContainerInspectResponse, 'Id' | 'Config'>;
+    return { id: Id, volumes: Object.keys(Config?.Volumes ?? {}), env: toEnv(Config?.Env ?? []) };
+  } catch (error) {
+    if (isNotFoundError(error)) return null;
+    throw error;
   }
 }
 
@@ -250,6 +261,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       if (!local) recordRoundTrip(address, performance.now() - requestedAt);
     },
     list: () => containers.list(),
+    inspectImage: (nameOrId) => inspectImage(docker, nameOrId),
     hasVolumes: async (project) => {
       const query = { filters: JSON.stringify({ label: [`com.docker.compose.project=${project}`] }) };
       const response = await getJson(docker, { operation: 'list volumes', path: '/volumes', query, timeoutMs });

@@ -141,7 +141,13 @@ test('container labels give the compose files, overrides, env files and project 
   expect(composeFilesFromLabels({ ...labels, 'paws-top.system': 'redis' })).toMatchObject({
     path: `${folder}/theirs/a.yaml`,
   });
-  const ours = composeFilesFromLabels({ ...labels, 'paws-top.system': 'redis', 'paws-top.context': 'abc' });
+  // A user's own file stays theirs, even with our images and labels.
+  const lookalike = composeFilesFromLabels({ ...labels, 'paws-top.system': 'redis', 'paws-top.context': 'x' });
+  expect(lookalike).toEqual(composeFilesFromLabels(labels));
+  const installed = {
+    'com.docker.compose.project.config_files': `/gone/paws-top/compose/compose.yaml,${join(folder, 'b.yaml')}`,
+  };
+  const ours = composeFilesFromLabels({ ...installed, 'paws-top.system': 'redis', 'paws-top.context': 'abc' });
   expect(ours).toMatchObject({ path: join(shippedComposeDir(), 'compose.yaml'), overrides: [join(folder, 'b.yaml')] });
   expect(composeFilesFromLabels({})).toBeNull();
   // podman-compose writes relative paths; test with and without the working directory label.
@@ -163,7 +169,7 @@ test('a file with includes is resolved by Compose, and the error explains if Com
   expect(project.name).toBe('named');
   expect(project.file.services).toMatchObject([{ image: 'postgres' }, { name: 'more', argv: ['echo', '$HOME'] }]);
   const files = '--project-directory /theirs --project-name named --file /theirs/compose.yaml --env-file /theirs/.env';
-  expect(commands.at(-1)).toBe(`docker compose ${files} --profile * config --format json`);
+  expect(commands.at(-1)).toBe(`docker compose ${files} --profile * config --no-consistency --format json`);
   const none: RunSubprocess = async () => ({ exitCode: 127, stdout: '', stderr: '' });
   await expect(loadComposeProject({ project: null, composeFile: path, env: {}, run: none })).rejects.toThrow(
     errorWith('precondition.no-compose', path),
@@ -189,6 +195,7 @@ test.each([
     { 'docker-compose': '1.29.2', '/usr/libexec/docker/cli-plugins/docker-compose': '2.26.1' },
     { command: ['/usr/libexec/docker/cli-plugins/docker-compose'], version: '2.26.1' },
   ],
+  ['a build without a version', { 'docker compose': 'dev' }, { command: ['docker', 'compose'], version: 'dev' }],
   ['nothing if only Compose v1 is installed', { 'docker-compose': '1.29.2' }, null],
 ])('Compose detection finds %s', async (_, present: Record<string, string>, expected) => {
   const run: RunSubprocess = async (argv) => {
@@ -213,7 +220,7 @@ test('the error of a failed command includes its last twenty lines', () => {
 test("one container that looks like the included stack's does not decide a project's files", () => {
   const recorded = { 'com.docker.compose.project.config_files': '/srv/shop/compose.yaml' };
   const custom = containerWith({ labels: recorded });
-  const shipped = containerWith({ labels: { ...recorded, 'paws-top.system': 'redis', 'paws-top.context': 'x' } });
+  const shipped = containerWith({ labels: { 'paws-top.system': 'redis', 'paws-top.context': 'x' } });
   expect(pickComposeContainer([shipped, custom, custom])).toBe(custom);
   expect(pickComposeContainer([custom, shipped, shipped])).toBe(shipped);
 });

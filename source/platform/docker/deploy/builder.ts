@@ -3,8 +3,9 @@ import type { RunSubprocess } from '../../../base/run.ts';
 
 export const classicBuilderEnv = { DOCKER_BUILDKIT: '0' } as const;
 
+/** A build without a version is taken for a current one. */
 const isAtLeast = (version: string, minimum: string): boolean =>
-  version.localeCompare(minimum, 'en', { numeric: true }) >= 0;
+  version === 'dev' || version.localeCompare(minimum, 'en', { numeric: true }) >= 0;
 
 /**
  * Whether Compose would build with BuildKit, and succeed. Since 2.40.2, it fails with a buildx before 0.17. Without

@@ -56,7 +56,7 @@ type InspectedContainer = {
  * Compose's image label is not enough: since Compose 5.4 it is one platform's manifest digest (pkg/compose/images.go),
  * while the containerd store uses the index digest as the image id (moby daemon/containerd/image_inspect.go).
  */
-async function filterReplaced(
+export async function filterReplaced(
   cli: RunSubprocess,
   suspects: readonly ContainerDetails[],
   ids: ReadonlyMap<string, string>,
@@ -129,7 +129,7 @@ export async function findDriftedContainers(dependencies: {
     .map(({ labels }) => labels['com.docker.compose.version'])
     .find((used) => !isSameVersion(used, compose.version));
   if (otherVersion !== undefined) {
-    const message = `the containers were created by Compose ${otherVersion}, but ${compose.version} is installed`;
+    const message = `the containers were created by Compose ${otherVersion || 'dev'}, but ${compose.version} is installed`;
     throw new StackError('precondition.compose-version-differs', message);
   }
 

@@ -1,0 +1,217 @@
+/** Compares each service's containers with its files. The plan of a change and the mark on the screen both come from here. */
+import type { ContainerDetails } from '../../container.ts';
+import type { ImageDetails } from '../../platform.ts';
+import { openEngineInventory } from '../../providers.ts';
+import { listComposePaths, readComposeFileLabels } from '../compose-files.ts';
+import {
+  type ComposeInput,
+  type ProjectEngine,
+  type ResolvedConfig,
+  type ResolvedService,
+  readResolvedConfig,
+  readServiceHashes,
+} from './config.ts';
+import { compareMounts, compareSettings, type Difference } from './differences.ts';
+import { identifyFiles, isModifiedSince, type LaunchedService, type ProjectLaunch } from './launch.ts';
+
+/**
+ * What becomes of the values that containers got from a shell. `keep`: they stay. `update`: they stay, unless this
+ * process's environment sets the variable. `reset`: only this environment and the files count.
+ */
+export type ValueChoice = 'keep' | 'update' | 'reset';
+
+export type ResolvedLaunchService = LaunchedService & {
+  /** Services with equal inputs share one object. */
+  readonly input: ComposeInput;
+  readonly config: ResolvedConfig;
+  readonly resolved: ResolvedService;
+  readonly imageName: string;
+  readonly image: ImageDetails | null;
+};
+
+/** Lets Compose resolve the services that have containers or are in these profiles. @throws StackError */
+export async function resolveServices(
+  engine: ProjectEngine,
+  launch: ProjectLaunch,
+  profiles: readonly string[],
+  valueChoice: ValueChoice,
+): Promise<readonly ResolvedLaunchService[]> {
+  const started = launch.services.filter(({ containers }) => containers.length > 0);
+  const needed = [...new Set([...profiles, ...started.flatMap(({ declared }) => declared.profiles.slice(0, 1))])];
+  const inspectImage = createImageInspector(engine);
+
+  const groups = groupByInput(launch, valueChoice, engine.env).map(async ({ input, services }) => {
+    // An inactive service may lack its env file, which fails only if its profile is enabled.
+    const config = await readResolvedConfig(engine, input, ['*']).catch(() =>
+      readResolvedConfig(engine, input, needed),
+    );
+    const enabled = services.filter(({ declared }) => declared.name in config.services);
+    return Promise.all(
+      enabled.map(async (service) => {
+        const resolved = config.services[service.declared.name] ?? {};
+        const imageName = resolved.image ?? `${input.project.name}-${service.declared.name}`;
+        return { ...service, input, config, resolved, imageName, image: await inspectImage(imageName) };
+      }),
+    );
+  });
+  return (await Promise.all(groups)).flat();
+}
+
+function createImageInspector({ platform }: ProjectEngine): (nameOrId: string) => Promise<ImageDetails | null> {
+  const images = new Map<string, Promise<ImageDetails | null> | undefined>();
+  return async (nameOrId) => {
+    if (!images.has(nameOrId)) images.set(nameOrId, platform.inspectImage?.(nameOrId));
+    return images.get(nameOrId) ?? null;
+  };
+}
+
+/** A service keeps its own values. For the variables that its container does not show, it takes its neighbours'. */
+function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env: NodeJS.ProcessEnv) {
+  const isKept = (name: string): boolean =>
+    valueChoice === 'keep' || (valueChoice === 'update' && (name === 'PWD' || env[name] === undefined));
+  const oldestFirst = services.toSorted(
+    (a, b) => (a.containers[0]?.createdAt ?? 0) - (b.containers[0]?.createdAt ?? 0),
+  );
+  const withValues = oldestFirst.filter(({ shellValues }) => Object.keys(shellValues).length > 0);
+  const groups = new Map<string, { input: ComposeInput; services: LaunchedService[] }>();
+
+  for (const service of services) {
+    const { project, shellValues, visibleVariables } = service;
+    const neighbours = withValues.filter((other) => other.project.path === project.path);
+    const shared = neighbours.flatMap((other) => Object.entries(other.shellValues));
+    const entries = [...shared.filter(([name]) => !visibleVariables.includes(name)), ...Object.entries(shellValues)];
+    const values = Object.fromEntries(entries.filter(([name]) => isKept(name)));
+
+    const key = JSON.stringify([identifyFiles(project), Object.entries(values).sort()]);
+    const group = groups.get(key) ?? { input: { project, values }, services: [] };
+    group.services.push(service);
+    groups.set(key, group);
+  }
+  return [...groups.values()];
+}
+
+/** Returns the differences of these services by name. `all` has every service of the project. @throws StackError */
+export async function readDifferences(
+  engine: ProjectEngine,
+  services: readonly ResolvedLaunchService[],
+  all: readonly ResolvedLaunchService[] = services,
+): Promise<ReadonlyMap<string, readonly Difference[]>> {
+  const started = services.filter(({ containers }) => containers.length > 0);
+  const [hashes, outdated] = await Promise.all([
+    readExpectedHashes(engine, started, all),
+    findOutdatedImages(engine, started),
+  ]);
+  const inspectImage = createImageInspector(engine);
+
+  const entries = started.map(async ({ declared, containers, resolved, config, image }) => {
+    const changed = containers.find(({ origin }) => origin.revision !== hashes.get(declared.name));
+    const details = (changed ?? containers[0]) as ContainerDetails;
+    const oldImage = details.imageId === image?.id ? image : await inspectImage(details.imageId ?? '');
+
+    // A volume can be renamed outside the service, which leaves its hash as it is.
+    const remounts = compareMounts(resolved, config, details, (image ?? oldImage)?.volumes ?? []);
+    const differences: Difference[] =
+      changed === undefined ? [] : [...compareSettings(resolved, details, oldImage?.env ?? null)];
+    for (const remount of remounts) differences.push({ kind: 'mount', ...remount });
+    if (changed !== undefined && differences.length === 0) differences.push({ kind: 'settings' });
+
+    const isImageNamed = differences.some(({ kind }) => kind === 'image');
+    if (!isImageNamed && containers.some((replica) => outdated.includes(replica)))
+      differences.push({ kind: 'newer-image' });
+    return [declared.name, differences] as const;
+  });
+  return new Map(await Promise.all(entries));
+}
+
+async function readExpectedHashes(
+  engine: ProjectEngine,
+  services: readonly ResolvedLaunchService[],
+  all: readonly ResolvedLaunchService[],
+): Promise<ReadonlyMap<string, string | undefined>> {
+  const hashes = new Map<string, string | undefined>();
+  const groups = [...Map.groupBy(services, ({ config }) => config)].map(async ([config, group]) => {
+    const asCreated = Object.fromEntries(
+      group.map((service) => [service.declared.name, adjustAsCreated(service, all)]),
+    );
+    const { project } = (group[0] as ResolvedLaunchService).input;
+    const answer = await readServiceHashes(engine, project, {
+      ...config,
+      services: { ...config.services, ...asCreated },
+    });
+    for (const name of Object.keys(asCreated)) hashes.set(name, answer.get(name));
+  });
+  await Promise.all(groups);
+  return hashes;
+}
+
+/**
+ * Repeats what Compose does to a service before it hashes it (pkg/compose/convergence.go): it replaces references to
+ * services with container ids. Older versions, such as 2.26, also hash the dependencies that `--no-deps` has left.
+ */
+function adjustAsCreated(
+  { resolved, containers }: ResolvedLaunchService,
+  all: readonly ResolvedLaunchService[],
+): ResolvedService {
+  const findId = (name: string): string =>
+    all.find(({ declared }) => declared.name === name)?.containers.at(-1)?.container.id ?? name;
+  const adjusted: Record<string, unknown> = { ...resolved };
+  for (const key of ['network_mode', 'ipc', 'pid'] as const)
+    adjusted[key] = resolved[key]?.replace(/^service:(.*)/, (_, name: string) => `container:${findId(name)}`);
+
+  const label = containers[0]?.labels['com.docker.compose.depends_on'] ?? '';
+  const recorded = label.split(',').map((entry) => entry.replace(/:.*/, ''));
+  const dependencies = Object.entries(resolved.depends_on ?? {});
+  adjusted.depends_on = Object.fromEntries(dependencies.filter(([name]) => recorded.includes(name)));
+  return adjusted;
+}
+
+async function findOutdatedImages(
+  { cli }: ProjectEngine,
+  services: readonly ResolvedLaunchService[],
+): Promise<readonly ContainerDetails[]> {
+  const ids = new Map<string, string>();
+  const suspects: ContainerDetails[] = [];
+  for (const { containers, image } of services) {
+    if (image === null) continue;
+    for (const details of containers.filter(({ imageId = '' }) => !image.id.endsWith(imageId))) {
+      ids.set(details.container.image, image.id);
+      suspects.push(details);
+    }
+  }
+  if (suspects.length === 0) return [];
+  const inventory = await openEngineInventory(cli);
+  return inventory.filterReplaced(suspects, ids);
+}
+
+/** Whether the service's files are others than, or were modified after, those that its container was created from. */
+export function hasNewerFiles({ project, containers }: LaunchedService): boolean {
+  const oldest = containers.at(-1);
+  const recorded = oldest && readComposeFileLabels(oldest);
+  if (!recorded || identifyFiles(recorded) !== identifyFiles(project)) return true;
+  // The labels omit the files of `include` and `extends`, so their age is unknown.
+  if (project.hasHiddenFiles) return true;
+  return [...listComposePaths(project), ...project.envFiles].some((path) =>
+    isModifiedSince(path, oldest.createdAt ?? 0),
+  );
+}
+
+/**
+ * Returns the services whose containers differ from their files. A hash that differs although no file was edited does
+ * not count: it comes from another version of Compose, or from a value that cannot be read back. @throws StackError
+ */
+export async function findChangedServices(engine: ProjectEngine, launch: ProjectLaunch): Promise<readonly string[]> {
+  const services = await resolveServices(engine, launch, launch.profiles, 'keep');
+  const differences = await readDifferences(engine, services);
+  const isChanged = (service: ResolvedLaunchService): boolean => {
+    const { declared, remembered, containers } = service;
+    const isScaleEdited =
+      containers.length > 0 &&
+      containers.length !== declared.scale &&
+      (remembered?.declaredScale ?? declared.scale) !== declared.scale;
+    const kinds = differences.get(declared.name)?.map(({ kind }) => kind) ?? [];
+    return (
+      isScaleEdited || kinds.some((kind) => (kind === 'settings' ? hasNewerFiles(service) : kind !== 'newer-image'))
+    );
+  };
+  return services.filter(isChanged).map(({ declared }) => declared.name);
+}

@@ -1,0 +1,164 @@
+/** Asks Compose what a project's files mean. `config` changes nothing, and runs no program that the project names. */
+import { StackError } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
+import { isRecord } from '../../../config/yaml.ts';
+import { createEngineCliRunners } from '../../engine-cli.ts';
+import type { Platform } from '../../platform.ts';
+import { type ComposeProject, createComposeRunner, findCompose, offlineEnv, type RunCompose } from '../compose.ts';
+import { usesAdvancedComposeSyntax } from '../compose-file.ts';
+import { readComposeFiles } from '../compose-files.ts';
+import type { ComposeVariables } from '../compose-variables.ts';
+import { mergeComposeTexts } from '../parse-compose-file.ts';
+
+export type ProjectEngine = {
+  readonly platform: Platform;
+  readonly env: NodeJS.ProcessEnv;
+  readonly run: RunSubprocess;
+  readonly cli: RunSubprocess;
+  /** Returns Compose's command and version. @throws StackError `precondition` if it is not installed */
+  readonly compose: () => Promise<{ readonly command: readonly string[]; readonly version: string }>;
+  /** Whether remote files may be fetched, which watching never does. */
+  readonly mayFetch: boolean;
+};
+
+/** Looks for Compose on first use. */
+export function openProjectEngine(
+  platform: Platform,
+  options: Pick<ProjectEngine, 'env' | 'mayFetch'> & { readonly run?: RunSubprocess },
+): ProjectEngine {
+  const { run, cli } = createEngineCliRunners(platform, options);
+  let search: ReturnType<typeof findCompose> | null = null;
+
+  async function compose(): ReturnType<ProjectEngine['compose']> {
+    search ??= findCompose(run);
+    const found = await search;
+    if (found !== null) return found;
+    search = null;
+    throw new StackError('precondition.no-compose', 'Compose v2 not found: install docker-compose-plugin');
+  }
+  return { platform, env: options.env, mayFetch: options.mayFetch, run, cli, compose };
+}
+
+/** The files and the shell's values with which Compose runs for a service. */
+export type ComposeInput = { readonly project: ComposeProject; readonly values: Readonly<Record<string, string>> };
+
+/** The user's own settings of these would remove containers beside the plan. */
+const neutralEnv = { COMPOSE_REMOVE_ORPHANS: 'false', COMPOSE_IGNORE_ORPHANS: 'true' };
+
+export function createInputRunner(
+  engine: ProjectEngine,
+  { project, values }: ComposeInput,
+  profiles: readonly string[],
+): RunCompose {
+  // With a `--profile`, Compose ignores COMPOSE_PROFILES, which the services may read as a variable.
+  const flags = profiles.length === 0 && project.variables.COMPOSE_PROFILES ? ['no-profile'] : profiles;
+  const env = { PWD: project.folder, ...values, ...neutralEnv, ...(engine.mayFetch ? {} : offlineEnv) };
+  return async (args, options) => {
+    const { command } = await engine.compose();
+    const compose = createComposeRunner(engine.run, { command, project, env: engine.env, profiles: flags });
+    return compose(args, { ...options, env });
+  };
+}
+
+/** The parts of `config --format json` that are compared. In its strings, `$$` stands for `$`. */
+export type ResolvedService = Readonly<
+  Partial<{
+    image: string;
+    build: unknown;
+    pull_policy: string;
+    container_name: string;
+    profiles: readonly string[];
+    command: readonly string[] | null;
+    environment: Readonly<Record<string, string | null>>;
+    ports: readonly { host_ip?: string; target: number; published?: string; protocol?: string }[];
+    volumes: readonly { type: string; source?: string; target: string; volume?: { subpath?: string } }[];
+    tmpfs: readonly string[];
+    secrets: readonly { source: string; target?: string }[];
+    configs: readonly { source: string; target?: string }[];
+    depends_on: Readonly<Record<string, unknown>>;
+    network_mode: string;
+    ipc: string;
+    pid: string;
+    volumes_from: readonly string[];
+    scale: number;
+    deploy: { replicas?: number };
+    develop: { watch?: readonly { action: string }[] };
+    provider: unknown;
+    models: unknown;
+  }>
+>;
+
+export type ResolvedConfig = {
+  readonly services: Readonly<Record<string, ResolvedService>>;
+  readonly volumes?: Readonly<Record<string, { readonly name?: string }>>;
+};
+
+const timeoutMs = 60_000;
+/** Services of different profiles may share a container name, which the check of consistency would reject. */
+const configArgs = ['config', '--no-consistency'];
+
+/** @throws StackError `precondition` with Compose's reason */
+export async function readResolvedConfig(
+  engine: ProjectEngine,
+  input: ComposeInput,
+  profiles: readonly string[],
+): Promise<ResolvedConfig> {
+  const compose = createInputRunner(engine, input, profiles);
+  const result = await compose([...configArgs, '--format', 'json'], { timeoutMs });
+  if (result.exitCode === 0) return { services: {}, ...JSON.parse(result.stdout) };
+
+  const reason = createInputRedactor(input)(lastOutputLines(result, 1));
+  throw new StackError('precondition.invalid-compose-file', `Compose cannot read ${input.project.path}: ${reason}`);
+}
+
+/** Returns a function that makes a line of Compose's output safe to show. */
+export function createInputRedactor({ project, values }: ComposeInput): (line: string) => string {
+  const environments = project.file.services.map(({ environment }) => environment);
+  const redact = createLogRedactor(Object.assign({}, ...environments, project.variables, values));
+  return (line) => redact(sanitizeLine(line));
+}
+
+/**
+ * Returns the hash of each service, as Compose would label its container; none if Compose rejects the configuration.
+ * It takes a resolved configuration, because from 2.22 until 5.5 the hash of a file ignores `env_file`
+ * (docker/compose#14001).
+ */
+export async function readServiceHashes(
+  engine: ProjectEngine,
+  { folder, name }: ComposeProject,
+  config: ResolvedConfig,
+): Promise<ReadonlyMap<string, string>> {
+  const { command } = await engine.compose();
+  const location = ['--project-name', name, '--file', '-', '--env-file', '/dev/null', '--profile', '*'];
+  const argv = [...command, ...location, ...configArgs, '--hash', '*'];
+  const { stdout } = await engine.run(argv, { cwd: folder, input: JSON.stringify(config), timeoutMs });
+  const lines = [...stdout.matchAll(/^(\S+) (\w+)$/gm)];
+  return new Map(lines.map(([, service = '', hash = '']) => [service, hash]));
+}
+
+export type Templates = {
+  /** The services before interpolation. */
+  readonly services: Readonly<Record<string, Readonly<Record<string, unknown>> | null>>;
+  /** The values that Compose would use in a shell that sets nothing special. */
+  readonly defaults: ComposeVariables;
+};
+
+export async function readTemplates(engine: ProjectEngine, project: ComposeProject): Promise<Templates> {
+  // The included stack's values are saved with its addresses and passwords.
+  if (project.isShipped) return { services: {}, defaults: {} };
+
+  const ordinary = { HOME: engine.env.HOME, PWD: project.folder, COMPOSE_PROJECT_NAME: project.name };
+  const { texts, defaults } = await readComposeFiles(project, ordinary);
+  let merged = mergeComposeTexts(texts);
+  if (merged === null || texts.some(usesAdvancedComposeSyntax)) {
+    const compose = createInputRunner(engine, { project, values: {} }, ['*']);
+    const result = await compose([...configArgs, '--no-interpolate', '--format', 'json'], { timeoutMs });
+    // Some versions cannot parse a port that is a variable. The main files still show most variables.
+    if (result.exitCode === 0) merged = JSON.parse(result.stdout);
+  }
+
+  const services = isRecord(merged) && isRecord(merged.services) ? (merged.services as Templates['services']) : {};
+  return { services, defaults: { ...defaults, ...ordinary } };
+}

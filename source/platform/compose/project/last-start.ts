@@ -1,0 +1,114 @@
+/** Stores how a project was last started, which Compose forgets at `down`. It holds paths and names, never values. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { logIgnoredError } from '../../../base/debug.ts';
+import { listOf, objectWith, type Validator, validate } from '../../../base/validators.ts';
+import { warnOnce } from '../../../base/warnings.ts';
+import { readTextOrNull } from '../../address.ts';
+import { projectStateDir, stackStateDir, writePrivateFile } from '../../state-dir.ts';
+import type { ComposeFilePaths } from '../compose-files.ts';
+
+export type RememberedService = {
+  readonly name: string;
+  /** The number of its containers, which is 0 if it was left out, and the number that the file asked for. */
+  readonly scale: number;
+  readonly declaredScale: number;
+  /** When its newest container was created, in epoch ms. */
+  readonly createdAt: number | null;
+  /** The variables whose values in that container came from the shell. */
+  readonly shellVariables: readonly string[];
+  readonly volumes: readonly string[];
+  /** How the container ended, because the engine soon forgets its events. */
+  readonly exit: { readonly at: number; readonly cause: ExitCause } | null;
+};
+
+export type ExitCause = 'stopped' | 'ended-by-itself';
+
+export type LastStart = {
+  readonly files: ComposeFilePaths;
+  readonly profiles: readonly string[];
+  /** The profiles of COMPOSE_PROFILES that the user has switched off. */
+  readonly profilesOff: readonly string[];
+  readonly services: readonly RememberedService[];
+};
+
+const version = 1;
+const isTextList = listOf(validate.text);
+const orNull =
+  (check: Validator): Validator =>
+  (value) =>
+    value === null || check(value);
+
+const isLastStart = objectWith({
+  version: (value) => value === version,
+  files: objectWith({
+    path: validate.text,
+    overrides: isTextList,
+    folder: validate.text,
+    envFiles: orNull(isTextList),
+  }),
+  profiles: isTextList,
+  profilesOff: isTextList,
+  services: listOf(
+    objectWith({
+      name: validate.text,
+      scale: validate.number,
+      declaredScale: validate.number,
+      createdAt: validate.numberOrNull,
+      shellVariables: isTextList,
+      volumes: isTextList,
+      exit: orNull(objectWith({ at: validate.number, cause: validate.text })),
+    }),
+  ),
+});
+
+const pathOf = (env: NodeJS.ProcessEnv, project: string): string =>
+  join(stackStateDir(env, project), 'last-start.json');
+
+export function readLastStart(env: NodeJS.ProcessEnv, project: string): LastStart | null {
+  const path = pathOf(env, project);
+  const text = readTextOrNull(path);
+  if (text === null) return null;
+
+  try {
+    const stored = JSON.parse(text);
+    if (isLastStart(stored)) return stored;
+  } catch (error) {
+    logIgnoredError('parse the last start', error);
+  }
+  warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top`);
+  return null;
+}
+
+/** Returns the name of the project that was last started from this folder, or null. */
+export function findLastStartedIn(env: NodeJS.ProcessEnv, folder: string): string | null {
+  let newest: { name: string; at: number } | null = null;
+  for (const name of listProjects(env)) {
+    const lastStart = readLastStart(env, name);
+    if (lastStart?.files.folder !== folder) continue;
+    const at = Math.max(0, ...lastStart.services.map(({ createdAt }) => createdAt ?? 0));
+    if (newest === null || at > newest.at) newest = { name, at };
+  }
+  return newest?.name ?? null;
+}
+
+function listProjects(env: NodeJS.ProcessEnv): readonly string[] {
+  try {
+    return readdirSync(projectStateDir(env, ''));
+  } catch (error) {
+    logIgnoredError('list the state directory', error);
+    return [];
+  }
+}
+
+/** @throws StackError `precondition` if the state directory cannot be written */
+export async function saveLastStart(env: NodeJS.ProcessEnv, project: string, lastStart: LastStart): Promise<void> {
+  const path = pathOf(env, project);
+  const text = `${JSON.stringify({ version, ...lastStart }, null, 2)}\n`;
+  const save = async () => (readTextOrNull(path) === text ? undefined : writePrivateFile(path, text));
+  lastSave = lastSave.then(save, save);
+  await lastSave;
+}
+
+/** The screen's watcher and an action may save at once, and would share one temporary file. */
+let lastSave: Promise<void> = Promise.resolve();

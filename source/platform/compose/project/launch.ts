@@ -1,0 +1,219 @@
+/** How was this project started? Its containers, their labels and the remembered last start each tell a part. */
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { fallbackOnStackError } from '../../../base/errors.ts';
+import type { ContainerDetails, ContainerEvent } from '../../container.ts';
+import { inferActiveProfile } from '../active-profile.ts';
+import { type ComposeProject, loadComposeProject } from '../compose.ts';
+import type { ComposeService } from '../compose-file.ts';
+import { type ComposeFilePaths, findComposeFiles, listComposePaths, readComposeFileLabels } from '../compose-files.ts';
+import { listVariableNames } from '../compose-variables.ts';
+import { type ProjectEngine, readTemplates, type Templates } from './config.ts';
+import { listServiceContainers, omitDeletedFiles } from './find.ts';
+import { findExitCause, isJob } from './jobs.ts';
+import { type LastStart, type RememberedService, readLastStart } from './last-start.ts';
+import { findActiveProfiles } from './profiles.ts';
+import { type DeviatingVariable, observeVariables } from './shell-values.ts';
+
+export type LaunchedService = {
+  /** The project as the files of this service's containers define it. Worktrees and `-f` can make these differ. */
+  readonly project: ComposeProject;
+  readonly declared: ComposeService;
+  /** The newest comes first. */
+  readonly containers: readonly ContainerDetails[];
+  readonly remembered: RememberedService | undefined;
+  readonly exit: RememberedService['exit'];
+  readonly isJob: boolean;
+  /** The values that the shell gave its container. They may be secrets. */
+  readonly shellValues: Readonly<Record<string, string>>;
+  /** The variables whose values show in its container, and those that do not and that no file sets. */
+  readonly visibleVariables: readonly string[];
+  readonly hiddenVariables: readonly string[];
+};
+
+export type ProjectLaunch = {
+  readonly project: ComposeProject;
+  readonly services: readonly LaunchedService[];
+  /** The containers whose service is in no file any more. */
+  readonly orphans: readonly ContainerDetails[];
+  readonly profiles: readonly string[];
+  readonly lastStart: LastStart | null;
+};
+
+/**
+ * Which files apply to an existing container. `labels`: its own, and a default override that was written since.
+ * `folder`: its own, and any default override. `given`: those of the project, whatever the labels say.
+ */
+export type FileChoice = 'labels' | 'folder' | 'given';
+
+type Definition = Templates & { readonly project: ComposeProject };
+
+/** Starts Compose only for files that use `include` or `extends`. @throws StackError */
+export async function readLaunch(
+  engine: ProjectEngine,
+  found: ComposeProject,
+  all: readonly ContainerDetails[],
+  fileChoice: FileChoice = 'labels',
+): Promise<ProjectLaunch> {
+  const containers = listServiceContainers(all, found.name).toSorted((a, b) => createdAtOf(b) - createdAtOf(a));
+  const byService = Map.groupBy(containers, ({ container }) => container.service ?? '');
+  const stored = found.isShipped ? null : readLastStart(engine.env, found.name);
+  const lastStart = stored?.files.path === found.path ? stored : null;
+  const loadDefinition = createDefinitionLoader(engine, found, found.isShipped ? 'given' : fileChoice);
+  const startedAt = Math.max(0, ...(containers.length > 0 ? containers : (lastStart?.services ?? [])).map(createdAtOf));
+  const [main, events] = await Promise.all([loadDefinition(found, startedAt), readExitEvents(engine, containers)]);
+
+  const services: LaunchedService[] = [];
+  const orphans: ContainerDetails[] = [];
+  for (const name of new Set([...main.project.file.services.map((service) => service.name), ...byService.keys()])) {
+    const replicas = byService.get(name) ?? [];
+    const [newest] = replicas;
+    const files = newest && readComposeFileLabels(newest);
+    const definition = files && existsSync(files.path) ? await loadDefinition(files, createdAtOf(newest)) : main;
+    const declared = definition.project.file.services.find((service) => service.name === name);
+    const remembered = lastStart?.services.find((service) => service.name === name);
+    if (declared === undefined) orphans.push(...replicas);
+    else services.push(describeService(definition, { declared, containers: replicas, remembered }, events));
+  }
+  return {
+    project: main.project,
+    services,
+    orphans,
+    profiles: listProfiles(main.project, services, lastStart),
+    lastStart,
+  };
+}
+
+const createdAtOf = ({ createdAt }: { readonly createdAt?: number | null | undefined }): number => createdAt ?? 0;
+
+function listProfiles(
+  project: ComposeProject,
+  services: readonly LaunchedService[],
+  lastStart: LastStart | null,
+): readonly string[] {
+  const started = services.filter(({ containers }) => containers.length > 0);
+  const existing = started.map((service) => ({ name: service.declared.name, isJob: service.isJob }));
+  if (!project.isShipped) return findActiveProfiles(project, existing, lastStart);
+
+  // The included stack's profiles are sizes, of which one is active.
+  const { profile } = inferActiveProfile(
+    project.file,
+    existing.map(({ name }) => name),
+  );
+  return profile === null ? [] : [profile];
+}
+
+/** Returns a function that loads each set of files once. `since` is when those files were last applied. */
+function createDefinitionLoader(engine: ProjectEngine, found: ComposeProject, fileChoice: FileChoice) {
+  const { env, mayFetch } = engine;
+  const definitions = new Map<string, Definition>();
+  const defaultsByFolder = new Map<string, ComposeFilePaths | null>();
+
+  async function chooseFiles(files: ComposeFilePaths, since: number): Promise<ComposeFilePaths> {
+    if (fileChoice === 'given') return found;
+    if (!defaultsByFolder.has(files.folder))
+      defaultsByFolder.set(files.folder, await findComposeFiles(files.folder, env));
+    const defaults = defaultsByFolder.get(files.folder);
+    if (defaults?.path !== files.path || files.overrides.some((path) => !defaults.overrides.includes(path)))
+      return files;
+
+    const applies = (path: string): boolean =>
+      fileChoice === 'folder' || files.overrides.includes(path) || isModifiedSince(path, since);
+    return { ...files, overrides: defaults.overrides.filter(applies) };
+  }
+
+  return async (recorded: ComposeFilePaths, since: number): Promise<Definition> => {
+    const composeFile = await chooseFiles(omitDeletedFiles(recorded), since);
+    const key = identifyFiles(composeFile);
+    const known = definitions.get(key);
+    if (known !== undefined) return known;
+
+    const project =
+      key === identifyFiles(found)
+        ? found
+        : await loadComposeProject({ project: found.name, composeFile, env, mayFetch });
+    const definition = { project, ...(await readTemplates(engine, project)) };
+    definitions.set(key, definition);
+    return definition;
+  };
+}
+
+/** The default `.env` counts the same, whether or not it was named. */
+export function identifyFiles(files: ComposeFilePaths): string {
+  const envFiles = (files.envFiles ?? []).filter((path) => path !== join(files.folder, '.env'));
+  return JSON.stringify([files.folder, listComposePaths(files), envFiles]);
+}
+
+/** Uses the time of the last change of status, because moving or copying a file can keep its modification time. */
+export const isModifiedSince = (path: string, since: number): boolean =>
+  (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY) > since;
+
+/** The longest time between a stop's signal and its exit that is searched. */
+const stopWindowMs = 120_000;
+
+async function readExitEvents(
+  { platform }: ProjectEngine,
+  containers: readonly ContainerDetails[],
+): Promise<readonly ContainerEvent[]> {
+  const exited = containers.filter(({ container, origin }) => container.state === 'exited' && !origin.isShipped);
+  if (exited.length === 0) return [];
+
+  const firstExitAt = Math.min(...exited.map(({ container }) => container.finishedAt ?? 0));
+  const { ms: skewMs } = await platform.skew();
+  return platform
+    .pastEvents(Math.max(0, firstExitAt - stopWindowMs), Date.now() + skewMs)
+    .catch(fallbackOnStackError([]));
+}
+
+function describeService(
+  { project, services, defaults }: Definition,
+  known: Pick<LaunchedService, 'declared' | 'containers' | 'remembered'>,
+  events: readonly ContainerEvent[],
+): LaunchedService {
+  const { declared, containers, remembered } = known;
+  const [newest] = containers;
+  const template = services[declared.name] ?? {};
+  const { visible = [], deviating = [] } = newest === undefined ? {} : observeVariables(template, newest, defaults);
+
+  /** A value also deviates after its file was edited. If that cannot be told apart, the value is kept. */
+  function isFromShell({ name, fallbacks }: DeviatingVariable): boolean {
+    if (remembered !== undefined && remembered.createdAt === newest?.createdAt)
+      return remembered.shellVariables.includes(name);
+    const isInEnvFile = [name, ...fallbacks].some((variable) => defaults[variable] !== undefined);
+    return !isInEnvFile || !project.envFiles.some((path) => isModifiedSince(path, newest?.createdAt ?? 0));
+  }
+
+  const exit = newest === undefined ? null : findExit(newest, events, remembered);
+  const unset = listVariableNames(JSON.stringify(template)).filter((name) => project.variables[name] === undefined);
+  return {
+    ...known,
+    project,
+    exit,
+    isJob: isJob(
+      project.file,
+      declared,
+      containers.find(({ container }) => container.state !== 'exited') ?? newest,
+      exit?.cause,
+    ),
+    shellValues: Object.fromEntries(deviating.filter(isFromShell).map(({ name, value }) => [name, value])),
+    visibleVariables: visible,
+    hiddenVariables: unset.filter((name) => !visible.includes(name)),
+  };
+}
+
+function findExit(
+  { container }: ContainerDetails,
+  events: readonly ContainerEvent[],
+  remembered: RememberedService | undefined,
+): RememberedService['exit'] {
+  const { id, finishedAt = null } = container;
+  if (finishedAt === null) return null;
+  if (remembered?.exit?.at === finishedAt) return remembered.exit;
+  const cause = findExitCause(events, id);
+  return cause === null ? null : { at: finishedAt, cause };
+}
+
+/** An interrupted recreation leaves two containers with one number. */
+export const listReplicaNumbers = (containers: readonly ContainerDetails[]): readonly number[] => [
+  ...new Set(containers.map(({ origin }) => Number(origin.replicaNumber ?? 1))),
+];

@@ -1,0 +1,162 @@
+/**
+ * Nothing records the variables of the shell that started a container. Their values can be read back where the file's
+ * text, such as `${FLAG:-off}`, ends up in a setting that the engine reports. They stay in memory. Pure.
+ */
+import { isAbsolute } from 'node:path';
+import { isRecord } from '../../../config/yaml.ts';
+import type { ContainerDetails } from '../../container.ts';
+import {
+  type ComposeVariables,
+  fillTemplate,
+  interpolateVariables,
+  listVariableNames,
+  parseTemplate,
+} from '../compose-variables.ts';
+import { splitAtColons, splitPort, toEnvironmentMap, toList, toStringMap } from '../parse-compose-file.ts';
+import { isSameHostPath } from './differences.ts';
+
+/** A service as its files define it, before interpolation. */
+export type ServiceTemplate = Readonly<Record<string, unknown>>;
+type Setting = { readonly template: string; readonly actual: string };
+type Candidate = { readonly template: unknown; readonly actual: string | undefined };
+
+export type DeviatingVariable = {
+  readonly name: string;
+  readonly value: string;
+  /** The variables in its default, which may be the real source of the value. */
+  readonly fallbacks: readonly string[];
+};
+
+export type ObservedVariables = {
+  /** The variables whose values show in the container. */
+  readonly visible: readonly string[];
+  /** Those that must have had another value than in `defaults`. */
+  readonly deviating: readonly DeviatingVariable[];
+};
+
+/** These would change how Compose itself runs. */
+const reservedName = /^(PATH|HOME|(DOCKER|COMPOSE|BUILDX|LD|DYLD)_\w+)$/;
+
+export function observeVariables(
+  service: ServiceTemplate,
+  details: ContainerDetails,
+  defaults: ComposeVariables,
+): ObservedVariables {
+  const countVariables = ({ template }: Setting): number => listVariableNames(template).length;
+  // A setting with one variable is unambiguous, and helps to solve those with several.
+  const settings = listSettings(service, details, defaults).toSorted((a, b) => countVariables(a) - countVariables(b));
+  const values = { ...defaults };
+  const visible = new Set<string>();
+  const deviating: DeviatingVariable[] = [];
+
+  for (const setting of settings) {
+    const solution = isExplained(setting, values) ? [] : solve(setting, values, visible);
+    if (solution === null) continue;
+    for (const { name, value } of solution) values[name] = value;
+    for (const name of listVariableNames(setting.template)) visible.add(name);
+    deviating.push(...solution);
+  }
+  return { visible: [...visible], deviating };
+}
+
+const isExplained = ({ template, actual }: Setting, values: ComposeVariables): boolean =>
+  interpolateVariables(template, values) === actual;
+
+/** Finds the values of the unknown variables that yield the setting. Each ends where the next known text begins. */
+function solve(
+  setting: Setting,
+  values: ComposeVariables,
+  known: ReadonlySet<string>,
+): readonly DeviatingVariable[] | null {
+  const parts = parseTemplate(setting.template);
+  const unknowns = parts
+    .filter((part) => typeof part !== 'string')
+    .filter(({ name }) => !known.has(name) && !reservedName.test(name));
+  const positions = unknowns.map((part) => parts.indexOf(part));
+  const solution: DeviatingVariable[] = [];
+
+  let rest = setting.actual.slice(fillTemplate(parts.slice(0, positions[0]), values).length);
+  for (const [index, unknown] of unknowns.entries()) {
+    const following = fillTemplate(parts.slice(parts.indexOf(unknown) + 1, positions[index + 1]), values);
+    const end = index === unknowns.length - 1 ? rest.length - following.length : rest.indexOf(following);
+    if (end < 0) return null;
+
+    const value = rest.slice(0, end);
+    rest = rest.slice(end + following.length);
+    if (value !== fillTemplate([unknown], values))
+      solution.push({ name: unknown.name, value, fallbacks: listVariableNames(unknown.operand) });
+  }
+
+  const solved = Object.fromEntries(solution.map(({ name, value }) => [name, value]));
+  return isExplained(setting, { ...values, ...solved }) ? solution : null;
+}
+
+function listSettings(
+  service: ServiceTemplate,
+  details: ContainerDetails,
+  defaults: ComposeVariables,
+): readonly Setting[] {
+  const pairByKey = (templates: Record<string, string>, actuals: ComposeVariables): readonly Candidate[] =>
+    Object.entries(templates).map(([key, template]) => ({ template, actual: actuals[key] }));
+  const candidates: readonly Candidate[] = [
+    ...pairByKey(toEnvironmentMap(service.environment), details.env),
+    ...pairByKey(toStringMap(service.labels), details.labels),
+    { template: service.image, actual: details.container.image },
+    { template: service.container_name, actual: details.container.name },
+    { template: service.user, actual: details.user || undefined },
+    ...pairCommand(service.command, details.argv),
+    ...toList(service.ports).flatMap((port) => pairPort(port, details, defaults)),
+    ...toList(service.volumes).flatMap((volume) => pairBindMount(volume, details, defaults)),
+  ];
+  return candidates.filter(
+    (candidate): candidate is Setting =>
+      typeof candidate.template === 'string' && candidate.template.includes('$') && candidate.actual !== undefined,
+  );
+}
+
+/** The command ends the container's arguments. If a value had spaces or was empty, the words do not line up. */
+function pairCommand(command: unknown, argv: readonly string[]): readonly Candidate[] {
+  const words = typeof command === 'string' ? splitWords(command) : toList(command).map(String);
+  const pairs = words.map((template, index) => ({ template, actual: argv.at(index - words.length) }));
+  const literals = pairs.filter(({ template }) => !template.includes('$'));
+  const isAligned = literals.length > 0 && literals.every(({ template, actual }) => template === actual);
+  return isAligned ? pairs : [];
+}
+
+function splitWords(command: string): readonly string[] {
+  const words = command.match(/"[^"]*"|'[^']*'|\S+/g) ?? [];
+  return words.map((word) => word.replace(/^(["'])(.*)\1$/s, '$2'));
+}
+
+function pairPort(
+  port: unknown,
+  { ports, hasRandomPort }: ContainerDetails,
+  defaults: ComposeVariables,
+): readonly Candidate[] {
+  const { published, target } = isRecord(port) ? port : splitPort(String(port));
+  const containerPort = Number.parseInt(interpolateVariables(String(target), defaults), 10);
+  const bindings = ports.filter((binding) => binding.port === containerPort && binding.hostPort !== null);
+  const [hostPort, ...others] = new Set(bindings.map((binding) => String(binding.hostPort)));
+  // The variable may hold an address too, as in `${PORT:-127.0.0.1:80}`, which a bare number would drop.
+  const isPlainPort = /^\d*$/.test(interpolateVariables(String(published), defaults));
+  if (hostPort === undefined || others.length > 0 || hasRandomPort || !isPlainPort) return [];
+
+  const hasOwnAddress = isRecord(port) || splitPort(String(port)).hostIp !== '';
+  const address = bindings[0]?.hostIp ?? '';
+  const isWildcard = ['', '0.0.0.0', '::'].includes(address);
+  return [{ template: published, actual: hasOwnAddress || isWildcard ? hostPort : `${address}:${hostPort}` }];
+}
+
+function pairBindMount(
+  volume: unknown,
+  { mounts, origin }: ContainerDetails,
+  defaults: ComposeVariables,
+): readonly Candidate[] {
+  const [source, target] = isRecord(volume) ? [volume.source, volume.target] : splitAtColons(String(volume));
+  const actual = mounts?.find(({ destination }) => destination === target)?.source;
+  if (actual === undefined || typeof source !== 'string') return [];
+
+  const expected = interpolateVariables(source, defaults).replace(/^~/, defaults.HOME ?? '~');
+  const absolute = isAbsolute(expected) ? expected : `${origin.folder}/${expected}`;
+  return isSameHostPath(actual, absolute) ? [] : [{ template: source, actual }];
+}
