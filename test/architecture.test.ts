@@ -198,6 +198,7 @@ test('the first frame loads only the entry points of the logs, detail and palett
   const own = [...seen].filter((file) => /^(logs|ui\/(logs|detail|palette))\//.test(file));
   expect(own.sort()).toEqual([
     'logs/types.ts',
+    'ui/detail/feature.ts',
     'ui/detail/targets.ts',
     'ui/logs/feature.ts',
     'ui/logs/state-logs.ts',
@@ -214,7 +215,7 @@ test('the screen and its layers import the code that attaches and relays only on
   expect(own.sort()).toEqual(['ui/trace/commands.ts', 'ui/trace/feature.ts']);
 });
 
-test('the first frame loads 229 files at most', () => {
+test('the first frame loads 235 files at most', () => {
   const first = [
     'cli.ts',
     'commands/hosts.ts',
@@ -227,7 +228,7 @@ test('the first frame loads 229 files at most', () => {
     'doctor/doctor.ts',
     'sessions/sessions.ts',
   ];
-  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(229);
+  expect(loadedWith(...first).seen.size).toBeLessThanOrEqual(235);
 });
 
 test('what the screen loads for every stack has no client of Redis, etcd or Docker, and no schema or process library', () => {

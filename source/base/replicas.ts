@@ -6,6 +6,12 @@ type Named = Pick<Container, 'name' | 'service' | 'replica'>;
 export const displayName = (container: Named): string =>
   container.replica ?? serviceWithHostSuffix(container) ?? container.name;
 
+/** Tells a container of `docker compose run` from its service: `shop-web-run-0a1b2c3d4e5f` is shown as `web-run-0a1b`. */
+export function nameOneOff<Row extends Named>(container: Row): Row {
+  const suffix = /[-_]run[-_][0-9a-f]{4}(?=[0-9a-f]{8}$)/.exec(container.name)?.[0];
+  return { ...container, replica: suffix === undefined ? container.name : `${container.service}${suffix}` };
+}
+
 /** Strips the temporary prefix that Compose adds while it recreates a container, as in `0a1b2c3d4e5f_shop-api-1`. */
 export const stripComposeTempPrefix = (name: string): string => name.replace(/^[0-9a-f]{12}_/, '');
 

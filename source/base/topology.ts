@@ -155,3 +155,6 @@ const collator = new Intl.Collator('en', { numeric: true });
 
 /** Default networks, which do not indicate that containers belong together. */
 export const defaultNetworks: ReadonlySet<string> = new Set(['bridge', 'host', 'none', 'podman', 'default']);
+
+/** Whether a container runs one of the user's programs, rather than a member. */
+export const isApplication = ({ role }: Pick<Container, 'role'>): boolean => role === null || role === 'backend';

@@ -3,6 +3,7 @@ import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
 import { startAddressPrefix } from '../config/startup.ts';
 import type { AttachController } from '../drills/attach/types.ts';
+import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
@@ -70,6 +71,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
         logs ??= createScreenLogPipeline(flags, env, () => project() || null);
         return logs;
       },
+      services: createServiceReader(monitor),
       timeTravel: createTimeTravel(monitor),
       recording,
       isByAddress: flags.config !== undefined || flags.host?.startsWith(startAddressPrefix) === true,

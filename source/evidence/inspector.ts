@@ -124,6 +124,7 @@ export function createInspector(
     },
     inspect,
     read: clientWatch.read,
+    followLogs: (ids) => clientWatch.followLogs(isStopped ? [] : ids),
     stop() {
       isStopped = true;
       clientWatch.stop();

@@ -5,7 +5,7 @@ import type { Evidence } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
 import { createDeferredCall } from '../monitor/deferred-call.ts';
-import type { CreateInspector } from '../monitor/types.ts';
+import type { CreateInspector, FollowedLog } from '../monitor/types.ts';
 import { acceptFindings } from '../stack/verdict.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { ErrorCollector } from './classify/collector.ts';
@@ -72,6 +72,10 @@ export class ClientWatch {
       if (!mayWait || !this.#isOpen(startedAt)) return this.#outcomes.listRows();
       await new Promise((resolve) => setTimeout(resolve, waitMs.interval));
     }
+  }
+
+  followLogs(ids: readonly string[]): ReadonlyMap<string, FollowedLog> {
+    return this.#collector.followLogs(ids, this.#options.getState().details ?? []);
   }
 
   setEvidence(evidence: Evidence | null): void {

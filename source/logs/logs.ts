@@ -88,7 +88,8 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
   };
 
   const follower =
-    follow?.(add) ?? createStackLogFollower({ connect, project, sink: add, maxLines: bounds.lines, now, after });
+    follow?.(add) ??
+    createStackLogFollower({ connect, project, sink: add, maxLines: bounds.lines, includesOneOffs: true, now, after });
   const unsubscribers = [finder.subscribe(markChanged), follower.subscribe(markChanged)];
 
   return {

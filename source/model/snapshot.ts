@@ -1,6 +1,7 @@
 import { type ErrorCode, errorCodeOf, type Problem, StackError } from '../base/errors.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
+import { nameOneOff } from '../base/replicas.ts';
 import type { Container, DashboardServer, SystemName } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { FaultOffer } from '../platform/faults/kinds.ts';
@@ -60,6 +61,8 @@ export type Snapshot = {
   readonly stack: string;
   readonly profile: string | null;
   readonly containers: readonly (Container & { readonly usage: Reading<ResourceUsageSample> })[];
+  /** The running containers of `docker compose run`; absent if there are none. */
+  readonly oneOffs?: readonly Container[];
   /** Absent if no client is stranded or the check has not run. */
   readonly stranded?: readonly StrandedClient[];
   readonly unhealed?: readonly UnhealedFault[];
@@ -102,3 +105,7 @@ export const containerEventSourceOf = (engine: PlatformConnectionStatus | undefi
 export function assertValidProjectFiles({ engine: { problem } }: Snapshot): void {
   if (problem?.kind === 'usage') throw new StackError(errorCodeOf(problem), problem.message);
 }
+
+/** Lists the stack's containers, and then those of `docker compose run`. */
+export const listAllContainers = ({ containers, oneOffs }: Snapshot): readonly Container[] =>
+  oneOffs === undefined ? containers : [...containers, ...oneOffs.map(nameOneOff)];

@@ -50,6 +50,8 @@ export function createMonitor(options: MonitorOptions): Monitor {
     refresh: (refreshOptions) => monitor.refresh(refreshOptions),
     sendTestWrites: () => monitor.sendTestWrites(),
     inspect: monitor.inspector.inspect,
+    followLogs: monitor.inspector.followLogs,
+    readPlatform: () => monitor.readPlatform(),
     slowDownWhen: monitor.idle.slowDownWhen,
     sampleOnly: (names) => monitor.sampleOnly(names),
     addEvent: (event) => monitor.addEvent(event),
@@ -163,6 +165,10 @@ class StackMonitor {
     await this.#heartbeat.sendTestWrites(this.store.get()?.report ?? null);
     await this.#stranded.waitForSample();
     this.#publish([]);
+  }
+
+  readPlatform(): PlatformWatcher | null {
+    return this.#watch;
   }
 
   sampleOnly(names: ReadonlySet<string> | null): void {
@@ -458,6 +464,7 @@ function loadInspectorLazily(
       await load();
       await loaded?.inspect();
     },
+    followLogs: (ids) => loaded?.followLogs(ids) ?? new Map(),
     read: () => loaded?.read() ?? {},
     stop() {
       isStopped = true;

@@ -3,6 +3,7 @@ import type { DiscoveredStack } from '../model/access.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState, StackView } from '../model/view.ts';
 import type { ContainerDetails } from '../platform/container.ts';
+import type { TimedLine } from '../platform/log-lines.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { InitiatorLookup } from './attribution.ts';
 import type { PastIncidentLookup } from './event-log.ts';
@@ -72,6 +73,19 @@ export type RecordingControls = {
 /** A store that works with React's `useSyncExternalStore`. `get` returns null until the first snapshot. */
 export type MonitorStore = { get(): StackView | null; subscribe(listener: () => void): () => void };
 
+/** A container's log, as the diagnosis reads it. Its lines are not redacted. */
+export type FollowedLog = {
+  readonly details: ContainerDetails;
+  /** The last lines, oldest first. The engine's clock is `skewMs` ahead of ours. */
+  readonly lines: readonly TimedLine[];
+  readonly skewMs: number;
+  readonly isSampled: boolean;
+  readonly failure: string | null;
+  onLines: ((lines: readonly TimedLine[]) => void) | null;
+  /** Catches up with the log. Never rejects. */
+  read(): Promise<void>;
+};
+
 export type Monitor = {
   readonly store: MonitorStore;
   start(): void;
@@ -84,6 +98,10 @@ export type Monitor = {
   sendTestWrites(): Promise<void>;
   /** Inspects the stack now; the next snapshot has the evidence. Does nothing if the monitor has no inspector. */
   inspect(): Promise<void>;
+  /** Follows these containers' logs until a call omits them. Returns those that are available so far, by ID. */
+  followLogs(containerIds: readonly string[]): ReadonlyMap<string, FollowedLog>;
+  /** Returns the connection and the inspected containers, which hold secrets. */
+  readPlatform(): Pick<PlatformWatcher, 'platform' | 'details'> | null;
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
   /** Polls a healthy stack less often under these conditions. Without a call, it never does. */
@@ -136,6 +154,7 @@ export type Inspector = {
   /** Never rejects. */
   inspect(): Promise<void>;
   read(): Pick<Snapshot, 'evidence'>;
+  readonly followLogs: Monitor['followLogs'];
   stop(): void;
 };
 

@@ -10,6 +10,8 @@ export type ContainerDetails = {
   /** The container's processes; present only if discovery needed to list them. */
   readonly processes?: readonly ContainerProcess[];
   readonly env: Readonly<Record<string, string>>;
+  /** The values in `env` that the platform stores as secrets, whatever their names. */
+  readonly secretValues?: readonly string[];
   /** Only the platform itself reads these. What they mean to others is in `origin`. */
   readonly labels: Readonly<Record<string, string>>;
   readonly origin: ContainerOrigin;
@@ -59,6 +61,15 @@ export type ContainerDetails = {
     /** For a bind mount, the path on the engine's machine. */
     readonly source?: string | undefined;
   }[];
+};
+
+/** What only the details of a container show. It is read on request, and may hold secrets. */
+export type ContainerConfiguration = {
+  /** The variables as they are declared, if `env` has more than that. */
+  readonly variables?: readonly Readonly<{ name: string; value: string } | { name: string; source: string }>[];
+  readonly mounts: readonly (readonly [path: string, source: string])[];
+  readonly dependencies: readonly (readonly [name: string, condition: string])[];
+  readonly healthCheck: Readonly<{ argv: readonly string[]; result: string; output: string }> | null;
 };
 
 /** The settings of an operator that decide how long a failover takes, and whether commits go on afterwards. */

@@ -209,6 +209,8 @@ export type Platform = Partial<Capabilities> & {
   storage?(details: ContainerDetails): Promise<ContainerStorage | null>;
   /** Returns null if the engine lacks the image. Absent on a platform of several hosts. @throws StackError */
   inspectImage?(nameOrId: string): Promise<ImageDetails | null>;
+  /** Null if the container no longer exists. Absent on a platform of several hosts. @throws StackError */
+  configuration?(id: string): Promise<ContainerConfiguration | null>;
   /** Whether a stack has any volume here. Absent on a platform of several hosts. */
   hasVolumes?(project: string): Promise<boolean>;
   close(): void;

@@ -1,5 +1,5 @@
 import { paintLine, type Spans, span, spansWidth } from './spans.ts';
-import type { Theme } from './theme.ts';
+import type { Style, Theme } from './theme.ts';
 
 /** A pane's border: `boxed` if there is room, or `ruled` (only a title line) if lines are scarce. */
 export type FrameStyle = 'boxed' | 'ruled';
@@ -9,6 +9,8 @@ type FrameOptions = {
   readonly columns: number;
   readonly lines: number;
   readonly focused: boolean;
+  /** Replaces the style of the border. */
+  readonly edge?: Style;
   readonly title: Spans;
   readonly corner: Spans;
   readonly gutter?: readonly string[];
@@ -24,8 +26,8 @@ export const frameInnerSize = (frame: FrameStyle, columns: number, lines: number
  * must be painted to the exact width from `frameInnerSize`. `gutter` optionally gives the one character before each line.
  */
 export function drawFrame(options: FrameOptions, content: readonly string[], theme: Theme): string[] {
-  const { frame, columns, lines, focused } = options;
-  const edge = theme.paint[focused ? 'plain' : 'faint'];
+  const { frame, columns, lines } = options;
+  const edge = theme.paint[chooseEdgeStyle(options)];
   const inside = frameInnerSize(frame, columns, lines);
   const blank = ' '.repeat(Math.max(0, inside.columns));
   const rows = Array.from({ length: inside.lines }, (_, index) => content[index] ?? blank);
@@ -42,8 +44,11 @@ export function drawFrame(options: FrameOptions, content: readonly string[], the
   ];
 }
 
-function topLine({ columns, focused, title, corner }: FrameOptions, left: string, right: string, theme: Theme): string {
-  const edge = theme.paint[focused ? 'plain' : 'faint'];
+const chooseEdgeStyle = ({ edge, focused }: FrameOptions): Style => edge ?? (focused ? 'plain' : 'faint');
+
+function topLine(options: FrameOptions, left: string, right: string, theme: Theme): string {
+  const { columns, title, corner } = options;
+  const edge = theme.paint[chooseEdgeStyle(options)];
   const room = columns - 2;
   const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
   // If space is short, truncate the title rather than the corner text, and keep one border character between them.

@@ -30,6 +30,19 @@ export function hangingIndentSpans(before: Spans, text: string, columns: number,
   ]);
 }
 
+/** Truncates or pads spans to exactly `columns` columns. */
+export function fitSpans(spans: Spans, columns: number): Spans {
+  const fitted: TextSpan[] = [];
+  let remaining = columns;
+  for (const part of spans) {
+    const text = truncateEnd(part.text, remaining);
+    fitted.push({ ...part, text });
+    remaining -= widthOf(text);
+    if (text !== part.text) break;
+  }
+  return [...fitted, span(' '.repeat(remaining))];
+}
+
 /** Renders spans to exactly `columns` columns, truncating or padding as needed. */
 export function paintLine(spans: Spans, columns: number, theme: Theme): string {
   let line = '';
@@ -57,10 +70,11 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
 
 /** Renders the selected row: like `paintLine`, but in inverse video and without the spans' styles. */
 export function paintSelectedLine(spans: Spans, columns: number, theme: Theme): string {
-  const firstLink = spans.find(({ link }) => link !== undefined);
-  const wholeText = spans.map(({ text }) => text).join('');
-  const merged = { ...firstLink, ...span(wholeText) };
-  return theme.paint.inverse(paintLine([merged], columns, theme));
+  const hasLinks = spans.some(({ link }) => link !== undefined);
+  const unstyled = hasLinks
+    ? spans.map((part) => ({ ...part, ...span(part.text) }))
+    : [span(spans.map(({ text }) => text).join(''))];
+  return theme.paint.inverse(paintLine(unstyled, columns, theme));
 }
 
 /** Renders a line with a left-aligned and a right-aligned part. The right part is dropped if both do not fit. */

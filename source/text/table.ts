@@ -1,5 +1,9 @@
-import { type Spans, span, spansWidth, type TextSpan } from './spans.ts';
+import { fitSpans, type Spans, span, spansWidth, type TextSpan } from './spans.ts';
 import { padToWidth, sanitizeText, widthOf } from './text.ts';
+import type { Style } from './theme.ts';
+
+/** Only a left-aligned cell may have several spans. */
+type Cell = Spans | TextSpan | string;
 
 /** A table column. `identity` columns are left-aligned; `figure` (numeric) columns are right-aligned and sort descending. */
 export type Column<Row> = {
@@ -9,15 +13,17 @@ export type Column<Row> = {
   readonly width: number;
   /** Lets the column grow up to `max`: to fit its longest cell (`content`) or to fill the free space (`room`). */
   readonly grows?: { readonly by: 'content' | 'room'; readonly max: number };
+  /** The least part of the table's width that the column takes, if that is more than `width`. */
+  readonly minShare?: number;
   /** Priority when not all columns fit: columns with a higher number are placed first. */
   readonly priority: number;
   /** Renders a cell. Wherever `columns` is a number, it is a width in terminal columns. */
-  cell(row: Row, columns: number): TextSpan | string;
+  cell(row: Row, columns: number): Cell;
   /** Returns the sort key of a row. A column without this method is not sortable. */
   sort?(row: Row): number | string | null;
 };
 
-type ColumnContent<Row> = Pick<Column<Row>, 'cell' | 'sort' | 'grows'>;
+type ColumnContent<Row> = Pick<Column<Row>, 'cell' | 'sort' | 'grows' | 'minShare'>;
 
 const columnOfKind =
   (kind: Column<never>['kind']) =>
@@ -95,13 +101,18 @@ export function createTableSection<Row>(options: TableSectionOptions<Row>): Tabl
       // A row with a problem keeps only its first two identity columns. The message takes the place of the others.
       const shownColumns =
         problemMessages === null ? plan : plan.filter(({ column }) => column.kind === 'identity').slice(0, 2);
-      const spans = shownColumns.map(({ column, columns: room, gapBefore }) => {
+      const spans: TextSpan[] = [];
+      for (const { column, columns: room, gapBefore } of shownColumns) {
         const cell = column.cell(row, room);
+        const gap = ' '.repeat(gapBefore);
+        if (isSpans(cell)) {
+          spans.push(span(gap), ...fitSpans(cell, room));
+          continue;
+        }
         const { text, style } = typeof cell === 'string' ? span(sanitizeText(cell)) : cell;
-        const isFaint =
-          (style === 'plain' && (isDimmed || problemMessages !== null)) || (style === 'strong' && isDimmed);
-        return span(' '.repeat(gapBefore) + padToWidth(text, room, alignOf(column)), isFaint ? 'faint' : style);
-      });
+        const shownStyle = chooseStyle(style, isDimmed, problemMessages !== null);
+        spans.push(span(gap + padToWidth(text, room, alignOf(column)), shownStyle));
+      }
       if (problemMessages === null) return spans;
 
       const room = width - spansWidth(spans) - 2;
@@ -111,13 +122,20 @@ export function createTableSection<Row>(options: TableSectionOptions<Row>): Tabl
   };
 }
 
+const isSpans = (cell: Cell): cell is Spans => Array.isArray(cell);
+
+function chooseStyle(style: Style, isDimmed: boolean, hasProblem: boolean): Style {
+  if (isDimmed) return style === 'bad' || style === 'warning' ? style : 'faint';
+  return hasProblem && style === 'plain' ? 'faint' : style;
+}
+
 const alignOf = (column: Column<never>): 'left' | 'right' => (column.kind === 'identity' ? 'left' : 'right');
 
 type Plan<Row> = readonly { readonly column: Column<Row>; readonly columns: number; readonly gapBefore: number }[];
 
 /** Chooses the columns that fit, their widths and the gap before each. Leftover space goes before the first metric. */
 function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): Plan<Row> {
-  const widths = new Map(all.map((column) => [column, contentWidth(column, rows)]));
+  const widths = new Map(all.map((column) => [column, contentWidth(column, rows, width)]));
   const totalWidth = (columns: readonly Column<Row>[], gap: number) =>
     columns.reduce((sum, column) => sum + (widths.get(column) ?? 0), 0) + gap * (columns.length - 1);
   const gap = width >= 44 ? 2 : 1;
@@ -135,8 +153,9 @@ function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], wid
   let spare = Math.max(0, width - totalWidth(chosen, gap));
   for (const column of chosen) {
     if (column.grows?.by !== 'room') continue;
-    const growth = Math.min(spare, column.grows.max - column.width);
-    widths.set(column, column.width + growth);
+    const least = widths.get(column) ?? column.width;
+    const growth = Math.max(0, Math.min(spare, column.grows.max - least));
+    widths.set(column, least + growth);
     spare -= growth;
   }
 
@@ -155,15 +174,18 @@ function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], wid
 const isEmpty = <Row>(column: Column<Row>, rows: readonly Row[]): boolean =>
   column.sort !== undefined && rows.length > 0 && rows.every((row) => textOf(column.cell(row, column.width)) === '');
 
-const textOf = (cell: TextSpan | string): string => (typeof cell === 'string' ? cell : cell.text);
+function textOf(cell: Cell): string {
+  if (typeof cell === 'string') return sanitizeText(cell);
+  return isSpans(cell) ? cell.map(({ text }) => text).join('') : cell.text;
+}
 
-function contentWidth<Row>(column: Column<Row>, rows: readonly Row[]): number {
-  if (column.grows?.by !== 'content') return column.width;
+function contentWidth<Row>(column: Column<Row>, rows: readonly Row[], tableWidth: number): number {
+  if (column.grows?.by !== 'content') return Math.max(column.width, Math.floor(tableWidth * (column.minShare ?? 0)));
 
   let widest = column.width;
   for (const row of rows) {
     const cell = column.cell(row, column.grows.max);
-    widest = Math.max(widest, widthOf(typeof cell === 'string' ? sanitizeText(cell) : cell.text));
+    widest = Math.max(widest, widthOf(textOf(cell)));
   }
   return Math.min(widest, column.grows.max);
 }

@@ -1,4 +1,5 @@
 import type { AttachController } from '../drills/attach/types.ts';
+import type { ServiceReader } from '../evidence/services/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { RecordingControls, TimeTravel } from '../monitor/types.ts';
 import type { StackChoice } from '../platform/platform.ts';
@@ -22,6 +23,7 @@ export type UiDependencies = {
   readonly drills: DrillController | null;
   /** Creates the log pipeline when the first log is opened. The UI does not close the pipeline; the caller must. */
   readonly logs: (() => Promise<LogPipeline>) | null;
+  readonly services: ServiceReader | null;
   readonly actions: ActionController | null;
   readonly attach: AttachController | null;
   readonly consoles: ConsoleFinder | null;
@@ -47,6 +49,7 @@ export type UiDependencies = {
 export const noUiDependencies: UiDependencies = {
   drills: null,
   logs: null,
+  services: null,
   actions: null,
   attach: null,
   consoles: null,

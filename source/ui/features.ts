@@ -2,6 +2,7 @@ import type { KeyIntent, KeyScope } from '../keys/types.ts';
 import { actionsFeature } from './actions/feature.ts';
 import { connectionsFeature } from './connections/feature.ts';
 import { passwordFeature } from './connections/password-feature.ts';
+import { detailFeature } from './detail/feature.ts';
 import { doctorFeature } from './doctor/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
 import type { Feature, KeyHandler } from './feature.ts';
@@ -10,6 +11,7 @@ import { historyFeature } from './history/feature.ts';
 import type { Layer, UiState } from './layers.ts';
 import { logsFeature } from './logs/feature.ts';
 import { overviewFeature } from './overview/feature.ts';
+import { overviewLogFeature } from './overview/log-feature.ts';
 import { paletteFeature } from './palette/feature.ts';
 import { sessionsFeature } from './sessions/feature.ts';
 import { traceFeature } from './trace/feature.ts';
@@ -19,6 +21,8 @@ export const features: readonly Feature[] = [
   drillsFeature,
   historyFeature,
   overviewFeature,
+  overviewLogFeature,
+  detailFeature,
   traceFeature,
   doctorFeature,
   findingsFeature,

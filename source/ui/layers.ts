@@ -14,7 +14,7 @@ import type { TraceLayer, TraceLayout, TraceListLayer } from './trace/types.ts';
 
 /** A screen, menu or dialog stacked above the overview. The last layer is on top and receives the keys. */
 export type Layer =
-  | Readonly<{ kind: 'detail'; pane: PaneId; key: string; top: number; filter: string }>
+  | Readonly<{ kind: 'detail'; pane: PaneId; key: string; top: number; filter: string; leadsWithGraphs?: true }>
   | { readonly kind: 'help' | 'events'; readonly top: number; readonly filter: string }
   /** With `stacks`, it lists the stacks to switch to instead of the commands. A string is a message to show instead. */
   | Readonly<{ kind: 'palette'; index: number; filter: string; stacks?: readonly StackChoice[] | string }>
@@ -76,6 +76,8 @@ export type UiState = ReturnType<typeof featureAvailability> & {
   readonly sorts: Readonly<Partial<Record<PaneId | SessionView, SortOrder>>>;
   /** Whether the user is typing a filter. The value `replace` means that the next key replaces the existing text. */
   readonly typing: boolean | 'replace';
+  /** The user has chosen a row, so the overview shows the log of its service. */
+  readonly hasChosenRow: boolean;
   readonly showStopped: boolean;
   readonly isPaused: boolean;
   readonly shouldQuit: boolean;
@@ -107,6 +109,7 @@ export const initialUiState: UiState = {
   filters: {},
   sorts: {},
   typing: false,
+  hasChosenRow: false,
   showStopped: false,
   isPaused: false,
   shouldQuit: false,
@@ -132,6 +135,8 @@ export type ScreenLayout = {
   readonly otherPanes?: readonly PaneId[];
   /** Whether the clients or the statements are visible, and must therefore be polled. */
   readonly showsActivity?: boolean;
+  /** The container in the overview's log pane. Null for all, and undefined if that pane is not shown. */
+  readonly logContainer?: string | null | undefined;
   /** Row keys of the focused pane, in display order. */
   readonly keys: readonly string[];
   /** The number of lines in the top layer or, if it is a menu, the number of choices. */
@@ -246,12 +251,17 @@ export function toggleLayer(state: UiState, layer: Layer): UiState {
 
 export const clampIndex = (value: number, last: number): number => Math.max(0, Math.min(value, last));
 
+export function chooseRow(state: UiState, key: string, { logContainer }: ScreenLayout): UiState {
+  const hasChosenRow = state.hasChosenRow || logContainer !== undefined;
+  return { ...state, hasChosenRow, selected: { ...state.selected, [state.pane]: key } };
+}
+
 /** Moves the selection in the focused pane by `by` rows; a negative value moves up. */
 export function moveRowSelection(state: UiState, by: number, layout: ScreenLayout): UiState {
   const selected = selectedRowKey(state, layout.keys);
   if (selected === undefined) return state;
   const index = clampIndex(layout.keys.indexOf(selected) + by, layout.keys.length - 1);
-  return { ...state, selected: { ...state.selected, [state.pane]: layout.keys[index] ?? selected } };
+  return chooseRow(state, layout.keys[index] ?? selected, layout);
 }
 
 /** Selects the row at `index`. Infinity follows the newest statement again. */

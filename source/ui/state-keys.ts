@@ -89,6 +89,7 @@ function canGoBack(state: UiState): boolean {
     state.layers.length > 0 ||
     state.typing !== false ||
     state.zoomed ||
+    state.hasChosenRow ||
     state.pane === topologyPane ||
     isActivityPane(state.pane) ||
     state.isPaused ||

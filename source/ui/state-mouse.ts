@@ -1,4 +1,5 @@
 import {
+  chooseRow,
   clampIndex,
   type Layer,
   type MouseTarget,
@@ -18,7 +19,7 @@ const wheelLines = 3;
 export function reduceClick(state: UiState, target: MouseTarget, layout: ScreenLayout): UiState {
   if (target.pane !== null) {
     const focused = focusMouseTarget(state, target, layout);
-    return target.key === null ? focused : { ...focused, selected: { ...focused.selected, [target.pane]: target.key } };
+    return target.key === null ? focused : chooseRow(focused, target.key, layout);
   }
 
   const top = state.layers.at(-1);

@@ -72,7 +72,9 @@ export function reduceUiState(before: UiState, intent: KeyIntent, layout: Screen
     case 'stopped':
       return { ...state, showStopped: !state.showStopped };
     case 'graph-span':
-      return top === undefined ? openSelection(state, layout) : { ...state, graphSpan: nextSpan[state.graphSpan] };
+      return withGraphsFirst(
+        top === undefined ? openSelection(state, layout) : { ...state, graphSpan: nextSpan[state.graphSpan] },
+      );
     case 'hold':
       return state.isPaused ? { ...state, isPaused: false } : { ...pauseFollowing(state, layout.log), isPaused: true };
     case 'events':
@@ -138,7 +140,7 @@ function quit(state: UiState, layout: ScreenLayout): UiState {
     : { ...state, shouldQuit: true };
 }
 
-/** Esc undoes one thing, the first that applies: typing, the filter or search, the pause, the top layer, marks, the zoom, or the topology. */
+/** Esc undoes one thing, the first that applies: typing, the filter or search, the pause, the top layer, marks, the zoom, the topology, or the choice of one log. */
 function back(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   // Apart from the drill screen, a layer without a filter closes at once, and so do the two searchable menus.
@@ -154,7 +156,7 @@ function back(state: UiState, layout: ScreenLayout): UiState {
   if (state.pane === topologyPane && !state.zoomed) return focus(state, layout.panes[0], layout);
   if (isActivityPane(state.pane) && !state.zoomed)
     return focus(state, layout.otherPanes?.[0] ?? layout.panes[0], layout);
-  return { ...state, zoomed: false };
+  return state.zoomed ? { ...state, zoomed: false } : { ...state, hasChosenRow: false };
 }
 
 function move(state: UiState, by: number, layout: ScreenLayout): UiState {
@@ -205,6 +207,14 @@ function openSelection(state: UiState, layout: ScreenLayout): UiState {
   if (state.pane === 'timeline') return toggleLayer(state, { kind: 'events', top: Infinity, filter: '' });
   const key = selectedRowKey(state, layout.keys);
   return key === undefined ? state : toggleLayer(state, { kind: 'detail', pane: state.pane, key, top: 0, filter: '' });
+}
+
+/** A container's details otherwise begin with its configuration. */
+function withGraphsFirst(state: UiState): UiState {
+  const top = state.layers.at(-1);
+  return top?.kind === 'detail' && top.pane === 'containers'
+    ? replaceTopLayer(state, { ...top, leadsWithGraphs: true })
+    : state;
 }
 
 /** Opens the sort menu at the current sort column, so that `s Enter` reverses the order. */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { parseMemberRowKey } from '../../source/systems/kit/pane.ts';
 import { initialUiState } from '../../source/ui/layers.ts';
-import { buildPaneContent } from '../../source/ui/overview/overview.ts';
+import { buildPaneContent } from '../../source/ui/overview/page.ts';
 import { paneById } from '../../source/ui/overview/panes.ts';
 import { healthySnapshot, now, redisAddress } from '../helpers/snapshots.ts';
 import { viewOf } from './screens/screen.ts';

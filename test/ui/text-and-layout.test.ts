@@ -6,7 +6,6 @@ import { sparkline } from '../../source/text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, type SortOrder } from '../../source/text/table.ts';
 import { padToWidth, sanitizeText, truncateEnd, truncateStart, wrapText } from '../../source/text/text.ts';
 import { createTheme } from '../../source/text/theme.ts';
-import { layOutPanes } from '../../source/ui/overview/layout.ts';
 
 const theme = createTheme({ LANG: 'C.UTF-8' });
 const samples = [
@@ -169,47 +168,6 @@ describe('filters', () => {
   test('fuzzy matches need all letters in sequence and prefer prefixes', () => {
     expect(fuzzyScore('xyz', 'hold')).toBeNull();
     expect(fuzzyScore('ho', 'hold') ?? 0).toBeGreaterThan(fuzzyScore('ho', 'show other') ?? 0);
-  });
-});
-
-describe('layout', () => {
-  const panes = ['containers', 'etcd', 'patroni', 'redis', 'timeline'];
-  const preferredLines = { containers: 14, etcd: 4, patroni: 4, redis: 9, timeline: 30 };
-  test('uses every line and column at any size', () => {
-    for (let rows = 15; rows < 80; rows += 1) {
-      for (const columns of [60, 76, 100, 170, 250]) {
-        for (const zoomed of [true, false]) {
-          const lines = rows - 2;
-          const { bands } = layOutPanes({ columns, rows, lines, panes, focused: 'redis', zoomed, preferredLines });
-          const heights = bands.map((band) =>
-            band.columns.map(({ slots }) => slots.reduce((sum, slot) => sum + slot.lines, 0)),
-          );
-          for (const band of heights) expect(new Set(band).size, `${columns}×${rows}`).toBe(1);
-          expect(
-            heights.reduce((sum, [height = 0]) => sum + height, 0),
-            `${columns}×${rows}`,
-          ).toBe(lines);
-          for (const band of bands) expect(band.columns.reduce((sum, { width }) => sum + width, 0)).toBe(columns);
-        }
-      }
-    }
-  });
-
-  test('gives the only system pane the whole width', () => {
-    for (let columns = 76; columns < 250; columns += 1) {
-      const only = ['containers', 'postgres', 'timeline'];
-      const options = { columns, rows: 40, lines: 38, focused: 'postgres', zoomed: false, preferredLines };
-      const { bands } = layOutPanes({ ...options, panes: only });
-      expect(bands.map((band) => band.columns[0]?.width)).toEqual([columns, columns, columns]);
-    }
-  });
-
-  test('keeps room for the members and the timeline with hundreds of containers', () => {
-    const options = { columns: 120, rows: 40, lines: 38, panes, focused: 'etcd', zoomed: false } as const;
-    const { bands } = layOutPanes({ ...options, preferredLines: { ...preferredLines, containers: 301 } });
-    expect(bands).toHaveLength(3);
-    expect(bands[1]?.columns[0]?.slots.map((slot) => slot.lines)).toEqual([6, 6]);
-    expect(bands[2]?.columns[0]?.slots[0]?.lines).toBeGreaterThanOrEqual(4);
   });
 });
 

@@ -34,6 +34,12 @@ export function createLogRedactor(env: Variables, knownSecrets: Iterable<string>
   };
 }
 
+/** Returns the secrets in `env` and among the `candidates`, except for words that are shown anyway. */
+export function listVariableSecrets(env: Variables, candidates: readonly string[]): readonly string[] {
+  const publicWords = new Set([...messageWords, ...listPublicValues(env)]);
+  return [...listSecretValues(env), ...candidates].filter((text) => !publicWords.has(text));
+}
+
 function* listPublicValues(env: Variables): Iterable<string> {
   for (const [name, value = ''] of Object.entries(env)) {
     if (publicName.test(name) && !namesSecretValue(name)) yield value;
@@ -42,10 +48,15 @@ function* listPublicValues(env: Variables): Iterable<string> {
   }
 }
 
+/** Whether the whole value of a variable is a secret. Whoever knows a webhook's URL can use it. */
+export function isSecretVariable(name: string): boolean {
+  const isHarmless = name === 'PWD' || name === 'OLDPWD' || dataKeyName.test(name);
+  return !isHarmless && (namesSecretValue(name) || /(?:keys?|salt|pepper|webhook(?:_?url)?)$/i.test(name));
+}
+
 function* listSecretValues(env: Variables): Iterable<string> {
   for (const [name, value = ''] of Object.entries(env)) {
-    const isHarmless = name === 'PWD' || name === 'OLDPWD' || dataKeyName.test(name);
-    if (!isHarmless && (namesSecretValue(name) || /keys?$/i.test(name))) yield value;
+    if (isSecretVariable(name)) yield value;
   }
   yield* listPasswords(env);
 }

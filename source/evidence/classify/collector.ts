@@ -41,6 +41,8 @@ export class ErrorCollector {
   readonly #logs = new Map<string, ClassifiedLog>();
   /** The logs that are read only on request, by container ID. */
   readonly #otherSources = new Map<string, LogSource>();
+  /** Those of them that are followed for the screen. */
+  #followedIds: readonly string[] = [];
   #counters = new Map<string, Readonly<Record<string, number>>>();
   #platform: Platform | null = null;
   #snapshot: Snapshot | null = null;
@@ -73,15 +75,25 @@ export class ErrorCollector {
 
   /** Returns the last lines of any container of the stack. No line is fetched twice. */
   readonly readLog: ReadLog = async (details) => {
-    const { id, name } = details.container;
-    const classified = this.#logs.get(name)?.source;
-    if (classified?.details.container.id === id) return classified.readRecent();
     if (this.#platform === null) throw new StackError('closed', 'the engine is not connected');
-
-    const source = this.#otherSources.get(id) ?? new LogSource(this.#describeSource(this.#platform, details));
-    this.#otherSources.set(id, source);
-    return source.readRecent();
+    return this.#findSource(this.#platform, details).readRecent();
   };
+
+  followLogs(ids: readonly string[], allDetails: readonly ContainerDetails[]): ReadonlyMap<string, LogSource> {
+    for (const id of this.#followedIds) if (!ids.includes(id)) this.#closeOtherSource(id);
+    this.#followedIds = ids;
+
+    const sources = new Map<string, LogSource>();
+    if (this.#platform?.logs === undefined || this.#platform.lacks?.includes('logs')) return sources;
+    for (const details of allDetails) {
+      if (details.partial || !ids.includes(details.container.id)) continue;
+      const source = this.#findSource(this.#platform, details);
+      source.details = details;
+      void source.follow();
+      sources.set(details.container.id, source);
+    }
+    return sources;
+  }
 
   listClientLogs(): readonly ClassifiedLog[] {
     return [...this.#logs.values()].filter(({ side }) => side === 'client');
@@ -123,9 +135,24 @@ export class ErrorCollector {
     this.#list.retain(() => false);
   }
 
+  #findSource(platform: Platform, details: ContainerDetails): LogSource {
+    const { id, name } = details.container;
+    const classified = this.#logs.get(name)?.source;
+    if (classified?.details.container.id === id) return classified;
+
+    const source = this.#otherSources.get(id) ?? new LogSource(this.#describeSource(platform, details));
+    this.#otherSources.set(id, source);
+    return source;
+  }
+
+  #closeOtherSource(id: string): void {
+    this.#otherSources.get(id)?.stop();
+    this.#otherSources.delete(id);
+  }
+
   #updateSources(snapshot: Snapshot, platform: Platform, allDetails: readonly ContainerDetails[]): void {
     for (const id of this.#otherSources.keys())
-      if (!snapshot.containers.some((container) => container.id === id)) this.#otherSources.delete(id);
+      if (!allDetails.some(({ container }) => container.id === id)) this.#closeOtherSource(id);
 
     const logs = listLogs(snapshot);
     const wanted = logs.slice(0, maxSources);
@@ -145,6 +172,7 @@ export class ErrorCollector {
       const log =
         this.#logs.get(details.container.name) ??
         new ClassifiedLog({ ...this.#describeSource(platform, details), name, side, onErrors: this.#addErrors });
+      this.#closeOtherSource(id);
       log.source.details = details;
       this.#logs.set(details.container.name, log);
       if (this.#onNewErrors !== null) void log.source.follow();

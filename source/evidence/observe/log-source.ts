@@ -34,6 +34,8 @@ export class LogSource {
   readonly lines: TimedLine[] = [];
   /** Why the last read failed. */
   failure: string | null = null;
+  /** A second listener, for the screen. */
+  onLines: ((lines: readonly TimedLine[]) => void) | null = null;
 
   readonly #options: Options;
   readonly #stop = new AbortController();
@@ -47,6 +49,10 @@ export class LogSource {
   constructor(options: Options) {
     this.#options = options;
     this.details = options.details;
+  }
+
+  get isSampled(): boolean {
+    return this.#isFollowing && this.#tail?.isSampled === true;
   }
 
   /** Catches up with the log. Never rejects. */
@@ -113,6 +119,8 @@ export class LogSource {
     }
     while (this.lines.length > maxKeptLines || this.#keptCharacters > maxKeptCharacters)
       this.#keptCharacters -= this.lines.shift()?.text.length ?? 0;
-    if (lines.length > 0) this.#options.onLines?.(lines, isCutOff);
+    if (lines.length === 0) return;
+    this.#options.onLines?.(lines, isCutOff);
+    this.onLines?.(lines);
   }
 }

@@ -16,6 +16,8 @@ const batchMs = 200;
 type OnLines = (lines: readonly TimedLine[], isCutOff: boolean) => void;
 
 export class LogTail {
+  /** Whether the last read had to skip new lines. */
+  isSampled = false;
   readonly #platform: Platform;
   readonly #id: string;
   readonly #onLines: OnLines;
@@ -40,6 +42,7 @@ export class LogTail {
       await this.#stream({ tail }, AbortSignal.any([signal, deadline]), lines, () => true);
     } finally {
       this.#isFlooded = lines.length >= tail || deadline.aborted;
+      this.isSampled = !this.#isFirstRead && lines.length >= tail;
       this.#onLines(lines, this.#isFirstRead && this.#isFlooded);
       this.#isFirstRead = false;
     }

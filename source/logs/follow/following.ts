@@ -1,6 +1,6 @@
 import { logIgnoredError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
-import { stripComposeTempPrefix } from '../../base/replicas.ts';
+import { displayName, nameOneOff, stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -16,6 +16,8 @@ export type StackLogFollowerOptions = {
   readonly connect: () => Promise<Platform>;
   /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
   readonly project: () => string | null;
+  /** Also follows the containers of `docker compose run`. */
+  readonly includesOneOffs?: boolean;
   readonly sink: LogSink;
   /** Total number of lines retained for all sources. It limits how much history is read. */
   readonly maxLines: number;
@@ -154,8 +156,18 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
 
   /** Makes each container of the stack a source. An existing reader is updated only if its container `needsUpdate`. */
   #syncSources(needsUpdate: (containerId: string) => boolean): void {
-    const { containers } = chooseStack([...this.#containersById.values()], this.#options.project());
-    const currentByName = chooseCurrentByName(containers.map(({ details }) => details));
+    const all = [...this.#containersById.values()];
+    const project = this.#options.project();
+    const { containers } = chooseStack(all, project);
+    const oneOffs = all.filter(
+      ({ origin, container }) =>
+        this.#options.includesOneOffs &&
+        origin.isOneOff &&
+        container.project === project &&
+        container.service !== null &&
+        (container.state === 'running' || this.#readers.has(container.name)),
+    );
+    const currentByName = chooseCurrentByName([...containers.map(({ details }) => details), ...oneOffs]);
     for (const [name, details] of currentByName) {
       const reader = this.#findReader(name, details.container.id);
       if (reader === undefined) this.#addReader(name, details);
@@ -173,7 +185,8 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   }
 
   #addReader(name: string, details: ContainerDetails): void {
-    const service = serviceWithHostSuffix(details.container) ?? name;
+    const { container, origin } = details;
+    const service = origin.isOneOff ? displayName(nameOneOff(container)) : (serviceWithHostSuffix(container) ?? name);
     const source: LogSource = { index: this.#readers.size, container: name, service };
     const reader = new LogSourceReader(source, details, {
       ...this.#options,

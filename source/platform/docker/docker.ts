@@ -19,6 +19,7 @@ import {
   readTcpSocketTables,
 } from '../processes.ts';
 import { closeTunnels } from '../tunnel.ts';
+import type { ConfigurationResponse } from './configuration.ts';
 import { createContainerControl } from './control.ts';
 import { type ContainerInspectResponse, type Labels, toContainerDetails, toEnv } from './details.ts';
 import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
@@ -268,6 +269,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       const volumes = (response as { Volumes?: readonly unknown[] | null }).Volumes ?? [];
       return volumes.length > 0;
     },
+    configuration: (id) => readConfiguration(docker, id),
     async storage(details) {
       const { describeEngineStorage } = await import('./storage.ts');
       const { isVolumeInMemory } = await import('./volumes.ts');
@@ -368,3 +370,10 @@ async function measureClockSkew(readRemoteTime: () => Promise<number>): Promise<
 /** Returns the swarm node of a single engine, if it is one. */
 export const swarmNodeOf = (platform: Platform & Pick<DockerEngine, 'node'>): SwarmNodeConnection | undefined =>
   platform.node;
+
+async function readConfiguration(docker: Docker, id: string) {
+  const { toContainerConfiguration } = await import('./configuration.ts');
+  const path = `/containers/${encodeURIComponent(id)}/json`;
+  const response = await getJson(docker, { operation: 'inspect a container', path, timeoutMs });
+  return toContainerConfiguration(response as ConfigurationResponse);
+}

@@ -11,6 +11,7 @@ import type { ContainerControl, Platform } from '../platform.ts';
 import { parsePeerAddresses, readTcpSocketTables } from '../processes.ts';
 import { type Env, targetAt } from './client/kubeconfig.ts';
 import { execInContainer, listProcesses, requireExecTarget, runCommand, runInTerminal } from './commands.ts';
+import { describePodConfiguration } from './configuration.ts';
 import { derivePastEvents, toNotice } from './events.ts';
 import { selectFaultOffer } from './faults/kinds.ts';
 import { openContainerLog } from './logs.ts';
@@ -155,6 +156,10 @@ function createPlatform(
     },
     refusal,
     describeRestart: (name) => `DELETE the pod of ${name}, with all its containers`,
+    async configuration(id) {
+      const instance = findInstance(namespace, id);
+      return instance === undefined ? null : describePodConfiguration(instance.pod, instance.spec);
+    },
     async storage({ container }) {
       const instance = findInstance(namespace, container.id);
       return instance === undefined ? null : describePodStorage(instance.pod, instance.spec);

@@ -45,7 +45,12 @@ export type PodContainer = Readonly<{
   ports?: readonly Readonly<{ containerPort: number; name?: string; protocol?: string }>[];
   volumeMounts?: readonly Readonly<{ name: string; mountPath: string; subPath?: string; subPathExpr?: string }>[];
   resources?: Readonly<{ limits?: Labels }>;
-  readinessProbe?: object;
+  readinessProbe?: Readonly<{
+    exec?: { command: readonly string[] };
+    httpGet?: { port: number | string; path?: string };
+    tcpSocket?: { port: number | string };
+    grpc?: { port: number };
+  }>;
   lifecycle?: Readonly<{ preStop?: object }>;
   securityContext?: Readonly<{ runAsUser?: number }>;
 }>;

@@ -162,7 +162,7 @@ function declaredSystemOf({ pod, spec, name }: Instance): string | undefined {
   return mayBeMember(spec) ? undefined : 'none';
 }
 
-export type Launch = Pick<ContainerDetails, 'argv' | 'env'>;
+export type Launch = Pick<ContainerDetails, 'argv' | 'env' | 'secretValues'>;
 
 export function toContainerDetails(
   instance: Instance,

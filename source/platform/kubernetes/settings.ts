@@ -112,8 +112,18 @@ export class SettingsReader {
     return {
       argv,
       env: { ...dcs, ...operatorLogin, ...env },
+      secretValues: await this.#listSecretValues(spec, env),
       isComplete: isComplete && variables.unreadable.size === 0 && operatorLogin !== null,
     };
+  }
+
+  async #listSecretValues(spec: Instance['spec'], env: Labels): Promise<readonly string[]> {
+    const envFrom = spec.envFrom?.filter(({ secretRef }) => secretRef !== undefined) ?? [];
+    const imported = await this.#readEnvFrom({ ...spec, envFrom });
+    const declared = spec.env?.filter(({ valueFrom }) => valueFrom?.secretKeyRef !== undefined) ?? [];
+    return [...Object.values(imported.env), ...declared.map(({ name }) => env[name])].filter(
+      (value) => value !== undefined,
+    );
   }
 
   async #readEnvFrom(spec: Instance['spec']): Promise<{ env: Variables['env']; isComplete: boolean }> {

@@ -22,7 +22,7 @@ const ephemeralSources = [
 ];
 
 /** A volume without a source is an emptyDir. */
-const sourceOf = (volume: Volume | undefined): string =>
+export const sourceOf = (volume: Volume | undefined): string =>
   Object.keys(volume ?? {}).find((key) => key !== 'name') ?? 'emptyDir';
 
 export const outlivesPod = (volume: Volume): boolean => !ephemeralSources.includes(sourceOf(volume));

@@ -10,6 +10,7 @@ import {
   memberNameColumn,
   memberTable,
   type PeerReport,
+  roleCell,
   type SystemPane,
 } from '../kit/pane.ts';
 import type { EtcdPeer, EtcdRow } from './types.ts';
@@ -52,7 +53,7 @@ const numericCell = (field: 'term' | 'dbBytes' | 'lag' | 'raftIndex', format = f
 const columns: readonly Column<EtcdRow>[] = [
   memberNameColumn((row) => row.leader && row.reading === 'ok'),
   leftAlignedColumn('role', 'ROLE', 8, 90, {
-    cell: (row) => (row.term === null ? '–' : roleOf(row)),
+    cell: (row) => (row.term === null ? '–' : roleCell(roleOf(row))),
     sort: roleOf,
   }),
   rightAlignedColumn('version', 'VERSION', 7, 20, {

@@ -1,6 +1,7 @@
 import { formatCount, formatDuration, formatElapsed, formatList } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
 import type { SystemName } from '../../base/topology.ts';
+import type { ErrorRow } from '../../model/errors.ts';
 import { isLoginFailure } from '../../model/presence.ts';
 import type { MemberRowBase, Report } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -10,12 +11,18 @@ import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, type SortOrder, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import type { Style } from '../../text/theme.ts';
+import { chooseServiceColour, type Style } from '../../text/theme.ts';
 import type { HasNumericField } from './metrics.ts';
 import type { SessionsState } from './sessions.ts';
 
 /** Identifies a pane: the containers, the timeline, or a system by its name. */
 export type PaneId = string;
+
+/** `listStack` is present if an application has logged the error. */
+export type ListedError = ErrorRow & {
+  readonly key: string;
+  readonly listStack?: (() => readonly string[]) | undefined;
+};
 
 /** The inputs for rendering a pane, besides the view. */
 export type PaneOptions = {
@@ -28,6 +35,10 @@ export type PaneOptions = {
   readonly now: number;
   /** The clients and statements now. Null until they have been read, and absent outside the live view. */
   readonly activity?: SessionsState | null | undefined;
+  /** The recent errors of the servers and the applications, in display order. */
+  readonly errors?: readonly ListedError[];
+  /** Returns the host on which a container's ports are published. Absent in a replay. */
+  readonly findHost?: ((containerId: string) => string | null) | undefined;
   /** Whether the user can trace a client. */
   readonly canTrace?: boolean;
   /** The cluster to draw, if there are several; the view holds only this one. `above`: row keys of the earlier clusters. */
@@ -39,6 +50,10 @@ export type PaneContent = {
   readonly title?: string;
   /** Summary items for the title bar, most important first. The last ones are dropped in a narrow pane. */
   readonly facts: readonly TextSpan[];
+  /** Replaces `facts` while the pane has only one line. */
+  readonly summaryFacts?: readonly TextSpan[];
+  /** The number of rows that no other pane stands in for. They come first in `compactSections`. */
+  readonly essentialRows?: number;
   readonly level: Level;
   readonly sections: readonly TableSection[];
   /** Replaces `sections` when not all rows fit. */
@@ -52,8 +67,6 @@ export type Pane = {
   readonly typicalLines: number;
   /** The pane's relative width when panes are side by side; equal to the others if omitted. */
   readonly weight?: number;
-  /** Set for a database whose key is higher than the timeline's, because it is what the user came to see. */
-  readonly staysAboveTimeline?: true;
   /** Whether the stack contains anything for this pane to show. */
   present(report: Report): boolean;
   content(view: StackView, options: PaneOptions): PaneContent;
@@ -117,7 +130,11 @@ function listProblemTexts(row: MemberRowBase, view: StackView, now: number): rea
 
 /** Renders a member's name, with a star for the leader: `etcd2 ★`. */
 const memberCell = (name: string, isLeader: boolean): TextSpan =>
-  isLeader ? span(`${sanitizeText(name)} ★`, 'strong') : span(sanitizeText(name));
+  span(`${sanitizeText(name)}${isLeader ? ' ★' : ''}`, chooseServiceColour(name));
+
+/** Renders a member's role. The one that accepts writes stands out. */
+export const roleCell = (role: string): TextSpan =>
+  span(sanitizeText(role), ['leader', 'primary', 'master'].includes(role) ? 'strong' : 'plain');
 
 /** Returns a unique row key. It includes the cluster only if an earlier cluster has the same key, so keys stay stable. */
 export function memberKey(system: SystemName, name: string, cluster: PaneOptions['cluster']): string {

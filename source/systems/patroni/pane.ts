@@ -12,6 +12,7 @@ import {
   memberNameColumn,
   memberTable,
   type PeerReport,
+  roleCell,
   type SystemPane,
   sparklineColumn,
 } from '../kit/pane.ts';
@@ -83,7 +84,7 @@ const numberColumn = (
 const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): readonly Column<PatroniRow>[] => [
   memberNameColumn((row) => isLeader(row) && row.reading === 'ok'),
   leftAlignedColumn('role', 'ROLE', 12, 90, {
-    cell: (row) => sanitizeText(roleDisplayName(row.role)),
+    cell: (row) => roleCell(roleDisplayName(row.role)),
     sort: (row) => row.role,
   }),
   leftAlignedColumn('state', 'STATE', 9, 65, {

@@ -11,6 +11,7 @@ import {
   memberNameColumn,
   memberTable,
   omitUnusedColumns,
+  roleCell,
   type SystemPane,
   sparklineColumn,
 } from '../kit/pane.ts';
@@ -22,7 +23,6 @@ export const postgresPane: SystemPane = {
   key: { label: 'postgres', help: 'Go to the pane of PostgreSQL without Patroni' },
   typicalLines: 3,
   weight: 1.26,
-  staysAboveTimeline: true,
   present: (report) => report.postgres !== undefined,
   content(view, options) {
     const { postgres } = view.report;
@@ -34,19 +34,30 @@ export const postgresPane: SystemPane = {
     const rows = applyFilter(options.filter, postgres.members, searchText);
     const { leader } = postgres;
     const columns = omitUnusedColumns(columnsFor(view.history, leader), postgres.members);
+    const state = [
+      span(leader === null ? 'no primary' : `primary ${sanitizeText(leader)}`),
+      formatWritability(postgres),
+    ];
+    const failover = span(sanitizeText(describeFailover(postgres)));
 
     return {
       level: postgres.verdict,
-      facts: [
-        span(leader === null ? 'no primary' : `primary ${sanitizeText(leader)}`),
-        formatWritability(postgres),
-        span(sanitizeText(describeFailover(postgres))),
-      ],
+      facts: [...state, failover],
+      summaryFacts: [...state, ...listFigures(postgres), failover],
       sections: [memberTable('postgres', { columns, rows }, view, options)],
       emptyMessage: 'no member matches',
     };
   },
 };
+
+function listFigures({ members, leader }: PostgresReport): readonly TextSpan[] {
+  const primary = members.find(({ name, reading }) => name === leader && reading === 'ok');
+  if (primary === undefined) return [];
+  const { sizeBytes, connections, tps } = primary;
+  return [formatBytes(sizeBytes), `${formatCount(connections)} conn`, `${formatRate(tps)} TPS`].map((text) =>
+    span(text),
+  );
+}
 
 function formatWritability({ writable, unwrittenMs }: PostgresReport): TextSpan {
   if (writable === false) return span(formatNotWritable(unwrittenMs), 'bad');
@@ -56,7 +67,10 @@ function formatWritability({ writable, unwrittenMs }: PostgresReport): TextSpan 
 /** A column's two numbers are its width and its priority. If not all columns fit, a higher priority wins. */
 const columnsFor = (history: MetricHistory, primary: string | null): readonly Column<PostgresRow>[] => [
   memberNameColumn((row) => row.name === primary && row.reading === 'ok'),
-  leftAlignedColumn('role', 'ROLE', 12, 90, { cell: (row) => roleDisplayName(row.role), sort: (row) => row.role }),
+  leftAlignedColumn('role', 'ROLE', 12, 90, {
+    cell: (row) => roleCell(roleDisplayName(row.role)),
+    sort: (row) => row.role,
+  }),
   leftAlignedColumn('state', 'STATE', 13, 75, {
     cell: ({ state }) => span(state ?? '–', state === 'not streaming' ? 'strong' : 'plain'),
     sort: (row) => row.state,

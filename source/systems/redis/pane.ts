@@ -16,6 +16,7 @@ import {
   omitUnusedColumns,
   type PaneOptions,
   type PeerReport,
+  roleCell,
   type SystemPane,
   sparklineColumn,
 } from '../kit/pane.ts';
@@ -34,11 +35,20 @@ export const redisPane: SystemPane = {
       title: sentinel === null ? 'Redis' : titleWithSentinel,
       level: worstVerdictOf(view),
       facts: listTitleFacts(view),
+      summaryFacts: [...listTitleFacts(view), ...listFigures(redis?.members ?? [])],
       sections: buildSections(view, options),
       emptyMessage: 'no member matches the filter',
     };
   },
 };
+
+function listFigures([server, ...others]: readonly RedisRow[]): readonly TextSpan[] {
+  if (server?.reading !== 'ok' || others.length > 0) return [];
+  const { memoryBytes, clients, opsPerSecond } = server;
+  return [formatBytes(memoryBytes), `${formatCount(clients)} conn`, `${formatRate(opsPerSecond)} ops/s`].map((text) =>
+    span(text),
+  );
+}
 
 function worstVerdictOf({ report: { redis, sentinel } }: StackView): Level {
   const levels = [redis?.verdict ?? 'ok', sentinel?.verdict ?? 'ok'];
@@ -89,7 +99,7 @@ const numericCell = <Field extends string>(field: Field, format = formatCount) =
 const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
   { ...memberNameColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), title: 'REDIS', width: 9 },
   leftAlignedColumn('role', 'ROLE', 7, 90, {
-    cell: (row) => sanitizeText(roleDisplayName(row.role)),
+    cell: (row) => roleCell(roleDisplayName(row.role)),
     sort: (row) => row.role,
   }),
   leftAlignedColumn('link', 'LINK', 4, 65, {

@@ -53,9 +53,13 @@ const isFailing = ({ state }: ClientRow): boolean => state === 'failing';
 
 const isLost = ({ link, sessions }: ClientRow): boolean => link?.lostAt !== undefined && sessions === '';
 
-/** The stack's own applications come before other clients, and failing or lost links first. */
-const rankOf = (row: ClientRow): number =>
-  Number(isFailing(row) || isLost(row)) + Number(row.link?.kind === 'application');
+/** Failing clients come first, then connected, idle and stopped ones. Among equals, the stack's applications lead. */
+function rankOf(row: ClientRow): number {
+  const bonus = Number(row.link?.kind === 'application');
+  if (isFailing(row) || isLost(row)) return 6 + bonus;
+  if (row.state === 'connected') return 4 + bonus;
+  return row.link?.isClientStopped ? 0 : 2 + bonus;
+}
 
 const stateCells: Readonly<Record<Link['state'], TextSpan>> = {
   connected: span('connected'),
@@ -89,7 +93,7 @@ export const buildClientsPane: Pane['content'] = (view, { activity, filter, sort
   const failing = all.filter(isFailing).length;
   const connected = new Set(all.filter(({ state }) => state === 'connected').map(({ client }) => client)).size;
   const facts = failing > 0 ? [span(plural(failing, 'failing link'), 'strong')] : [];
-  if (connected > 0) facts.push(span(`${connected} connected`));
+  if (all.length > 0) facts.push(span(`${connected} connected`));
   return {
     level: failing > 0 ? 'degraded' : 'ok',
     facts,

@@ -1,30 +1,13 @@
 import { formatAge, formatCount, plural } from '../../base/format.ts';
-import type { ErrorRow } from '../../model/errors.ts';
 import type { StackView } from '../../model/view.ts';
-import type { Pane, PaneOptions } from '../../systems/kit/pane.ts';
+import type { Pane, ListedError as Row } from '../../systems/kit/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { type Column, createTableSection } from '../../text/table.ts';
+import { sanitizeText } from '../../text/text.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 import { contentWidthColumn, fillWidthColumn, numberColumn, type RowDetails } from '../sessions/tab.ts';
-
-type Row = ErrorRow & { readonly key: string };
-
-const recentMs = 60_000;
-
-/** The order does not follow each occurrence, which would make recurring errors swap places all the time. */
-function listErrors({ report, snapshot }: StackView, activity: PaneOptions['activity']): readonly Row[] {
-  const errors = [...(report.evidence?.errors ?? []), ...(activity?.errors ?? [])];
-  const rank = ({ isOngoing, lastAt }: ErrorRow): number => Number(isOngoing || snapshot.at - lastAt < recentMs);
-  // The text is that of the last occurrence, so it cannot identify a row.
-  const byOrigin = Map.groupBy(errors, ({ kind, member, client, firstAt }) => [kind, member, client, firstAt].join());
-  return [...byOrigin]
-    .flatMap(([origin, group]) => group.map((error, index) => ({ ...error, key: `${origin} ${index}` })))
-    .sort((a, b) => rank(b) - rank(a) || b.firstAt - a.firstAt);
-}
-
-export const findErrorRow = (view: StackView, key: string, activity?: PaneOptions['activity']): ErrorRow | undefined =>
-  listErrors(view, activity).find((row) => row.key === key);
+import { isRecentError } from './error-list.ts';
 
 function chooseColumns(rows: readonly Row[], now: number): readonly Column<Row>[] {
   const columns: Column<Row>[] = [];
@@ -34,22 +17,25 @@ function chooseColumns(rows: readonly Row[], now: number): readonly Column<Row>[
     columns.push(contentWidthColumn('MEMBER', 3, 16, ({ member }) => member ?? '–'));
 
   const describe = ({ text, statement }: Row): string => (statement === null ? text : `${text} · ${statement}`);
+  const title = rows.some(({ statement }) => statement !== null) ? 'ERROR · STATEMENT' : 'ERROR';
   return [
     ...columns,
-    { ...fillWidthColumn('ERROR · STATEMENT', 9, describe), width: 36 },
+    { ...fillWidthColumn('ERROR', 9, describe), title, width: 36 },
     numberColumn('COUNT', 8, 6, ({ count }) => count, formatCount),
     numberColumn('AGE', 7, 3, ({ lastAt }) => Math.max(0, now - lastAt), formatAge),
   ];
 }
 
-export const buildErrorsPane: Pane['content'] = (view, { activity, filter, sort, now }) => {
-  const all = listErrors(view, activity);
+export const buildErrorsPane: Pane['content'] = (view, { errors: all = [], filter, sort, now }) => {
   const rows = applyFilter(filter, all, (row) => [row.client, row.member, row.kind, row.text, row.statement].join(' '));
-  const isOld = ({ isOngoing, lastAt }: Row): boolean => !isOngoing && now - lastAt >= recentMs;
+  const isOld = (row: Row): boolean => !isRecentError(row, now);
   const total = all.reduce((sum, { count }) => sum + count, 0);
   return {
     level: all.some(({ isOngoing }) => isOngoing) ? 'degraded' : 'ok',
     facts: all.length === 0 ? [] : [span(plural(all.length, 'kind')), span(`${formatCount(total)} in all`)],
+    summaryFacts: all
+      .slice(0, 1)
+      .map(({ client, member, text }) => span(sanitizeText(`${client ?? member ?? 'client'}: ${text}`))),
     sections: [createTableSection({ columns: chooseColumns(all, now), rows, key: ({ key }) => key, dim: isOld, sort })],
     emptyMessage: all.length > 0 ? 'no error matches' : explainNoErrors(view),
   };
@@ -60,19 +46,19 @@ function explainNoErrors({ snapshot }: StackView): string {
   return snapshot.evidence === undefined ? 'not checked yet' : 'no recent errors seen';
 }
 
-export function describeError(view: StackView, activity: PaneOptions['activity'], key: string): RowDetails | null {
-  const row = findErrorRow(view, key, activity);
+export function describeError(row: Row | undefined): RowDetails | null {
   if (row === undefined) return null;
 
   return {
-    title: ['Error', row.kind],
+    title: ['Error', row.kind === 'unknown' ? (row.client ?? row.kind) : row.kind],
     facts: [
       ['error', row.text],
       ['statement', row.statement ?? ''],
       ['client', row.client ?? ''],
       ['server', row.member ?? row.address ?? ''],
       ['count', `${formatCount(row.count)}, from ${formatTimeOfDay(row.firstAt)} to ${formatTimeOfDay(row.lastAt)}`],
-      ['source', row.log === null ? "the server's counters" : `the log of ${row.log.container}`],
+      ['source', row.log === null ? "the server's counters" : `the log of ${row.log.container} (l opens the line)`],
+      ['stack', row.listStack?.().join('\n') ?? ''],
     ],
   };
 }

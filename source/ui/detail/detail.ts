@@ -17,6 +17,7 @@ import { containerKeyOf } from '../overview/containers.ts';
 import { paneById } from '../overview/panes.ts';
 import { evidenceBlocks } from './detail-evidence.ts';
 import { drawMetricGraphs, formatMetricValue, type GraphTarget } from './detail-graphs.ts';
+import { findRowTarget } from './targets.ts';
 import { type DetailBlock, type DetailEntry, type DetailTable, toDetailBlocks } from './values.ts';
 
 type Detail = LayerOfKind<'detail'>;
@@ -39,11 +40,13 @@ export function drawDetailScreen(layer: Detail, model: ScreenModel, body: AreaSi
   }
 
   // On a tall screen all graphs are grouped for comparison. Otherwise each graph appears in its own section.
-  const shown: readonly DetailSection[] =
+  const measured: readonly DetailSection[] =
     body.lines >= minLinesForGroupedGraphs
       ? [{ graphs: sections.flatMap(({ graphs }) => graphs), blocks: [] }, ...sections.map(withoutGraphs)]
       : sections;
-  const width = nameWidth(sections, body.columns);
+  const described = { graphs: [], blocks: findDescription(layer, model) };
+  const shown = subject.system === null && !layer.leadsWithGraphs ? [described, ...measured] : [...measured, described];
+  const width = nameWidth(shown, body.columns);
   const lines = shown.flatMap(({ graphs, blocks }) => [
     ...drawGraphs(graphs),
     ...blocks.flatMap((block) => blockLines(block, filter, width, body.columns - 4)),
@@ -54,6 +57,12 @@ export function drawDetailScreen(layer: Detail, model: ScreenModel, body: AreaSi
   return drawScrollable(title, lines.length === 0 ? none : lines, layer.top, model, body);
 }
 
+/** A container's configuration is known only for the present. */
+function findDescription({ pane, key }: Detail, { view, state, description }: ScreenModel): readonly DetailBlock[] {
+  if (view === null || state.past !== null || description === undefined) return [];
+  return findRowTarget(view, pane, key)?.container === description.container ? description.blocks : [];
+}
+
 const minLinesForGroupedGraphs = 28;
 
 /** The graphs and current values of one member or container. */
@@ -62,7 +71,7 @@ const withoutGraphs = ({ blocks }: DetailSection): DetailSection => ({ graphs: [
 
 const isEntry = (entry: DetailEntry | DetailTable): entry is DetailEntry => Array.isArray(entry);
 
-/** Returns a common width for all names, so that the values line up. Longer names are truncated. */
+/** Returns a common width for all names, so that the values line up. */
 function nameWidth(sections: readonly DetailSection[], columns: number): number {
   const blocks = sections.flatMap((section) => section.blocks);
   const names = blocks.flatMap(({ entries }) => entries.filter(isEntry).map(([name]) => widthOf(sanitizeText(name))));
@@ -82,11 +91,15 @@ function blockLines(block: DetailBlock, filter: TextFilter, width: number, colum
   return [[span(sanitizeText(title), 'strong'), span(suffix, 'faint')], ...lines, []];
 }
 
-const entryLines = ([name, value]: DetailEntry, width: number, columns: number): readonly Spans[] =>
-  wrapText(sanitizeText(value, maxValueLength), columns - width - 4).map((line, index) => [
-    span(`  ${padToWidth(index === 0 ? sanitizeText(name) : '', width)}  `, 'faint'),
+/** A name that is too long, such as a variable's or a path, gets a line of its own. */
+function entryLines([name, value]: DetailEntry, width: number, columns: number): readonly Spans[] {
+  const label = sanitizeText(name);
+  if (widthOf(label) > width) return [[span(`  ${label}`, 'faint')], ...entryLines(['', value], width, columns)];
+  return wrapText(sanitizeText(value, maxValueLength), columns - width - 4).map((line, index) => [
+    span(`  ${padToWidth(index === 0 ? label : '', width)}  `, 'faint'),
     span(line),
   ]);
+}
 
 /** Length limit for a value. It is far more than fits on a screen, so values are not cut in practice. */
 const maxValueLength = 4_000;

@@ -1,5 +1,6 @@
-import type { SystemName } from '../../base/topology.ts';
+import type { Container, SystemName } from '../../base/topology.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
+import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { type PaneId, parseMemberRowKey } from '../../systems/kit/pane.ts';
@@ -55,7 +56,7 @@ export function findRowTarget(view: StackView, pane: PaneId, key: string): RowTa
   if (pane === 'clients') return findTargetByName(view, key.split('\n', 1)[0] ?? '');
   if (pane === 'statements' || pane === 'errors') return null;
   if (pane === 'containers') {
-    const row = snapshot.containers.find((container) => containerKeyOf(container) === key);
+    const row = listAllContainers(snapshot).find((container) => containerKeyOf(container) === key);
     return row === undefined ? null : containerTarget(view, row);
   }
 
@@ -88,9 +89,7 @@ export function findTargetByName(view: StackView, name: string, likelySystem?: s
   return row === undefined ? null : containerTarget(view, row);
 }
 
-type Row = StackView['snapshot']['containers'][number];
-
-function containerTarget(view: StackView, row: Row): RowTarget {
+function containerTarget(view: StackView, row: Container): RowTarget {
   const container = containerKeyOf(row);
   const system = systemNames.find((name) => name === row.role) ?? null;
   const member = system === null ? undefined : membersOf(view, system).find(({ container }) => container === row.name);

@@ -1,3 +1,4 @@
+import type { DescriptionBlock, LogFeed, ServiceReader } from '../../evidence/services/types.ts';
 import type { LogPipeline } from '../../logs/types.ts';
 import type { StackView } from '../../model/view.ts';
 import type { PlaybackControls, TimePosition } from '../../monitor/types.ts';
@@ -13,6 +14,7 @@ import type {
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Action, ActionProgress } from '../../systems/kit/types.ts';
+import type { FrameStyle } from '../../text/box.ts';
 import type { Theme } from '../../text/theme.ts';
 import type { ScreenLayout, UiState } from '../layers.ts';
 import type { LogFilterMenuLayer, LogLayer } from '../logs/log-types.ts';
@@ -23,6 +25,10 @@ import type { Panel } from './panel.ts';
 export type LazyUiParts = {
   readonly drawLayers: ((model: ScreenModel, body: AreaSize) => RenderedScreen) | null;
   readonly logs: LogsModel | null;
+  readonly drawLogPane?: (container: string | null, area: FramedArea, model: ScreenModel) => readonly string[];
+  readonly logFeed?: LogFeed | undefined;
+  /** The configuration and the processes of the container whose details are open. */
+  readonly description?: { readonly container: string; readonly blocks: readonly DescriptionBlock[] } | undefined;
   readonly trace?: TraceModel;
   readonly activityContents?: Readonly<Record<PaneId, Pane['content']>>;
 };
@@ -54,6 +60,7 @@ export type ScreenModel = LazyUiParts & {
   readonly actions: ActionsModel | null;
   readonly connections: readonly ConnectionString[] | null;
   readonly doctor: Pick<Doctor, 'latest' | 'status'> | null;
+  readonly services?: Pick<ServiceReader, 'findHost'> | null;
   readonly sessions?: SessionsState | null;
 };
 
@@ -82,6 +89,8 @@ export type RenderedScreen = { readonly lines: readonly string[]; readonly layou
 
 /** The size of the area between header and footer. */
 export type AreaSize = { readonly columns: number; readonly lines: number };
+
+export type FramedArea = AreaSize & { readonly frame: FrameStyle };
 
 /** A menu at the bottom of the screen: its lines, the number of choices, and a lookup from line to choice. */
 export type Menu = {

@@ -82,6 +82,7 @@ export function useScreen(props: ScreenProps): {
     actions: actions && { list: actions.list, progress: actions.progress.get() },
     connections: connections?.list() ?? null,
     doctor,
+    services: dependencies.services,
     sessions: loaded.current.trace?.withExactFigures(polled(), view, uiState) ?? polled(),
   });
 
@@ -150,11 +151,12 @@ const overviewIntents: readonly KeyIntent['ui'][] = [
   'filter',
 ];
 
-/** Loads the activity panes after the first frame, and the code that draws layers when a key or a frame needs it. */
-function drawingLoaderEffects({ loaded, layout, redraw }: FeatureContext): FeatureEffects {
+/** Loads the activity and log panes after the first frame, and the code that draws layers when a key or a frame needs it. */
+function drawingLoaderEffects({ loaded, redraw }: FeatureContext): FeatureEffects {
   const loadActivityPanes = async (): Promise<void> => {
     const { activityContents } = await import('../activity/contents.ts');
-    loaded.current = { ...loaded.current, activityContents };
+    const { drawLogPane } = await import('../overview/log-pane.ts');
+    loaded.current = { ...loaded.current, activityContents, drawLogPane };
   };
   const loadLayers = async (): Promise<void> => {
     const [{ drawLayers }] = await Promise.all([import('./draw-layers.ts'), loadActivityPanes()]);
@@ -166,7 +168,7 @@ function drawingLoaderEffects({ loaded, layout, redraw }: FeatureContext): Featu
   return {
     load: ({ ui }) => (loaded.current.drawLayers !== null || overviewIntents.includes(ui) ? null : loadLayers()),
     start() {
-      loadActivityPanes().then(() => layout().showsActivity && redraw(), ignoreLoadError);
+      loadActivityPanes().then(() => redraw(), ignoreLoadError);
       return undefined;
     },
     useFrame({ state: { layers, pane } }) {

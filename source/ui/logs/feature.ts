@@ -1,5 +1,6 @@
 import { useEffect } from 'react';
 import { type LogIntent, simpleLogIntents } from '../../keys/types.ts';
+import { listErrors } from '../activity/error-list.ts';
 import type { Feature, KeyHandler } from '../feature.ts';
 import type { LogEffects } from './log-effects.ts';
 import { findLogLayer, isLogIntentEnabled, reduceLogIntent } from './state-logs.ts';
@@ -35,7 +36,12 @@ export const logsFeature: Feature = {
 
     const load = async (open: NonNullable<typeof dependencies.logs>): Promise<void> => {
       const [loadedLogs, { createLogEffects }] = await Promise.all([open(), import('./log-effects.ts')]);
-      effects = createLogEffects({ ...context, logs: loadedLogs, now: clock.now });
+      effects = createLogEffects({
+        ...context,
+        logs: loadedLogs,
+        now: clock.now,
+        listErrors: () => listErrors(context.model()),
+      });
       loaded.current = { ...loaded.current, logs: effects.model };
     };
 

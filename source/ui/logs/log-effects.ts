@@ -5,6 +5,7 @@ import type { KeyIntent } from '../../keys/types.ts';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
 import type { LogLineId, LogPipeline } from '../../logs/types.ts';
+import type { ListedError } from '../../systems/kit/pane.ts';
 import type { FeatureContext } from '../feature.ts';
 import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
@@ -29,6 +30,7 @@ import {
 
 type LogEffectsContext = Pick<FeatureContext, 'view' | 'state' | 'setState' | 'write' | 'env'> & {
   readonly logs: LogPipeline;
+  readonly listErrors?: () => readonly ListedError[];
   /** Returns the current time (epoch ms). */
   readonly now: () => number;
   /** The directory that relative file paths are resolved against. */
@@ -67,7 +69,7 @@ function perform(context: LogEffectsContext, intent: KeyIntent, layout: ScreenLa
       if (top?.kind === 'log') {
         setState(closeTopLayer(state()));
       } else {
-        const { services, at } = selectedLogTarget(state(), layout, view());
+        const { services, at } = selectedLogTarget(state(), layout, view(), context.listErrors?.());
         setState(openLogLayer(state(), services, at));
       }
       return true;

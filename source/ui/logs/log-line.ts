@@ -1,11 +1,12 @@
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
-import type { LogBuffer, LogLevel, LogSource } from '../../logs/types.ts';
+import type { LogBuffer, LogSource } from '../../logs/types.ts';
 import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 import { chooseServiceColour } from '../../text/theme.ts';
+import { levelLetters } from './level-letters.ts';
 import type { LogPainter } from './log-painter.ts';
 import type { TimestampFormatter } from './log-timestamp.ts';
 
@@ -54,13 +55,6 @@ export function createLogGutter(
     colourOf: isSingleService ? () => 'plain' : chooseServiceColour,
   };
 }
-
-/** Levels are shown as letters so that colour is never the only cue. Levels below warning have no letter. */
-const levelLetters: Readonly<Partial<Record<LogLevel, TextSpan>>> = {
-  warning: span('W', 'warning'),
-  error: span('E', 'bad'),
-  fatal: span('F', 'bad'),
-};
 
 export type LogLineFlags = {
   readonly marked: boolean;

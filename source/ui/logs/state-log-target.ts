@@ -1,8 +1,9 @@
 import type { StackEvent } from '../../base/events.ts';
 import { displayName } from '../../base/replicas.ts';
+import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
+import type { ListedError } from '../../systems/kit/pane.ts';
 import { createTextFilter } from '../../text/filter.ts';
-import { findErrorRow } from '../activity/errors.ts';
 import { findRowTarget, selectedPaneAndKey } from '../detail/targets.ts';
 import { eventIdFromRowKey, type ScreenLayout, selectedEventKey, type UiState } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
@@ -17,16 +18,23 @@ export type LogTarget = {
 };
 
 /**
- * Returns the log to open for the selected row: its service, or all services if it has none. The log opens at the time
+ * Returns the log to open for the selected row: its service, or all services if it has none or the overview shows all.
+ * The log opens at the time
  * of the selected event or error, or else at the displayed time.
  */
-export function selectedLogTarget(state: UiState, layout: ScreenLayout, view: StackView | null): LogTarget {
+export function selectedLogTarget(
+  state: UiState,
+  layout: ScreenLayout,
+  view: StackView | null,
+  errors: readonly ListedError[] = [],
+): LogTarget {
   const selectedRow = selectedPaneAndKey(state, layout);
-  if (view === null || selectedRow === null) return { services: null, at: state.past };
-  const line = selectedRow.pane === 'errors' ? findErrorRow(view, selectedRow.key)?.log : null;
+  const showsAll = selectedRow?.pane === 'containers' && layout.logContainer === null;
+  if (view === null || selectedRow === null || showsAll) return { services: null, at: state.past };
+  const line = selectedRow.pane === 'errors' ? errors.find(({ key }) => key === selectedRow.key)?.log : null;
   const at = selectedRow.pane === 'timeline' ? selectedEventTime(state, layout, view) : (line?.at ?? state.past);
   const name = line?.container ?? findRowTarget(view, selectedRow.pane, selectedRow.key)?.container;
-  const container = view.snapshot.containers.find((row) => containerKeyOf(row) === name);
+  const container = listAllContainers(view.snapshot).find((row) => containerKeyOf(row) === name);
   return { services: container === undefined ? null : [displayName(container)], at };
 }
 

@@ -1,41 +1,49 @@
-import { formatAge, formatBytes, formatDuration, formatPercent } from '../../base/format.ts';
+import { formatAge, formatBytes, formatDuration, formatPercent, plural } from '../../base/format.ts';
+import { displayName, nameOneOff } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
-import type { ContainerRow } from '../../model/report.ts';
+import type { ContainerRow, Report } from '../../model/report.ts';
 import { isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { historyPointsPerFiveMinutes, type Pane, viewAgeMs } from '../../systems/kit/pane.ts';
+import { historyPointsPerFiveMinutes, type Pane, type PaneOptions, viewAgeMs } from '../../systems/kit/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
-import { span, type TextSpan } from '../../text/spans.ts';
+import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
+import { chooseServiceColour } from '../../text/theme.ts';
+import { describeWait, drawNotes, drawPorts } from './service-cells.ts';
 
-type Row = ContainerRow & { readonly shownName: string };
+type Row = ContainerRow & {
+  readonly shownName: string;
+  readonly isFailing: boolean;
+  readonly errorCount: number;
+  readonly portsCell: Spans;
+  readonly notesCell: Spans;
+};
 
 export const containersPane: Pane = {
   title: 'Containers',
   typicalLines: 14,
   // Until a member is found, this pane explains why there is none.
   present: (report) => report.containers.length > 0 || systemNames.every((system) => report[system] == null),
-  content(view, { filter, sort, showStopped, selected, now }) {
+  content(view, options) {
+    const { filter, sort, showStopped, selected, now } = options;
     if (isWithoutEngine(view.snapshot)) {
       const emptyMessage = 'no member was found yet; press v for the reason';
       return { title: 'Members', level: 'unknown', facts: [], sections: [], emptyMessage };
     }
 
-    const { containers: all, engine } = view.report;
-    const isConnected = engine.state === 'connected';
-    const kept = showStopped ? all : all.filter((row) => !isCleanlyStopped(row) || containerKeyOf(row) === selected);
-    const rows = applyFilter(filter, withNames(kept), matchText);
-    const running = all.filter((row) => row.state === 'running').length;
-    const hidden = all.length - kept.length;
-    const hosts = describeHostTolerance(view.report);
+    const { report } = view;
+    const all = listRows(report, options);
+    const kept = showStopped ? all : all.filter((row) => !isHidden(row, report) || containerKeyOf(row) === selected);
+    const rows = applyFilter(filter, kept, matchText);
+    const rank = (row: Row): number => rankRow(row, report);
 
     const table = (shown: readonly Row[]) =>
       createTableSection({
-        columns: columnsFor(view),
+        columns: columnsFor(view, kept),
         rows: shown,
         key: containerKeyOf,
         problemMessages: (row) => describeProblem(row, view, now),
@@ -43,20 +51,34 @@ export const containersPane: Pane = {
         sort,
       });
 
-    const level = all.some(hasProblem) ? 'degraded' : 'ok';
+    const level = all.some(({ isFailing }) => isFailing) ? 'degraded' : 'ok';
     return {
-      level: isConnected ? level : 'unknown',
-      facts: [
-        span(running === all.length ? `${running} running` : `${running} of ${all.length} running`),
-        hosts === null ? null : span(hosts),
-        hidden > 0 ? span(`${hidden} stopped (hidden)`, 'faint') : null,
-      ].filter((fact) => fact !== null),
+      level: report.engine.state === 'connected' ? level : 'unknown',
+      facts: listFacts(report, all, all.length - kept.length),
+      essentialRows: kept.filter((row) => rank(row) <= ranks.server).length,
       sections: [table(rows)],
-      compactSections: () => [table(sort === undefined ? problemsFirst(rows) : rows)],
+      compactSections: () => [table(sort === undefined ? rows.toSorted((a, b) => rank(a) - rank(b)) : rows)],
       emptyMessage: all.length > 0 ? 'no container matches' : noContainersText(view),
     };
   },
 };
+
+function listFacts(report: Report, all: readonly Row[], hiddenCount: number): Spans {
+  const failing = all.filter(({ isFailing }) => isFailing).length;
+  const running = all.filter(({ state }) => state === 'running').length;
+  const notStarted = all.filter(({ isNotStarted }) => isNotStarted).length;
+  const expected = all.filter((row) => !row.isNotStarted && !isFinishedJob(row)).length;
+  const state = report.project?.state ?? 'running';
+  const hosts = describeHostTolerance(report);
+  return [
+    failing > 0 ? span(`${failing} failing`, 'bad') : null,
+    state === 'running' ? null : span(`project ${state}`, 'strong'),
+    span(running === expected ? `${running} running` : `${running} of ${expected} running`),
+    hosts === null ? null : span(hosts),
+    notStarted > 0 ? span(`${notStarted} not started`, 'faint') : null,
+    hiddenCount > 0 ? span(`${hiddenCount} ${report.project ? 'finished' : 'stopped'} (hidden)`, 'faint') : null,
+  ].filter((fact) => fact !== null);
+}
 
 function noContainersText({ report }: StackView): string {
   if (report.engine.state !== 'connected') return 'no container data received yet';
@@ -64,37 +86,72 @@ function noContainersText({ report }: StackView): string {
 }
 
 const matchText = (row: Row): string =>
-  `${row.shownName} ${row.name} ${row.state} ${row.health} ${row.image} ${row.role ?? ''} ${row.host ?? ''}`;
+  `${row.shownName} ${row.name} ${row.state} ${stateCell(row).text} ${row.health} ${row.image} ${row.role ?? ''} ${row.host ?? ''}`;
 
 /** Returns a container's unique row key: its name, or its id if it has no name. */
 export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
-const problemsFirst = (rows: readonly Row[]): readonly Row[] => [
-  ...rows.filter(hasProblem),
-  ...rows.filter((row) => !hasProblem(row)),
-];
+/** The order of the rows if not all fit. A cluster's members are also in the cluster's pane. */
+const ranks = { failing: 0, withErrors: 1, application: 2, server: 3, clusterMember: 4, inactive: 5 };
 
-const hasProblem = (row: ContainerRow): boolean =>
-  row.state === 'running' ? row.health === 'unhealthy' : !isCleanlyStopped(row);
+function rankRow(row: Row, report: Report): number {
+  if (row.isFailing) return ranks.failing;
+  if (row.errorCount > 0) return ranks.withErrors;
+  if (row.isNotStarted || isFinishedJob(row)) return ranks.inactive;
+  if (row.role === null || row.role === 'backend') return ranks.application;
+  return (report[row.role]?.members.length ?? 0) > 1 ? ranks.clusterMember : ranks.server;
+}
+
+function hasFailed(row: ContainerRow, { project }: Report): boolean {
+  if (row.state === 'running') return row.health === 'unhealthy';
+  if (row.isNotStarted || row.waitsFor !== undefined || isCleanlyStopped(row)) return false;
+  if (project?.state === 'starting') return row.state !== 'created' && row.state !== 'missing';
+  return project?.state !== 'stopped' && project?.state !== 'stopping';
+}
+
+const isFinishedJob = ({ isJob, state, exitCode }: ContainerRow): boolean =>
+  isJob === true && state === 'exited' && exitCode === 0;
+
+/** Every service that a project declares stays visible, so that it can be started. */
+const isHidden = (row: ContainerRow, { project }: Report): boolean =>
+  project === undefined ? isCleanlyStopped(row) && row.waitsFor === undefined : isFinishedJob(row);
 
 /** True for a non-member container that exited cleanly or never started. These can be hidden; crashed ones never are. */
 const isCleanlyStopped = ({ role, state, exitCode }: ContainerRow): boolean =>
   role === null && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
 
 /** Names each row by its replica name if it has one, else by its service if that is unique, else by its container. */
-function withNames(rows: readonly ContainerRow[]): readonly Row[] {
-  const rowsByService = Map.groupBy(rows, serviceWithHostSuffix);
-  return rows.map((row) => {
-    const service = serviceWithHostSuffix(row);
-    const isUnique = service !== null && rowsByService.get(service)?.length === 1;
-    return { ...row, shownName: row.replica ?? (isUnique ? service : row.name || row.id.slice(0, 12)) };
+function nameRow(row: ContainerRow, rowsByService: ReadonlyMap<string | null, readonly ContainerRow[]>): string {
+  const service = serviceWithHostSuffix(row);
+  const isUnique = service !== null && rowsByService.get(service)?.length === 1;
+  return row.replica ?? (isUnique ? service : row.name || row.id.slice(0, 12));
+}
+
+function listRows(report: Report, { errors = [], findHost }: PaneOptions): readonly Row[] {
+  const rowsByService = Map.groupBy(report.containers, serviceWithHostSuffix);
+  const applicationLinks = (report.evidence?.links ?? []).filter(({ kind }) => kind === 'application');
+  const linksByClient = Map.groupBy(applicationLinks, ({ client }) => client);
+  const errorsByClient = Map.groupBy(errors, ({ client }) => client);
+
+  return [...report.containers, ...(report.oneOffs ?? []).map(nameOneOff)].map((row) => {
+    const shownName = nameRow(row, rowsByService);
+    const links = linksByClient.get(shownName) ?? [];
+    const errorCount = errorsByClient.get(shownName)?.reduce((sum, { count }) => sum + count, 0) ?? 0;
+    return {
+      ...row,
+      shownName,
+      errorCount,
+      isFailing: hasFailed(row, report) || links.some(({ state }) => state === 'failing'),
+      portsCell: row.ports === undefined ? [] : drawPorts(row, findHost?.(row.id) ?? null),
+      notesCell: drawNotes(row, links, errorCount),
+    };
   });
 }
 
 /**
  * Returns the message that replaces a row's metrics, as alternative wordings, longest first. Null keeps the metrics.
  */
-function describeProblem(row: ContainerRow, view: StackView, now: number): readonly TextSpan[] | null {
+function describeProblem(row: Row, view: StackView, now: number): readonly TextSpan[] | null {
   const { engine } = view.snapshot;
   // The row is out of date if the engine is disconnected or, in a stack on several hosts, the row's host is.
   const lostConnection =
@@ -105,16 +162,27 @@ function describeProblem(row: ContainerRow, view: StackView, now: number): reado
     const ageMs = view.snapshot.at - lostConnection.since + viewAgeMs(view, now);
     return [span(`as of ${formatDuration(ageMs)} ago`, 'faint')];
   }
-  if (row.state === 'missing') return [span('✖ container was removed', 'strong'), span('✖ removed', 'strong')];
-  if (row.state !== 'running' && row.state !== 'paused')
-    return [span(row.error === undefined ? '' : sanitizeText(row.error).replace(/^container /, ''), 'faint')];
-  return null;
+  if (row.state === 'running' || row.state === 'paused') return null;
+  if (row.waitsFor !== undefined) return [span(sanitizeText(describeWait(row)))];
+  if (row.state === 'missing' && row.isFailing)
+    return [span('✖ container was removed', 'strong'), span('✖ removed', 'strong')];
+
+  const notes = [
+    row.exitCode === null && !row.isFailing ? '' : sanitizeText(row.error ?? '').replace(/^container /, ''),
+    row.errorCount > 0 ? plural(row.errorCount, 'error') : '',
+    row.differsFromFile ? 'file changed' : '',
+    row.portsCell.map(({ text }) => text).join(''),
+  ];
+  return [span(notes.filter((note) => note !== '').join(' · '), 'faint')];
 }
 
-function stateCell(row: ContainerRow): TextSpan {
+function stateCell(row: Row): TextSpan {
   if (row.state === 'running') return span('running');
+  if (row.waitsFor !== undefined) return span('waiting', 'strong');
+  if (row.isNotStarted || (row.state === 'missing' && !row.isFailing)) return span('not started');
+  if (isFinishedJob(row)) return span('finished');
   const code = row.exitCode === null || row.state === 'missing' ? '' : ` ${row.exitCode}`;
-  return span(row.state + code, row.state === 'created' ? 'plain' : 'bad');
+  return span(row.state + code, row.isFailing && row.state !== 'created' ? 'bad' : 'plain');
 }
 
 function healthCell({ health }: ContainerRow): TextSpan {
@@ -135,8 +203,23 @@ const hostColumn = leftAlignedColumn<Row>('host', 'HOST', 5, 75, {
   sort: (row) => row.host ?? null,
 });
 
+const portsColumn = leftAlignedColumn<Row>('ports', 'PORTS', 6, 88, {
+  grows: { by: 'content', max: 22 },
+  cell: (row) => row.portsCell,
+  sort: (row) => row.ports?.[0]?.hostPort ?? null,
+});
+
+/** Its width does not follow its content, so the other columns stay in place as notes come and go. */
+const notesColumn = leftAlignedColumn<Row>('notes', 'NOTES', 14, 87, {
+  grows: { by: 'room', max: 36 },
+  minShare: 0.22,
+  cell: (row) => row.notesCell,
+});
+
 /** An image without a name is shown by the first 12 digits of its id, as Docker does. */
 const shortenImage = (image: string): string => (image.startsWith('sha256:') ? image.slice(7, 19) : image);
+
+const isUnready = ({ health }: Row): boolean => health === 'unhealthy' || health === 'starting';
 
 const restartsCell = (restarts: number): TextSpan => span(String(restarts), restarts === 0 ? 'faint' : 'strong');
 const limitCell = (limit: number | null): TextSpan => span(formatBytes(limit), 'faint');
@@ -146,15 +229,20 @@ const memoryCell = (used: number | null, { memoryLimitBytes: limit }: Row): Text
   span(formatBytes(used), used !== null && limit && used / limit > 0.9 ? 'bad' : 'plain');
 
 /** A column's two numbers are its width and its priority. A narrow pane drops the lowest priorities first. */
-const columnsFor = ({ report, history }: StackView): readonly Column<Row>[] => [
+const columnsFor = ({ report, history }: StackView, rows: readonly Row[]): readonly Column<Row>[] => [
   leftAlignedColumn('name', 'NAME', 10, 100, {
     grows: { by: 'content', max: 28 },
-    cell: (row) => sanitizeText(row.shownName),
+    cell: (row) => span(sanitizeText(row.shownName), chooseServiceColour(displayName(row))),
     sort: (row) => row.shownName,
   }),
   leftAlignedColumn('state', 'STATE', 11, 90, { cell: stateCell, sort: (row) => row.state }),
   ...(report.hosts === undefined ? [] : [hostColumn]),
-  leftAlignedColumn('health', 'HEALTH', 9, 80, { cell: healthCell, sort: (row) => row.health }),
+  leftAlignedColumn('health', 'HEALTH', 9, rows.some(isUnready) ? 89 : 65, {
+    cell: healthCell,
+    sort: (row) => row.health,
+  }),
+  ...(rows.some(({ portsCell }) => portsCell.length > 0) ? [portsColumn] : []),
+  ...(rows.some((row) => row.role === null || row.notesCell.length > 0) ? [notesColumn] : []),
   leftAlignedColumn('image', 'IMAGE', 14, 24, {
     grows: { by: 'content', max: 26 },
     cell: (row) => span(sanitizeText(shortenImage(row.image)), 'faint'),

@@ -1,6 +1,6 @@
-import { systemPanes } from '../../keys/panes.ts';
-import type { Pane, PaneId } from '../../systems/kit/pane.ts';
+import type { PaneId } from '../../systems/kit/pane.ts';
 import type { FrameStyle } from '../../text/box.ts';
+import { arrangePanes, type Band } from './arrangement.ts';
 
 /** A pane and its height in lines. A `summary` is collapsed to one line. */
 export type PaneSlot = { readonly pane: PaneId; readonly lines: number; readonly form: 'pane' | 'summary' };
@@ -10,7 +10,12 @@ export type LayoutBand = {
   readonly columns: readonly { readonly width: number; readonly slots: readonly PaneSlot[] }[];
 };
 
-export type PaneLayout = { readonly frame: FrameStyle; readonly bands: readonly LayoutBand[] };
+export type PaneLayout = {
+  readonly frame: FrameStyle;
+  readonly bands: readonly LayoutBand[];
+  /** The panes that are open, or will be as soon as they have a row. */
+  readonly open: readonly PaneId[];
+};
 
 export const minTerminalSize = { columns: 60, rows: 15 } as const;
 
@@ -18,148 +23,168 @@ export const minTerminalSize = { columns: 60, rows: 15 } as const;
 export const frameStyleFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): FrameStyle =>
   columns >= 100 && rows >= 32 ? 'boxed' : 'ruled';
 
+/** What a pane has to show. Its lines include headings, but not the frame. */
+export type PaneNeed = {
+  readonly pane: PaneId;
+  readonly kind: 'services' | 'cluster' | 'server' | 'log' | 'other';
+  /** 0 if the pane is empty. */
+  readonly lines: number;
+  /** Without the services that are not started, or that a cluster's pane shows too. */
+  readonly essentialLines: number;
+  readonly hasProblem: boolean;
+};
+
 export type LayoutOptions = {
   readonly columns: number;
   /** Height of the whole terminal, which determines the layout style. `lines` is the height left for panes. */
   readonly rows: number;
   readonly lines: number;
-  readonly panes: readonly PaneId[];
+  /** From the top of the screen to the bottom. */
+  readonly needs: readonly PaneNeed[];
   readonly focused: PaneId;
+  /** The pane that takes the lines which no other needs. It is shown even if it is empty. */
+  readonly filler: PaneId;
   readonly zoomed: boolean;
-  readonly preferredLines: Readonly<Partial<Record<PaneId, number>>>;
 };
 
-/**
- * Lays out the panes: the containers at the top, the systems side by side below them, and the timeline in the remaining
- * space, at its place in `panes`. A small terminal shows the focused pane and one line for each of the others.
- */
-export function layOutPanes(options: LayoutOptions): PaneLayout {
-  const { columns, rows, lines, panes, focused, zoomed } = options;
-  const frame = frameStyleFor({ columns, rows });
-  if (zoomed) return { frame, bands: [fullWidth(columns, { pane: focused, lines, form: 'pane' })] };
-  if (rows < 20 || columns < 76) return { frame: 'ruled', bands: layOutSummaries(columns, lines, panes, focused) };
-  return { frame, bands: layOutGrid(options, frame) };
+/** A request for `most` lines of content, which is refused unless `least` fit. 0 lines are a one-line summary. */
+type Claim = { readonly pane: PaneId; readonly least: number; readonly most: number };
+
+/** A heading and three rows. */
+const shortTableLines = 4;
+const logLines = { short: 3, useful: 5 };
+
+/** The rule of the overview: room goes to problems, then to every service, the clusters, the log, and the rest. */
+function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly Claim[] {
+  const shown = needs.filter((need) => need.lines > 0 || [focused, filler, 'statements'].includes(need.pane));
+  const ofKind = (kind: PaneNeed['kind']) => shown.filter((need) => need.kind === kind);
+  const services = ofKind('services');
+  const clusters = ofKind('cluster');
+  const servers = ofKind('server');
+  const log = ofKind('log');
+  const others = ofKind('other');
+  const focus = shown.filter(({ pane }) => pane === focused);
+  const troubled = shown.filter(({ hasProblem }) => hasProblem);
+  const troubledClusters = clusters.filter(({ hasProblem }) => hasProblem);
+
+  const summary = ({ pane }: PaneNeed): Claim => ({ pane, least: 0, most: 0 });
+  const whole = ({ pane, lines }: PaneNeed): Claim => ({ pane, least: lines, most: lines });
+  const upTo = (limit: number) => (need: PaneNeed) => {
+    // Statements come and go, and are read only while they have room. So their number must not decide anything.
+    const most = need.pane === 'statements' ? limit : Math.max(1, Math.min(limit, need.lines));
+    return { pane: need.pane, least: Math.min(2, most), most };
+  };
+  const essential = (limit: number) => (need: PaneNeed) =>
+    upTo(Math.max(shortTableLines, Math.min(limit, need.essentialLines)))(need);
+  const half = Math.floor(lines / 2) - 2;
+
+  return [
+    focus.map(upTo(shortTableLines)),
+    [...troubled, ...services, ...clusters].map(summary),
+    focus.filter(({ kind }) => kind !== 'services').map((need) => upTo(need.kind === 'other' ? half : lines)(need)),
+
+    // A cluster's pane lists services too, so many applications must not displace it.
+    services.map(essential(clusters.length > 0 ? Math.floor(lines / 3) : lines)),
+    servers.map(summary),
+    clusters.length > 0 ? others.filter(({ pane }) => pane === 'timeline').map(summary) : [],
+    [...troubledClusters, ...clusters].map(whole),
+    services.map(essential(lines)),
+    clusters.length > 0 ? services.map(whole) : [],
+
+    log.map(upTo(clusters.length > 0 ? logLines.short : logLines.useful)),
+    others.filter(({ pane }) => pane === 'errors').map(upTo(shortTableLines)),
+    troubled.filter(({ kind }) => kind !== 'cluster').map(upTo(shortTableLines)),
+    log.length === 0 ? [...servers.map(whole), ...others.map(upTo(2))] : log.map(upTo(logLines.useful)),
+    [...services, ...clusters].map(upTo(lines)),
+    others.filter(({ pane }) => pane !== 'statements').map(summary),
+    log.map(upTo(half)),
+
+    others.map(upTo(shortTableLines)),
+    log.length === 0 ? others.map(upTo(half)) : [],
+  ].flat();
 }
 
-export const fullWidth = (width: number, slot: PaneSlot): LayoutBand => ({ columns: [{ width, slots: [slot] }] });
+/** Divides the screen among the panes. The bands fill it exactly, and the focused pane is always open. */
+export function layOutPanes(options: LayoutOptions): PaneLayout {
+  const { columns, lines, needs, focused, filler, zoomed } = options;
+  const frame = frameStyleFor(options);
+  if (zoomed) {
+    const slots = [{ pane: focused, lines, form: 'pane' } as const];
+    return { frame, bands: [{ columns: [{ width: columns, slots }] }], open: [focused] };
+  }
 
-function layOutSummaries(columns: number, lines: number, panes: readonly PaneId[], focused: PaneId): LayoutBand[] {
-  const rest = Math.max(1, lines - (panes.length - 1));
-  return panes.map((pane) =>
-    fullWidth(columns, pane === focused ? { pane, lines: rest, form: 'pane' } : { pane, lines: 1, form: 'summary' }),
-  );
+  const panes = needs.map(({ pane }) => pane);
+  const hasClusters = needs.some(({ kind }) => kind === 'cluster');
+  const room = new Room(arrangePanes(panes, columns, hasClusters), lines, frame);
+  for (const claim of listClaims(options)) room.grant(claim);
+  const open = panes.filter((pane) => room.isOpen(pane));
+
+  for (const { pane, lines } of needs) if (lines === 0 && pane !== focused && pane !== filler) room.release(pane);
+  for (const pane of [filler, focused]) room.grant({ pane, least: 1, most: lines });
+  return { frame, bands: room.toBands(), open };
 }
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-type PaneGroup = readonly Shape[];
-type Shape = Pick<Pane, 'typicalLines' | 'weight'> & { readonly id: PaneId };
+/** The heights that have been granted so far. A pane grows at no cost while the column beside it is taller. */
+class Room {
+  readonly #bands: readonly Band[];
+  readonly #lines: number;
+  readonly #frameLines: number;
+  readonly #heights = new Map<PaneId, number>();
 
-/** System panes in fixed groups of three, so that a pane's position does not depend on which other systems exist. */
-const systemPaneRows = Array.from({ length: Math.ceil(systemPanes.length / 3) }, (_, row) =>
-  systemPanes.slice(row * 3, row * 3 + 3),
-);
+  constructor(bands: readonly Band[], lines: number, frame: FrameStyle) {
+    this.#bands = bands;
+    this.#lines = lines;
+    this.#frameLines = frame === 'boxed' ? 2 : 1;
+  }
 
-/** Arranges the present panes of a row in columns. Two share the row, and in a narrow terminal three make two columns. */
-function arrangeRow(row: PaneGroup, panes: readonly PaneId[], columns: number): readonly PaneGroup[] {
-  const present = row.filter(({ id }) => panes.includes(id));
-  return columns >= 170 || present.length < row.length ? present.map((pane) => [pane]) : splitIntoTwoColumns(row);
-}
+  grant({ pane, least, most }: Claim): void {
+    const band = this.#bands.find((columns) => columns.some(({ panes }) => panes.includes(pane))) ?? [];
+    const column = band.find(({ panes }) => panes.includes(pane))?.panes ?? [];
+    const otherBands = sum(this.#bands.filter((other) => other !== band).map((other) => this.#measureBand(other)));
+    const available = this.#lines - otherBands - this.#measure(column.filter((other) => other !== pane));
 
-/** Splits the panes at the point that makes the taller column as short as possible. */
-function splitIntoTwoColumns(panes: PaneGroup): readonly PaneGroup[] {
-  const splits = panes.slice(1).map((_, index) => [panes.slice(0, index + 1), panes.slice(index + 1)]);
-  const height = (groups: readonly PaneGroup[]) =>
-    Math.max(...groups.map((group) => sum(group.map(({ typicalLines }) => typicalLines))));
-  return splits.sort((a, b) => height(a) - height(b))[0] ?? [panes];
-}
+    const toHeight = (content: number): number => (content === 0 ? 1 : content + this.#frameLines);
+    const height = Math.min(available, toHeight(most));
+    if (height >= toHeight(least) && height > this.#measure([pane])) this.#heights.set(pane, height);
+  }
 
-/**
- * Reserves a minimum height for the containers and the timeline. The systems' bands are then sized first, the
- * containers take what they need of the rest, and the timeline gets all that remains.
- */
-function layOutGrid(
-  { columns, lines, panes, focused, preferredLines }: LayoutOptions,
-  frame: FrameStyle,
-): LayoutBand[] {
-  const frameLines = frame === 'boxed' ? 2 : 1;
-  const preferredHeight = (pane: PaneId) => (preferredLines[pane] ?? 1) + frameLines;
-  const bands = systemPaneRows.map((row) => arrangeRow(row, panes, columns)).filter(isNonEmpty);
-  const columnHeight = (group: PaneGroup): number => sum(group.map(({ id }) => preferredHeight(id)));
-  const heights = bands.map((groups) => Math.max(...groups.map(columnHeight)));
+  release(pane: PaneId): void {
+    this.#heights.delete(pane);
+  }
 
-  const wantedByContainers = panes.includes('containers') ? preferredHeight('containers') : 0;
-  const minContainerLines = Math.min(wantedByContainers, frameLines + 4);
-  const minTimelineLines = Math.min(preferredHeight('timeline'), frameLines + (frame === 'boxed' ? 4 : 2));
-  const availableLines = Math.max(0, lines - minContainerLines - minTimelineLines);
+  isOpen(pane: PaneId): boolean {
+    return this.#measure([pane]) > 1;
+  }
 
-  // If not all bands fit, one stays expanded and the others collapse to a summary line.
-  const fits = sum(heights) <= availableLines;
-  const focusedIndex = bands.findIndex((groups) => groups.flat().some(({ id }) => id === focused));
-  const expandedIndex = Math.max(0, focusedIndex);
-  const systemBands = bands.map((groups, index) => {
-    const height = heights[index] ?? 0;
-    if (!fits && index !== expandedIndex) return summaryBand(groups.flat(), columns);
-    return buildBand(
-      groups,
-      columns,
-      fits ? height : Math.min(height, availableLines - (bands.length - 1)),
-      preferredHeight,
-    );
-  });
+  toBands(): readonly LayoutBand[] {
+    const bands: LayoutBand[] = [];
+    for (const band of this.#bands) {
+      const used = band.filter(({ panes }) => this.#measure(panes) > 0);
+      const columns = used.map(({ width, panes }) => ({
+        width: used.length === 1 ? sum(band.map((column) => column.width)) : width,
+        slots: this.#toSlots(panes, this.#measureBand(band)),
+      }));
+      if (columns.length > 0) bands.push({ columns });
+    }
+    return bands;
+  }
 
-  const systemLines = sum(systemBands.map(heightOf));
-  const containerLines = Math.min(wantedByContainers, lines - systemLines - minTimelineLines);
-  const all = [
-    ...(wantedByContainers === 0
-      ? []
-      : [fullWidth(columns, { pane: 'containers', lines: containerLines, form: 'pane' })]),
-    ...systemBands.filter((band) => heightOf(band) > 0),
-    fullWidth(columns, { pane: 'timeline', lines: lines - systemLines - containerLines, form: 'pane' }),
-  ];
-  const positionOf = (band: LayoutBand): number => panes.indexOf(band.columns[0]?.slots[0]?.pane ?? '');
-  return all.toSorted((a, b) => positionOf(a) - positionOf(b));
-}
+  /** The last pane of a column takes the lines by which the column is shorter than its band. */
+  #toSlots(column: readonly PaneId[], height: number): readonly PaneSlot[] {
+    const panes = column.filter((pane) => this.#heights.has(pane));
+    return panes.map((pane) => {
+      const lines = this.#measure([pane]) + (pane === panes.at(-1) ? height - this.#measure(panes) : 0);
+      return { pane, lines, form: this.isOpen(pane) || lines >= this.#frameLines + 2 ? 'pane' : 'summary' };
+    });
+  }
 
-const isNonEmpty = (items: readonly unknown[]): boolean => items.length > 0;
-const heightOf = ({ columns }: LayoutBand): number => sum((columns[0]?.slots ?? []).map(({ lines }) => lines));
+  #measure(panes: readonly PaneId[]): number {
+    return panes.reduce((total, pane) => total + (this.#heights.get(pane) ?? 0), 0);
+  }
 
-/** Divides `columns` by weight into widths that add up exactly. */
-function divideWidth(weights: readonly number[], columns: number): readonly number[] {
-  // The last column ends at the edge. Computing that in floating point can come out one column short.
-  const end = (column: number) =>
-    column === weights.length - 1 ? columns : Math.floor((columns * sum(weights.slice(0, column + 1))) / sum(weights));
-  return weights.map((_, column) => end(column) - (column === 0 ? 0 : end(column - 1)));
-}
-
-/** Builds a one-line band with the summaries of these panes side by side. */
-function summaryBand(panes: PaneGroup, columns: number): LayoutBand {
-  const widths = divideWidth(Array<number>(panes.length).fill(1), columns);
-  const summaryOf = (pane: PaneId) => ({ pane, lines: 1, form: 'summary' }) as const;
-  return { columns: panes.map(({ id }, column) => ({ width: widths[column] ?? 0, slots: [summaryOf(id)] })) };
-}
-
-/** Builds a band of columns. Each column's height is divided among its panes according to their preferred heights. */
-function buildBand(
-  groups: readonly PaneGroup[],
-  columns: number,
-  lines: number,
-  preferredHeight: (pane: PaneId) => number,
-): LayoutBand {
-  const weightOf = (group: PaneGroup) => (columns >= 100 ? Math.max(...group.map(({ weight = 1 }) => weight)) : 1);
-  const widths = divideWidth(groups.map(weightOf), columns);
-  return {
-    columns: groups.map((group, column) => {
-      const total = sum(group.map(({ id }) => preferredHeight(id)));
-      let remaining = lines;
-      const slots = group.map(({ id }, index): PaneSlot => {
-        // Panes shrink in proportion if the column is too short, but never grow. The last one takes any spare lines.
-        const proportional = Math.round((lines * preferredHeight(id)) / Math.max(total, lines));
-        const share = index === group.length - 1 ? remaining : Math.min(remaining, proportional);
-        remaining -= share;
-        return { pane: id, lines: share, form: 'pane' };
-      });
-      return { width: widths[column] ?? 0, slots };
-    }),
-  };
+  #measureBand(band: Band): number {
+    return Math.max(...band.map(({ panes }) => this.#measure(panes)));
+  }
 }

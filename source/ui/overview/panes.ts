@@ -1,3 +1,4 @@
+import { isApplication } from '../../base/topology.ts';
 import { isOptionalPane, systemPanes, timelinePaneNumber } from '../../keys/panes.ts';
 import type { KeyBinding } from '../../keys/types.ts';
 import type { Report } from '../../model/report.ts';
@@ -42,8 +43,17 @@ const unloadedPane: Omit<Pane, 'title'> = {
 const activityPanes: readonly OverviewPane[] = [
   { ...unloadedPane, title: 'Clients', id: 'clients', label: 'c' },
   { ...unloadedPane, title: 'Statements', id: 'statements', label: 'b' },
-  { ...unloadedPane, title: 'Errors', id: 'errors', label: 'w' },
+  {
+    ...unloadedPane,
+    title: 'Errors',
+    id: 'errors',
+    label: 'w',
+    present: (report) => hasDatabase(report) || report.containers.some(isApplication),
+  },
 ];
+
+/** Below the log, the panes that come and go are first, so that the others keep their places. */
+const activityPanesBelowLog = activityPanes.toReversed();
 
 const panes = [...memberPanes, ...activityPanes, timeline];
 
@@ -57,14 +67,19 @@ export function panesInStack(view: StackView | null, focused: PaneId): Pages {
   const members = memberPanes.filter((pane) =>
     view === null ? !isOptionalPane({ number: Number(pane.label) }) : pane.present(view.report),
   );
-  // The timeline's digit would be out of order here, so it shows the key that opens it in full.
-  if (view !== null && isSmallStack(view.report))
-    return { shown: [...members, ...activityPanes, { ...timeline, label: 'v' }], other: [] };
+  const isSmall = view !== null && isSmallStack(view.report);
+  // Where the timeline's digit would be out of order, it shows the key that opens it in full.
+  const isInOrder = !isSmall && members.every(({ label }) => Number(label) < timelinePaneNumber);
+  const last = isInOrder ? timeline : { ...timeline, label: 'v' };
+  if (isSmall) {
+    const activity = view.report.containers.length > 0 ? activityPanesBelowLog : activityPanes;
+    return { shown: [...members, ...activity, last], other: [] };
+  }
 
-  const inKeyOrder = [...members, timeline].sort((a, b) => Number(a.label) - Number(b.label));
-  const isTimelineLast = inKeyOrder[0] === timeline || members.some((pane) => pane.staysAboveTimeline);
-  const front = isTimelineLast ? [...members, timeline] : inKeyOrder;
   const back = activityPanes.filter((pane) => view !== null && pane.present(view.report));
+  // Without a database, the errors are the only activity, and need no page of their own.
+  if (back.length === 1) return { shown: [...members, ...back, last], other: [] };
+  const front = [...members, last];
   return isActivityPane(focused) && back.length > 0 ? { shown: back, other: front } : { shown: front, other: back };
 }
 

@@ -22,6 +22,7 @@ export const timelinePane: Pane = {
         ...(view.events.length === 0 ? [] : [span(plural(view.events.length, 'event'), 'faint')]),
         ...explainEventMarks(view).map((text) => span(text, 'faint')),
       ],
+      summaryFacts: events.slice(-1).map(({ at, text }) => span(`${formatTimeOfDay(at)} ${sanitizeText(text)}`)),
       sections: [eventSection(events, view.incidents)],
       emptyMessage: view.events.length === 0 ? 'no events since paws-top started' : 'no event matches',
     };

@@ -3,13 +3,13 @@ import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
 import { describeClient } from '../activity/clients.ts';
+import { listErrors, readLiveActivity } from '../activity/error-list.ts';
 import { describeError } from '../activity/errors.ts';
 import { drawListWithDetails } from '../frame/list-with-details.ts';
 import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
-import { readLiveActivity } from '../overview/overview.ts';
 import { sessionViews } from './feature.ts';
 import type { SessionDetailLayer, SessionListLayer } from './session-types.ts';
 import type { RowDetails } from './tab.ts';
@@ -73,8 +73,10 @@ export function drawSessionDetails(layer: SessionDetailLayer, model: ScreenModel
 
 /** Draws the details of a row in the pane of clients or errors. */
 export function drawActivityDetails(layer: LayerOfKind<'detail'>, model: ScreenModel, body: AreaSize): RenderedScreen {
-  const describe = layer.pane === 'clients' ? describeClient : describeError;
-  const details = model.view && describe(model.view, readLiveActivity(model), layer.key);
+  const details =
+    layer.pane === 'clients'
+      ? model.view && describeClient(model.view, readLiveActivity(model), layer.key)
+      : describeError(listErrors(model).find(({ key }) => key === layer.key));
   const { title, facts }: RowDetails = details ?? { title: ['Details'], facts: [['', 'no longer listed']] };
   const shown = applyFilter(createTextFilter(layer.filter), facts, (fact) => fact.join(' '));
   const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);

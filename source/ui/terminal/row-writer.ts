@@ -28,8 +28,11 @@ export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
   };
 
   const flush = (): void => {
-    const next = rows.map((text, row) => (written[row]?.text === text ? written[row] : splitRow(text)));
-    const update = next.map((after, row) => updateRow(row, written[row], after)).join('');
+    const scroll = findScroll(written, rows);
+    const shown = scroll === null ? written : applyScroll(written, scroll);
+    const next = rows.map((text, row) => (shown[row]?.text === text ? shown[row] : splitRow(text)));
+    const changes = next.map((after, row) => updateRow(row, shown[row], after)).join('');
+    const update = scroll === null ? changes : encodeScroll(scroll) + changes;
     written = next;
     // Without an alternate screen, the shell's prompt appears where the cursor is left.
     if (update !== '') stdout.write(`${beginFrame}${update}${moveTo(rows.length - 1, 0)}${endFrame}`);
@@ -54,6 +57,37 @@ export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
     flush,
   };
 }
+
+/** The rows from `top` up to `end`, which is exclusive, move up by `by` rows. */
+type Scroll = { readonly top: number; readonly end: number; readonly by: number };
+
+const minScrolledRows = 2;
+
+/** Finds the first block of rows that has moved up, as a log does. Scrolling it saves writing it again. */
+function findScroll(before: readonly SplitRow[], after: readonly string[]): Scroll | null {
+  if (before.length !== after.length) return null;
+  const texts = before.map(({ text }) => text);
+  for (const [top, text] of after.entries()) {
+    const from = text === texts[top] ? -1 : texts.indexOf(text, top + 1);
+    if (from < 0) continue;
+
+    let count = 1;
+    while (from + count < texts.length && texts[from + count] === after[top + count]) count += 1;
+    if (count >= minScrolledRows && text !== after[top + count - 1]) return { top, end: from + count, by: from - top };
+  }
+  return null;
+}
+
+const applyScroll = (rows: readonly SplitRow[], { top, end, by }: Scroll): readonly (SplitRow | undefined)[] => [
+  ...rows.slice(0, top),
+  ...rows.slice(top + by, end),
+  ...Array<undefined>(by),
+  ...rows.slice(end),
+];
+
+/** Deletes lines (DL) and inserts as many (IL). Every terminal since the VT102 has both, and they leave no mode behind. */
+const encodeScroll = ({ top, end, by }: Scroll): string =>
+  `${moveTo(top, 0)}\x1b[${by}M${moveTo(end - by, 0)}\x1b[${by}L`;
 
 /**
  * Returns the output that turns `before` into `after`. Only the changed runs (words or styled pieces)

@@ -10,8 +10,9 @@ import { markedRowSymbol } from '../actions/state-marks.ts';
 import { listVerdictReasons, reasonSpans } from '../frame/header.ts';
 import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout, type ScreenLayout, selectedRowKey, topologyPane } from '../layers.ts';
+import { drawPane } from '../overview/draw-pane.ts';
 import { frameStyleFor } from '../overview/layout.ts';
-import { buildPaneContent, drawPane } from '../overview/overview.ts';
+import { buildPaneContent } from '../overview/page.ts';
 import { paneById } from '../overview/panes.ts';
 
 const maxReasons = 4;

@@ -30,6 +30,7 @@ test('variables are resolved in order, and env overrides envFrom', async () => {
   expect(await createSettingsReader(api).readLaunch(instance(spec, { labels: { app: 'cache' } }))).toEqual({
     env: { A: '1', B: '1 $(A) $(IP)', X_password: 'pä$$', IP: '10.0.0.1', APP: 'cache', PASSWORD: 'pä$$' },
     argv: ['redis-server', 'pä$$', '10.0.0.1:6379', '$(hostname)'],
+    secretValues: ['pä$$', 'pä$$'],
   });
   expect(api.asked).toEqual(['configmaps/base', 'secrets/auth']);
 });
@@ -40,6 +41,7 @@ test('a forbidden Secret leaves no reference that could be taken for a password'
   expect(await reader.readLaunch(instance({ env, args: ['--requirepass', '$(REDISCLI_AUTH)'] }))).toEqual({
     env: { PORT: '6379' },
     argv: ['--requirepass', ''],
+    secretValues: [],
   });
 });
 

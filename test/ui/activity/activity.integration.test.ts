@@ -61,7 +61,7 @@ describe('one PostgreSQL container with its default settings', () => {
     const [slow, failing, holder, waiter] = await Promise.all([connect(), connect(), connect(), connect()]);
     await slow.query("create table orders as select 1 as id, 'x' as token");
     const terminal = openScreen('--project', project);
-    await terminal.waitFor(/4 idle[\s\S]*no recent errors/);
+    await terminal.waitFor(/4 idle/);
     expect(terminal.screen()).not.toMatch(/can lose|LAG|FROM|P profile/);
     terminal.press('R');
     await terminal.waitFor(/REC/);

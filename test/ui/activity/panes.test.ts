@@ -4,7 +4,6 @@ import { addUserKeys } from '../../../source/keys/user-keys.ts';
 import { createStore } from '../../../source/monitor/store.ts';
 import type { SessionsState } from '../../../source/systems/kit/sessions.ts';
 import { AmountWindow } from '../../../source/systems/kit/statements.ts';
-import { layOutColumn } from '../../../source/ui/overview/column-layout.ts';
 import { openScreen } from '../screens/screen.ts';
 
 test('a large stack has the activity panes one key away, and polls for them only there', async () => {
@@ -45,27 +44,6 @@ test("a statement's details do not restart the figures", async () => {
   screen.type('\r');
   await screen.until(/mean time/);
   expect(sessions.watch).toHaveBeenCalledOnce();
-});
-
-test.each([1, 4, 200])('with %i lines each, the panes fill every height, and the focused one is open', (wanted) => {
-  const panes = ['containers', 'redis', 'postgres', 'clients', 'statements', 'errors', 'timeline'];
-  const preferredLines = Object.fromEntries(panes.map((pane) => [pane, wanted]));
-  for (let lines = 10; lines <= 60; lines += 1) {
-    for (const focused of panes) {
-      const { bands } = layOutColumn({
-        columns: 120,
-        rows: lines + 2,
-        lines,
-        panes,
-        focused,
-        zoomed: false,
-        preferredLines,
-      });
-      const slots = bands.flatMap(({ columns }) => columns.flatMap((column) => column.slots));
-      expect(slots.reduce((sum, slot) => sum + slot.lines, 0)).toBe(lines);
-      expect(slots.find(({ pane }) => pane === focused)?.form).toBe('pane');
-    }
-  }
 });
 
 test('a key that the user has configured keeps its meaning', () => {

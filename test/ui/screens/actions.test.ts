@@ -234,5 +234,6 @@ test('with NO_COLOR, a dialog has no colours and the same text', async () => {
   expect(coloured.raw).toMatch(/\x1b\[32m\+/);
   expect(plain.raw).not.toMatch(/\x1b\[[\d;]*3[0-7]m/);
   const colouredTexts = [...coloured.raw.matchAll(/\x1b\[[\d;]*3[1-7]m([^\x1b]*)\x1b/g)].map(([, text]) => text ?? '');
-  expect(colouredTexts.filter((text) => /[a-z]{3}/.test(text))).toEqual([]);
+  const isServiceName = (text: string) => /^(?:[a-z]+\d|backend)[ ★]*$/.test(text);
+  expect(colouredTexts.filter((text) => /[a-z]{3}/.test(text) && !isServiceName(text))).toEqual([]);
 });

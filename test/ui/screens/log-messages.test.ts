@@ -135,7 +135,7 @@ test('the services menu shows the stream state of each service, if it is known',
     size: [80, 24],
     logs: fakeLogs(failover, { states: { etcd2: 'waiting', etcd3: 'waiting' } }),
   });
-  screen.type('ls ');
+  screen.type('2ls ');
   await screen.until(/Services ── Enter closes/);
   screen.type('a');
   await screen.until(/\[x\] etcd3/);

@@ -15,7 +15,7 @@ const sizes = [
 /** Opens the log of the first service, then selects all services. */
 async function openAllLogs(logs: FakeLogs, size: readonly [number, number], env = {}): Promise<TestScreen> {
   const screen = await openScreen({ size, env, logs });
-  screen.type('l');
+  screen.type('2l');
   await screen.until(/Logs ── etcd1 |Logs -- etcd1 /);
   screen.type('s');
   await screen.until(/Services/);

@@ -195,7 +195,7 @@ test('when not all containers fit, unhealthy ones come first unless the user has
     withChanges(healthySnapshot(), stopped('redis3'), withContainerFields('sentinel1', { health: 'unhealthy' })),
   );
   const small = await openScreen({ size: [80, 24], view });
-  expect(order(small.text()).slice(0, 3)).toEqual(['redis3', 'sentinel1', 'etcd1']);
+  expect(order(small.text()).slice(0, 3)).toEqual(['redis3', 'sentinel1', 'backend']);
   small.type('s\rg');
   await small.until((text) => order(text)[0] === 'backend');
   const large = await openScreen({ view });

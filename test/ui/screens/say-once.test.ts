@@ -128,7 +128,7 @@ test.each(drillCatalogue)('the list calls $id by the words of the command line',
 describe('the overview of a stack with proxies', () => {
   test.each(sizes)('has its panes in the order of their keys at %i×%i', async (columns, rows) => {
     const screen = await openScreen({ size: [columns, rows], view: viewOf(snapshot) });
-    expect(screen.text()).toMatch(/1 Containers.*2 etcd.*3 Patroni.*5 Timeline.*6 HAProxy.*7 PgBouncer/s);
+    expect(screen.text()).toMatch(/1 Containers.*2 etcd.*3 Patroni.*6 HAProxy.*7 PgBouncer.*v Timeline/s);
     await expect(`${screen.text()}\n`).toMatchFileSnapshot(`proxies-${columns}x${rows}.txt`);
   });
 

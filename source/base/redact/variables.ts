@@ -1,0 +1,20 @@
+/** Redacts a container's settings for display. Unlike in a log, masking too much costs little here. */
+import { isSecretVariable } from './log-redactor.ts';
+
+const mask = '***';
+const longWord = /[\w+=-]{20,}/g;
+/** A generated key changes between letters and digits far more often than a name or a version does. */
+const minKeyAlternations = 3;
+
+/** Masks what looks like a generated key, and a token that is the user of an HTTP URL. */
+export function maskKeys(text: string): string {
+  return text
+    .replace(/(?<=\bhttps?:\/\/)[^\s/@:]+(?=@)/g, mask)
+    .replace(longWord, (word) => ((word.match(/\d[a-z]/gi)?.length ?? 0) >= minKeyAlternations ? mask : word));
+}
+
+/** `redact` removes the secrets that are a part of a value, such as the password in a URL. */
+export function redactVariable(name: string, value: string, redact: (text: string) => string): string {
+  if (value === '') return value;
+  return isSecretVariable(name) || value.includes('PRIVATE KEY') ? mask : redact(value);
+}

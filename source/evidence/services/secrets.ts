@@ -1,0 +1,22 @@
+import { listCommandSecrets } from '../../base/redact/arguments.ts';
+import { createLogRedactor, listVariableSecrets } from '../../base/redact/log-redactor.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+
+const secretsCache = new WeakMap<ContainerDetails, readonly string[]>();
+
+function listSecrets(details: ContainerDetails): readonly string[] {
+  const { env, argv, secretValues = [] } = details;
+  const secrets = secretsCache.get(details) ?? listVariableSecrets(env, [...secretValues, ...listCommandSecrets(argv)]);
+  secretsCache.set(details, secrets);
+  return secrets;
+}
+
+/** Redacts the secrets of the container's whole project, because a client may read its server's password from a file. */
+export function createServiceRedactor(
+  details: ContainerDetails,
+  all: readonly ContainerDetails[],
+  otherSecrets: readonly string[] = [],
+): (text: string) => string {
+  const project = all.filter(({ container }) => container.project === details.container.project);
+  return createLogRedactor(details.env, new Set([...[details, ...project].flatMap(listSecrets), ...otherSecrets]));
+}

@@ -1,0 +1,54 @@
+/** The one list of errors on the screen: those of the diagnosis, of the servers' counters, and of the applications. */
+import type { LoggedError } from '../../evidence/services/types.ts';
+import type { ErrorRow } from '../../model/errors.ts';
+import type { ListedError, PaneOptions } from '../../systems/kit/pane.ts';
+import type { ScreenModel } from '../frame/screen.ts';
+
+const recentMs = 60_000;
+/** A client logs an error within this time of its server. */
+const sameErrorMs = 2_000;
+
+export const isRecentError = ({ isOngoing, lastAt }: ErrorRow, now: number): boolean =>
+  isOngoing || now - lastAt < recentMs;
+
+export const readLiveActivity = ({ state, sessions = null }: ScreenModel): PaneOptions['activity'] =>
+  state.sessions && !state.replay && state.past === null ? sessions : undefined;
+
+/** The order does not follow each occurrence, which would make recurring errors swap places all the time. */
+export function listErrors(model: ScreenModel): readonly ListedError[] {
+  const { view, state, logFeed } = model;
+  if (view === null) return [];
+
+  const { at } = view.snapshot;
+  const isLive = state.past === null && !state.isPaused;
+  const logged = (logFeed?.listErrors() ?? []).filter(({ firstAt }) => isLive || firstAt <= at);
+  const diagnosed = [...(view.report.evidence?.errors ?? []), ...(readLiveActivity(model)?.errors ?? [])];
+  const errors = [
+    ...diagnosed.map((row) => ({ ...row, listStack: logged.find((error) => isSameError(row, error))?.listStack })),
+    ...logged.filter((error) => !diagnosed.some((row) => isSameError(row, error))).map(toErrorRow),
+  ];
+
+  // The text is that of the last occurrence, so it cannot identify a row.
+  const byOrigin = Map.groupBy(errors, ({ kind, member, client, firstAt }) => [kind, member, client, firstAt].join());
+  return [...byOrigin]
+    .flatMap(([origin, group]) => group.map((error, index) => ({ ...error, key: `${origin} ${index}` })))
+    .sort((a, b) => Number(isRecentError(b, at)) - Number(isRecentError(a, at)) || b.firstAt - a.firstAt);
+}
+
+const isSameError = (row: ErrorRow, error: LoggedError): boolean =>
+  error.isFromDatabase &&
+  row.client === error.service &&
+  error.firstAt < row.lastAt + sameErrorMs &&
+  row.firstAt < error.lastAt + sameErrorMs;
+
+const toErrorRow = ({ service, isFromDatabase, ...error }: LoggedError): Omit<ListedError, 'key'> => ({
+  ...error,
+  kind: 'unknown',
+  protocol: null,
+  member: null,
+  client: service,
+  address: null,
+  statement: null,
+  perSecond: 0,
+  isOngoing: false,
+});

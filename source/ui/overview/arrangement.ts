@@ -1,0 +1,46 @@
+/** Decides where the panes are. It ignores their contents, so a pane keeps its place. */
+import { isOptionalPane, systemPanes } from '../../keys/panes.ts';
+import type { PaneId } from '../../systems/kit/pane.ts';
+
+/** A horizontal band of the screen, made of columns of stacked panes. */
+export type Band = readonly { readonly width: number; readonly panes: readonly PaneId[] }[];
+
+const minWidth = { clustersInColumns: 76, weightedColumns: 100, twoHalves: 170 };
+
+/** The log always has the full width: its lines are long, and a terminal can scroll only whole rows. */
+export function arrangePanes(panes: readonly PaneId[], columns: number, hasClusters: boolean): readonly Band[] {
+  const select = (...ids: readonly PaneId[]) => ids.filter((id) => panes.includes(id));
+  const systems = select(...systemPanes.map(({ id }) => id));
+  const shared: PaneId[][][] = [];
+
+  if (columns >= minWidth.twoHalves && panes.includes('containers')) {
+    const left = hasClusters ? select('containers', 'timeline') : ['containers'];
+    shared.push(hasClusters ? [left, systems] : [left, [...systems, ...select('timeline')]]);
+    if (panes.includes('log')) shared.push([select('statements'), select('clients')]);
+  } else if (columns >= minWidth.clustersInColumns && hasClusters) {
+    const electing = select(...systemPanes.filter((pane) => !isOptionalPane(pane)).map(({ id }) => id));
+    const others = systems.filter((id) => !electing.includes(id));
+    shared.push(...[electing, others].map((row) => [row.slice(0, -1), row.slice(-1)]));
+  }
+
+  const bands = new Set(panes.map((pane) => shared.find((band) => band.flat().includes(pane)) ?? [[pane]]));
+  return [...bands].map((band) => divideWidth(band, columns));
+}
+
+function divideWidth([left = [], right = []]: readonly (readonly PaneId[])[], columns: number): Band {
+  if (left.length === 0 || right.length === 0) return [{ width: columns, panes: [...left, ...right] }];
+
+  const share = columns < minWidth.weightedColumns ? 0.5 : weigh(left) / (weigh(left) + weigh(right));
+  const width = Math.floor(columns * share);
+  return [
+    { width, panes: left },
+    { width: columns - width, panes: right },
+  ];
+}
+
+const containersWeight = 1.7;
+
+function weigh(panes: readonly PaneId[]): number {
+  if (panes.includes('containers')) return containersWeight;
+  return Math.max(1, ...systemPanes.filter(({ id }) => panes.includes(id)).map(({ weight = 1 }) => weight));
+}

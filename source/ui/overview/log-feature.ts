@@ -1,0 +1,39 @@
+import { useEffect } from 'react';
+import { ignoreError } from '../../base/debug.ts';
+import type { Feature } from '../feature.ts';
+
+/** An unattended screen has few regular frames, so a line after this long a pause gets a frame of its own. */
+const pauseMs = 1_500;
+
+/** Follows the logs for the overview's log pane and the applications' errors. */
+export const overviewLogFeature: Feature = {
+  createEffects({ dependencies: { services, isByAddress }, loaded, clock, view, redraw }) {
+    let changedAt = 0;
+
+    function onChange(): void {
+      const isAfterPause = clock.now() - changedAt >= pauseMs;
+      changedAt = clock.now();
+      if (isAfterPause && view()?.isIdle) redraw();
+    }
+
+    return {
+      useFrame({ shown: { logContainer } }) {
+        const hasContainers = (view()?.report.containers.length ?? 0) > 0;
+        useEffect(() => {
+          if (services === null || isByAddress || !hasContainers) return;
+          const opening = services.openLogFeed(onChange).catch(ignoreError('follow the logs', undefined));
+          void opening.then((logFeed) => {
+            loaded.current = { ...loaded.current, logFeed };
+            redraw();
+          });
+          return () => void opening.then((logFeed) => logFeed?.stop());
+        }, [hasContainers]);
+
+        const { logFeed } = loaded.current;
+        useEffect(() => {
+          if (logContainer !== undefined) logFeed?.show(logContainer);
+        }, [logFeed, logContainer]);
+      },
+    };
+  },
+};

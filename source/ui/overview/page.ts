@@ -1,0 +1,130 @@
+/** Builds the contents of the overview's panes, and says how much room each needs. */
+import { findWorstLevel } from '../../base/levels.ts';
+import type { StackView } from '../../model/view.ts';
+import { narrowReportToCluster } from '../../stack/clusters.ts';
+import type { PaneContent, PaneId, PaneOptions } from '../../systems/kit/pane.ts';
+import { createTextFilter } from '../../text/filter.ts';
+import { span } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { isRecentError, listErrors, readLiveActivity } from '../activity/error-list.ts';
+import { countTableLines } from '../frame/rows.ts';
+import type { ScreenModel } from '../frame/screen.ts';
+import type { LayoutOptions, PaneNeed } from './layout.ts';
+import { isActivityPane, type OverviewPane, paneById, panesInStack } from './panes.ts';
+
+export type PagePane = { readonly pane: OverviewPane; readonly content: PaneContent | null };
+
+export type Page = Pick<LayoutOptions, 'needs' | 'focused' | 'filler'> & { readonly panes: Map<PaneId, PagePane> };
+
+const logNeed: PaneNeed = { pane: 'log', kind: 'log', lines: Infinity, essentialLines: 0, hasProblem: false };
+
+export function buildPage(model: ScreenModel): Page {
+  const { view, state, now } = model;
+  const errors = listErrors(model);
+  const shown = [...panesInStack(view, state.pane).shown];
+  const has = (pane: PaneId): boolean => shown.some(({ id }) => id === pane);
+  const focused = has(state.pane) ? state.pane : (shown[0]?.id ?? 'containers');
+  // A large stack has its errors on another page, but recent ones belong in front.
+  if (!has('errors') && errors.some((error) => isRecentError(error, now))) shown.splice(-1, 0, paneById('errors'));
+
+  const panes = new Map<PaneId, PagePane>();
+  const needs: PaneNeed[] = [];
+  for (const pane of shown) {
+    const content = view && buildPaneContent(pane, model, view, errors);
+    panes.set(pane.id, { pane, content });
+    // The filter is ignored, so that the layout does not jump while the user types.
+    const unfiltered =
+      view !== null && state.filters[pane.id]
+        ? buildPaneContent(pane, { ...model, state: { ...state, filters: {} } }, view, errors)
+        : content;
+    const need = measureNeed(pane, unfiltered, view);
+    // The page of the activity panes was asked for, so each of them says if it is empty.
+    needs.push(has('timeline') ? need : { ...need, lines: Math.max(1, need.lines) });
+  }
+
+  if (has('containers') && hasLogPane(model)) {
+    const firstOther = needs.findIndex(({ kind }) => kind === 'other');
+    return { panes, needs: needs.toSpliced(firstOther, 0, logNeed), focused, filler: 'log' };
+  }
+  const fillsWithStatements = has('statements') && (!state.replay || !has('timeline'));
+  return { panes, needs, focused, filler: fillsWithStatements ? 'statements' : 'timeline' };
+}
+
+function hasLogPane({ view, state, services }: ScreenModel): boolean {
+  if (services == null || state.isByAddress) return false;
+  return view === null || (!view.snapshot.engine.lacks?.includes('logs') && view.report.containers.length > 0);
+}
+
+function measureNeed(
+  { id, typicalLines }: OverviewPane,
+  content: PaneContent | null,
+  view: StackView | null,
+): PaneNeed {
+  if (content === null || view === null)
+    return {
+      pane: id,
+      kind: classifyPane(id, typicalLines),
+      lines: typicalLines,
+      essentialLines: 0,
+      hasProblem: false,
+    };
+
+  const { sections, level, essentialRows = 0 } = content;
+  const rowCount = sections.reduce((sum, { keys }) => sum + keys.length, 0);
+  const kind = classifyPane(id, rowCount);
+  // Without rows, a pane of members explains why.
+  const emptyLines = kind === 'other' ? 0 : 1;
+  return {
+    pane: id,
+    kind,
+    lines: rowCount === 0 ? emptyLines : countTableLines(sections) + sections.length - 1,
+    essentialLines: essentialRows + 1,
+    hasProblem: id === 'timeline' ? view.incidents.some(({ to }) => to === null) : level !== 'ok',
+  };
+}
+
+function classifyPane(pane: PaneId, rowCount: number): PaneNeed['kind'] {
+  if (pane === 'containers') return 'services';
+  if (pane === 'timeline' || isActivityPane(pane)) return 'other';
+  return rowCount > 1 ? 'cluster' : 'server';
+}
+
+/** Returns a pane's content with its filter and sort order applied. */
+export function buildPaneContent(
+  pane: OverviewPane,
+  model: ScreenModel,
+  view: StackView,
+  errors: PaneOptions['errors'] = [],
+): PaneContent {
+  const { state, now } = model;
+  const options = {
+    activity: readLiveActivity(model),
+    canTrace: state.canAttach && !state.isByAddress && !view.snapshot.engine.lacks?.includes('lifecycle'),
+    filter: createTextFilter(state.filters[pane.id] ?? ''),
+    sort: state.sorts[pane.id],
+    showStopped: state.showStopped,
+    selected: state.selected[pane.id],
+    errors,
+    findHost: model.services?.findHost,
+    now,
+  };
+  const clusters = (view.report.clusters ?? []).filter(({ system }) => system === pane.id);
+  if (clusters.length === 0) return (model.activityContents?.[pane.id] ?? pane.content)(view, options);
+
+  // Several clusters of one system share its pane. `above` collects the row keys of the earlier ones, so that a later
+  // cluster can give a member of the same name a different key.
+  const above: string[] = [];
+  const parts = clusters.map((cluster) => {
+    const clusterView = { ...view, report: narrowReportToCluster(view.report, cluster) };
+    const content = pane.content(clusterView, { ...options, cluster: { ...cluster, above } });
+    above.push(...content.sections.flatMap(({ keys }) => keys));
+    return { name: span(sanitizeText(cluster.name), 'strong'), content };
+  });
+
+  return {
+    level: findWorstLevel(parts.map(({ content }) => content)),
+    facts: parts.flatMap(({ name, content: { facts } }) => [name, ...facts.slice(0, 1)]),
+    sections: parts.flatMap(({ content }) => content.sections),
+    emptyMessage: 'no member matches',
+  };
+}

@@ -1,0 +1,80 @@
+/** The cells of a service's row that say where it listens, and how it is doing. */
+import { formatCount, formatList } from '../../base/format.ts';
+import { isApplication } from '../../base/topology.ts';
+import type { Link } from '../../model/link.ts';
+import type { ContainerRow } from '../../model/report.ts';
+import { joinSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
+
+type Port = NonNullable<ContainerRow['ports']>[number];
+
+/** SSH, mail, databases, brokers and debuggers, by their usual port in the container. A browser cannot open them. */
+const otherProtocolPorts = new Set([
+  22, 25, 587, 1025, 1433, 3306, 5005, 5432, 5672, 5678, 6379, 9092, 9229, 11211, 27017,
+]);
+const tlsPorts = new Set([443, 8443]);
+
+/** Returns the host at which a browser on this machine reaches a port; null if there is none. */
+function findWebHost({ hostIp, port }: Port, engineHost: string | null): string | null {
+  if (engineHost === null || otherProtocolPorts.has(port)) return null;
+  if (hostIp === '127.0.0.1' || hostIp === '::1') return engineHost === 'localhost' ? engineHost : null;
+
+  const host = hostIp ?? engineHost;
+  // The host becomes part of an escape sequence.
+  if (!/^[\w.:-]+$/.test(host)) return null;
+  return host.includes(':') ? `[${host}]` : host;
+}
+
+/** Draws `localhost:3000 :9229`. Ports that a browser can open come first, and are links. */
+export function drawPorts(row: ContainerRow, engineHost: string | null): Spans {
+  const links: TextSpan[] = [];
+  const others: TextSpan[] = [];
+  for (const port of row.ports ?? []) {
+    const host = isApplication(row) ? findWebHost(port, engineHost) : null;
+    const text = `:${Number(port.hostPort)}`;
+    if (host === null) {
+      others.push(span(text, 'faint'));
+      continue;
+    }
+    const link = `${tlsPorts.has(port.port) ? 'https' : 'http'}://${host}${text}/`;
+    links.push({ ...span(links.length === 0 ? host + text : text), link });
+  }
+  return joinWith([...links, ...others], ' ');
+}
+
+const joinWith = (parts: Spans, separator: string): Spans =>
+  joinSpans(
+    parts.map((part) => [part]),
+    separator,
+  );
+
+const isBroken = ({ state, lostAt }: Link): boolean => state === 'failing' || lostAt !== undefined;
+
+/** Draws what is notable about a running service, the most urgent first. */
+export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount: number): Spans {
+  if (links.length === 0 && errorCount === 0 && !row.differsFromFile && !row.isJob) return [];
+
+  const notes: TextSpan[] = [];
+  const named = new Set<string>();
+  function noteLinks(mark: string, style: TextSpan['style'], matches: (link: Link) => boolean): void {
+    const matching = links.filter(matches).map(({ member, address }) => member ?? address);
+    const servers = new Set(matching.filter((server) => !named.has(server)));
+    for (const server of servers) named.add(server);
+    if (servers.size > 0) notes.push(span(`${mark} ${sanitizeText([...servers].sort().join(' '))}`, style));
+  }
+
+  noteLinks('✖', 'bad', isBroken);
+  if (errorCount > 0) notes.push(span(`${formatCount(errorCount)} ${errorCount === 1 ? 'error' : 'errors'}`, 'bad'));
+  if (row.differsFromFile) notes.push(span('file changed', 'strong'));
+  if (row.isJob) notes.push(span('job'));
+  noteLinks('▲', 'strong', ({ problem }) => problem !== null);
+  noteLinks('✔', 'plain', ({ state }) => state === 'connected');
+  noteLinks('→', 'faint', ({ isExternal }) => !isExternal);
+  return joinWith(notes, '  ');
+}
+
+const awaitedStates = { started: 'start', healthy: 'be healthy', completed: 'finish' };
+
+export function describeWait({ waitsFor = [] }: ContainerRow): string {
+  return `for ${formatList(waitsFor.map(({ service, until }) => `${service} to ${awaitedStates[until]}`))}`;
+}
