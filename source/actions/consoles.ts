@@ -1,5 +1,7 @@
 import { ignoreError } from '../base/debug.ts';
 import { StackError, shellExitCodes, toProblem } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import type { ProjectCommand } from '../base/project-command.ts';
 import type { RunInteractive, RunSubprocess } from '../base/run.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
 import { pollUntil } from '../base/wait.ts';
@@ -43,11 +45,20 @@ export function createConsoleFinder(open: () => Promise<ConsoleDependencies>): C
       const running = requireRunning(subject.name, details);
       if (dependencies.platform.terminal === undefined) await checkCli(dependencies.toolsFor(running.container.id).cli);
       const lookup = { details: running, access, command: requireCapability(dependencies.platform, 'control').command };
-      const command = await buildConsoleCommand(kind, subject, lookup);
+      const command =
+        typeof kind === 'string' ? await buildConsoleCommand(kind, subject, lookup) : toConsoleCommand(kind);
       return createConsole(dependencies, subject.name, running, command);
     },
   };
 }
+
+const toConsoleCommand = ({ name, run }: ProjectCommand): ConsoleCommand => ({
+  name: sanitizeLine(name),
+  argv: typeof run === 'string' ? ['sh', '-c', run] : run,
+  env: {},
+  exitHint: '',
+  hasOwnExitStatus: true,
+});
 
 async function checkCli(cli: RunSubprocess): Promise<void> {
   const { exitCode } = await cli(['--version'], { timeoutMs: 5_000 });

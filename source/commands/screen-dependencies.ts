@@ -306,7 +306,7 @@ async function createScreenConsoles(
   }
 
   return {
-    consoles: flags.readOnly ? null : { find: findConsole },
+    consoles: flags.readOnly ? null : { find: findConsole, listCommands: monitor.listProjectCommands },
     connections: { list: () => connections?.list() ?? [], refresh: refreshConnections },
     sessions: createSessionMonitor({
       report: () => latest()?.report ?? null,

@@ -1,6 +1,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import type * as z from 'zod';
 import type { HealthCheckedApp } from '../base/app.ts';
+import type { ProjectCommand } from '../base/project-command.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
@@ -34,6 +35,7 @@ export type ProjectFile = {
   /** Applications that should survive a drill. */
   readonly apps: readonly HealthCheckedApp[];
   readonly rehearse?: NonNullable<z.output<typeof projectSchema>['rehearse']>;
+  readonly commands?: readonly ProjectCommand[];
   readonly logins?: readonly DeclaredLogin[];
   /** Used only if the file is given with --config, never if it is merely found in a folder. */
   readonly faults?: FaultSettings;
@@ -155,6 +157,7 @@ function toProjectFile(
     ssl: resolvePaths(path, { ...(sslmode && { sslmode }), ...(sslrootcert && { sslrootcert }) }),
     apps: file.app ?? [],
     ...(file.rehearse && { rehearse: file.rehearse }),
+    ...(file.commands && { commands: Object.entries(file.commands).map(([name, command]) => ({ name, ...command })) }),
     ...(logins && { logins }),
     ...(file.accept && { accepted: file.accept }),
     ...(file.faults && { faults: file.faults }),
@@ -183,6 +186,7 @@ function resolvePaths(path: string, settings: ConfiguredConnectionSettings): Con
 /** Combines two files of one stack. Where both have an entry, `override` wins. */
 export const mergeProjectFiles = (base: ProjectFile, override: ProjectFile): ProjectFile => ({
   ...(base.logins && { logins: base.logins }),
+  ...(base.commands && { commands: base.commands }),
   ...(base.rehearse && { rehearse: base.rehearse }),
   ...(base.accepted && { accepted: base.accepted }),
   ...(base.probesClients === false && { probesClients: false }),
@@ -229,6 +233,8 @@ function expandVariables(value: unknown, path: YamlPath, env: Env, document: Yam
   if (typeof value !== 'string') return value;
   // Fault commands are shown and journaled, so their variables, which may hold secrets, are not expanded.
   if (path[0] === 'faults' && commandNames.includes(String(path[1]))) return value;
+  // These belong to the container's shell. A cloned file must not pass the user's variables into a container.
+  if (path[0] === 'commands') return value;
   return expandText(value, path, env, document);
 }
 

@@ -1,3 +1,4 @@
+import type { ProjectCommand } from '../base/project-command.ts';
 import type { AttachPurpose, LiveStatement } from '../drills/attach/types.ts';
 import type { UserCapability } from '../platform/platform.ts';
 import type { CutKind, RelayFault } from '../systems/kit/drills/rehearsal-types.ts';
@@ -85,6 +86,7 @@ export type ActionIntent =
   | Readonly<{ ui: 'act'; actions: readonly string[]; on?: readonly ActionTarget[]; input?: string }>
   /** Asks the running action to stop at its next safe point. */
   | { readonly ui: 'action-stop' }
+  | Readonly<{ ui: 'console'; of: 'command'; command: ProjectCommand; target: ActionTarget }>
   | { readonly ui: 'console'; readonly of: 'shell' | 'client' };
 
 /** Intents of the drill keys: open the menu or running drill, choose the selected drill, or heal all faults. */

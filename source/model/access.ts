@@ -59,6 +59,7 @@ export type DiscoveredStack = {
   readonly topology: Topology;
   readonly access: readonly MemberAccess[];
   readonly logins?: ProjectFile['logins'];
+  readonly commands?: ProjectFile['commands'];
   readonly probesClients?: boolean;
   readonly accepted?: ProjectFile['accepted'];
   readonly shipped?: true;

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
+import type { ProjectCommand } from '../base/project-command.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import { type Container, compareByName, type Member } from '../base/topology.ts';
 import { startCountdown } from '../base/wait.ts';
@@ -52,6 +53,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     inspect: monitor.inspector.inspect,
     followLogs: monitor.inspector.followLogs,
     readPlatform: () => monitor.readPlatform(),
+    listProjectCommands: () => monitor.listProjectCommands(),
     slowDownWhen: monitor.idle.slowDownWhen,
     sampleOnly: (names) => monitor.sampleOnly(names),
     addEvent: (event) => monitor.addEvent(event),
@@ -169,6 +171,10 @@ class StackMonitor {
 
   readPlatform(): PlatformWatcher | null {
     return this.#watch;
+  }
+
+  listProjectCommands(): readonly ProjectCommand[] {
+    return this.#discovered?.commands ?? [];
   }
 
   sampleOnly(names: ReadonlySet<string> | null): void {

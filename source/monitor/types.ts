@@ -1,4 +1,5 @@
 import type { EventInput } from '../base/events.ts';
+import type { ProjectCommand } from '../base/project-command.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState, StackView } from '../model/view.ts';
@@ -102,6 +103,7 @@ export type Monitor = {
   followLogs(containerIds: readonly string[]): ReadonlyMap<string, FollowedLog>;
   /** Returns the connection and the inspected containers, which hold secrets. */
   readPlatform(): Pick<PlatformWatcher, 'platform' | 'details'> | null;
+  listProjectCommands(): readonly ProjectCommand[];
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
   /** Polls a healthy stack less often under these conditions. Without a call, it never does. */

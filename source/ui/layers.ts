@@ -1,3 +1,4 @@
+import type { ProjectCommand } from '../base/project-command.ts';
 import type { KeyIntent } from '../keys/types.ts';
 import type { GraphSpan } from '../model/view.ts';
 import type { StackChoice } from '../platform/platform.ts';
@@ -6,7 +7,7 @@ import type { DrillPlan } from '../systems/kit/drills/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
 import type { SortableColumn, SortOrder } from '../text/table.ts';
-import type { ActionLayer, ActionMenuItem } from './actions/action-types.ts';
+import type { ActionLayer, ActionMenuItem, RowTarget } from './actions/action-types.ts';
 import { featureAvailability, noUiDependencies } from './dependencies.ts';
 import type { LogDialogLayer, LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
 import type { SessionDetailLayer, SessionListLayer } from './sessions/session-types.ts';
@@ -22,6 +23,7 @@ export type Layer =
   | Readonly<{ kind: 'password'; question: PasswordQuestion; typed: string; error: null }>
   /** A root cause and its fix. `step` counts the moves through the causes, which wrap around. */
   | { readonly kind: 'finding'; readonly step: number; readonly top: number }
+  | Readonly<{ kind: 'project-command'; command: ProjectCommand; target: RowTarget; top: number }>
   | DrillLayer
   | LogLayer
   | LogDialogLayer

@@ -4,6 +4,7 @@ import { execa } from 'execa';
 
 const names = [
   'screen',
+  'overview',
   'total',
   'memory',
   'compare',

@@ -119,6 +119,18 @@ const login = z.strictObject({
   'read-only': flag.optional().describe('The application only reads, so the address may lead to a standby.'),
 });
 
+const commandText = z.string().min(1, 'must not be empty').max(4_000, 'must have at most 4000 characters');
+const projectCommand = z.strictObject({
+  service: z.string().describe('Service in whose container the command runs.'),
+  run: z
+    .union(
+      [commandText, z.array(z.string()).min(1, 'must not be empty')],
+      'must be a command line, or a list of arguments',
+    )
+    .describe("Command line for the container's sh, or a program and its arguments."),
+  description: z.string().optional().describe('What the command does, for the menus.'),
+});
+
 const hostError = 'must be an engine address, or a list such as [ssh://a, ssh://b]';
 
 export const projectSchema = z
@@ -142,6 +154,7 @@ export const projectSchema = z
       .record(z.string(), service)
       .optional()
       .describe('Overrides for discovery, by service or container name.'),
+    commands: z.record(z.string(), projectCommand).optional().describe("The team's own commands, by name."),
     app: createAppsSchema('optional'),
     rehearse: z
       .strictObject({

@@ -160,8 +160,15 @@ function chooseRediscoveryDelayMs(containers: readonly ContainerDetails[], isCom
   return mayStillStartMembers(containers) ? processRecheckIntervalMs : null;
 }
 
-const settingsIn = (file: ProjectFile | null): Pick<DiscoveredStack, 'logins' | 'probesClients' | 'accepted'> =>
-  omitNullish({ logins: file?.logins, probesClients: file?.probesClients, accepted: file?.accepted });
+const settingsIn = (
+  file: ProjectFile | null,
+): Pick<DiscoveredStack, 'logins' | 'commands' | 'probesClients' | 'accepted'> =>
+  omitNullish({
+    logins: file?.logins,
+    commands: file?.commands,
+    probesClients: file?.probesClients,
+    accepted: file?.accepted,
+  });
 
 /** The delay before discovery is repeated while Compose is still parsing the project, which takes about 100 ms. */
 const composeRetryMs = 300;

@@ -1,11 +1,13 @@
 import type { Problem } from '../../base/errors.ts';
+import type { ProjectCommand } from '../../base/project-command.ts';
 import type { ActionTarget } from './types.ts';
 
 /** `client` is psql, redis-cli or etcdctl. `cluster` is patronictl, or the client if the system has no such tool. */
-export type ConsoleKind = 'shell' | 'client' | 'cluster';
+export type ConsoleKind = 'shell' | 'client' | 'cluster' | ProjectCommand;
 
 /** Shells and database consoles that take over the terminal. */
 export type ConsoleFinder = {
+  listCommands?(): readonly ProjectCommand[];
   /** Finds the console to open, without changing anything or using the terminal. @throws StackError if there is none */
   find(kind: ConsoleKind, subject: ActionTarget): Promise<FoundConsole>;
 };

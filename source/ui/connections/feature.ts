@@ -1,4 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import type {
   ConnectionString,
   ConnectionStringSource,
@@ -10,7 +11,7 @@ import type { ActionTarget } from '../../systems/kit/types.ts';
 import { canActOnRow } from '../actions/state-actions.ts';
 import { selectedPaneAndKey, selectedTarget } from '../detail/targets.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
-import { toggleLayer, type UiState } from '../layers.ts';
+import { closeTopLayer, toggleLayer, type UiState } from '../layers.ts';
 import {
   finishLoadingConnectionStrings,
   showCopyResult,
@@ -32,7 +33,7 @@ export const connectionsFeature: Feature = {
     },
     console: { isAvailable: ({ actions }) => actions, isEnabled: canActOnRow },
   },
-  scopes: { connections: () => ['dialog', 'list', 'global'] },
+  scopes: { connections: () => ['dialog', 'list', 'global'], 'project-command': () => ['dialog', 'list', 'global'] },
   createEffects: consoleEffects,
 };
 
@@ -94,13 +95,23 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
     else void open(service, kind, subject);
   };
 
+  const performConsoleIntent = (service: ConsoleFinder, intent: KeyIntent): boolean => {
+    const top = state().layers.at(-1);
+    if (intent.ui === 'accept' && top?.kind === 'project-command') {
+      setState(closeTopLayer(state()));
+      void open(service, top.command, top.target);
+      return true;
+    }
+    if (intent.ui !== 'console') return false;
+
+    if (intent.of === 'command') setState(askToRun(state(), intent));
+    else openOnSelectedRow(service, intent.of);
+    return true;
+  };
+
   return {
     perform(intent) {
-      if (intent.ui === 'console') {
-        if (consoles === null) return false;
-        openOnSelectedRow(consoles, intent.of);
-        return true;
-      }
+      if (consoles !== null && performConsoleIntent(consoles, intent)) return true;
       if (connections === null) return false;
 
       const top = state().layers.at(-1);
@@ -114,6 +125,16 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
       return true;
     },
   };
+}
+
+function askToRun(state: UiState, { command, target }: Extract<KeyIntent, { of: 'command' }>): UiState {
+  if (target.container !== null) return toggleLayer(state, { kind: 'project-command', command, target, top: 0 });
+  const hint = 'start it, or correct the name in the project file';
+  return withStatusMessage(
+    state,
+    `cannot run ${command.name}: the service ${command.service} has no container; ${hint}`,
+    true,
+  );
 }
 
 /** Identifies the keyboard focus. If it changes while a console is being prepared, the console is not opened. */

@@ -3,6 +3,7 @@ import { drawActionMenu } from '../actions/action-menu.ts';
 import { drawActionProgress } from '../actions/action-progress.ts';
 import { closeTopActionLayers } from '../actions/state-actions.ts';
 import { drawConnectionStringsMenu } from '../connections/connections.ts';
+import { drawProjectCommandDialog } from '../connections/project-commands.ts';
 import { drawDetailScreen } from '../detail/detail.ts';
 import { drawDoctorScreen } from '../doctor/doctor.ts';
 import { drawDrillMenu } from '../drills/drill-menu.ts';
@@ -50,6 +51,7 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
 
   const drawMenuOver = (menu: Menu): RenderedScreen =>
     drawOver(below, menu.lines, { lines: menu.choices }, menu.choiceAt);
+  const drawPanelOver = ({ lines, lineCount, page }: Panel) => drawOver(below, lines, { lines: lineCount, page });
 
   switch (top?.kind) {
     case undefined:
@@ -87,10 +89,10 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
       const { lines, lineCount, page, choiceAt } = drawActionLayer(top, model, body.lines);
       return drawOver(closeTopActionLayers(model.state), lines, { lines: lineCount, page }, choiceAt);
     }
-    case 'attach': {
-      const panel = model.trace?.drawDialog(top, model, body.lines);
-      return panel ? drawOver(below, panel.lines, { lines: panel.lineCount, page: panel.page }) : drawBeneath();
-    }
+    case 'project-command':
+      return drawPanelOver(drawProjectCommandDialog(top, model, body.lines));
+    case 'attach':
+      return model.trace ? drawPanelOver(model.trace.drawDialog(top, model, body.lines)) : drawBeneath();
     case 'log':
       // Logs always use the real clock, even when they are opened at a past moment.
       return model.logs?.screen(top, { ...model, now: model.clock ?? model.now }, body) ?? drawBeneath();

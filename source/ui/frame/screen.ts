@@ -1,3 +1,4 @@
+import type { ProjectCommand } from '../../base/project-command.ts';
 import type { DescriptionBlock, LogFeed, ServiceReader } from '../../evidence/services/types.ts';
 import type { LogPipeline } from '../../logs/types.ts';
 import type { StackView } from '../../model/view.ts';
@@ -60,6 +61,7 @@ export type ScreenModel = LazyUiParts & {
   readonly actions: ActionsModel | null;
   readonly connections: readonly ConnectionString[] | null;
   readonly doctor: Pick<Doctor, 'latest' | 'status'> | null;
+  readonly projectCommands?: readonly ProjectCommand[];
   readonly services?: Pick<ServiceReader, 'findHost'> | null;
   readonly sessions?: SessionsState | null;
 };

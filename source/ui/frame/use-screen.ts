@@ -1,3 +1,4 @@
+import type { DrillController } from '../../systems/kit/drills/types.ts';
 import { useApp, useWindowSize } from 'ink';
 import { useEffect, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import { ignoreError } from '../../base/debug.ts';
@@ -15,7 +16,7 @@ import { withDisplayedTime } from '../history/state-history.ts';
 import { initialUiState, type ScreenLayout, topologyPane, type UiState } from '../layers.ts';
 import type { ExitPendingStore } from '../terminal/terminal.ts';
 import { drawScreen } from './draw.ts';
-import type { LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
+import type { DrillsModel, LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
 import { useClockRedraw, useStackView } from './use-view.ts';
 
 export type ScreenProps = ScreenEnvironment & {
@@ -71,17 +72,12 @@ export function useScreen(props: ScreenProps): {
     refreshing: uiState.refreshing,
     readOnly,
     theme,
-    drills: drills && {
-      plans: (member) => (view === null ? [] : drills.plans(view, member)),
-      lease: drills.lease?.latest() ?? null,
-      progress: drills.progress.get(),
-      checkedApps: () => drills.appNames?.() ?? [],
-      journal: drills.journal(),
-    },
+    drills: drills && toDrillsModel(drills, view),
     isExitPending,
     actions: actions && { list: actions.list, progress: actions.progress.get() },
     connections: connections?.list() ?? null,
     doctor,
+    projectCommands: dependencies.consoles?.listCommands?.() ?? [],
     services: dependencies.services,
     sessions: loaded.current.trace?.withExactFigures(polled(), view, uiState) ?? polled(),
   });
@@ -138,6 +134,14 @@ export function useScreen(props: ScreenProps): {
   for (const feature of effects) feature.useFrame?.({ state: storedState, shown: drawn.layout });
   return { context, effects, drawn };
 }
+
+const toDrillsModel = (drills: DrillController, view: ScreenModel['view']): DrillsModel => ({
+      plans: (member) => (view === null ? [] : drills.plans(view, member)),
+      lease: drills.lease?.latest() ?? null,
+      progress: drills.progress.get(),
+      checkedApps: () => drills.appNames?.() ?? [],
+      journal: drills.journal(),
+    });
 
 /** These intents open no layer, so they need not wait for the code that draws one. */
 const overviewIntents: readonly KeyIntent['ui'][] = [

@@ -32,7 +32,8 @@ export const overviewFeature: Feature = {
       if (state().statusMessage !== null) setState(withoutStatusMessage(state()));
       if (ui !== 'refresh') return false;
       setState({ ...state(), refreshing: true });
-      monitor.refresh().finally(() => setState({ ...state(), refreshing: false }));
+      // Discovery also reads the project file again.
+      monitor.refresh({ rediscovers: true }).finally(() => setState({ ...state(), refreshing: false }));
       return false;
     },
     useFrame({ state: drawn, shown }) {

@@ -12,6 +12,7 @@ import { type Spans, span } from '../../text/spans.ts';
 import { nextSortOrder } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { listActionTargetPairs } from '../actions/action-menu-items.ts';
+import { listProjectCommands } from '../connections/project-commands.ts';
 import { allContainerTargets, listedMemberTargets } from '../detail/targets.ts';
 import { drawMenu } from '../frame/menu.ts';
 import type { Menu, ScreenModel } from '../frame/screen.ts';
@@ -48,9 +49,16 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
     keys: formatBindingKeys(binding, theme.ascii),
     intent: binding.intent,
   }));
-  if (typed === '') return commands;
+  const projectCommands = listProjectCommands(model).map(({ name, description, intent }) => ({
+    name,
+    help: description,
+    keys: '',
+    intent,
+  }));
+  if (typed === '') return [...projectCommands, ...commands];
 
   const all = [
+    ...projectCommands,
     ...commands,
     ...drillCommands(model),
     ...memberCommands(model),

@@ -1,3 +1,4 @@
+import type { ServiceReader } from '../../../source/evidence/services/types.ts';
 import { Console } from 'node:console';
 import { PassThrough, Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
@@ -35,6 +36,7 @@ export type ScreenTestOptions = {
   readonly logs?: LogPipeline | (() => Promise<LogPipeline>);
   readonly actions?: ActionController;
   readonly attach?: AttachController;
+  readonly services?: ServiceReader;
   readonly doctor?: Doctor;
   readonly sessions?: SessionMonitor;
   readonly consoles?: ConsoleFinder;

@@ -5,7 +5,7 @@ import { paintLine, paintSelectedLine } from '../../../source/text/spans.ts';
 import { createTheme, type Style } from '../../../source/text/theme.ts';
 import { createRowWriter } from '../../../source/ui/terminal/row-writer.ts';
 
-const [columns, rows] = [24, 3];
+const [columns, rows] = [24, 6];
 const theme = createTheme({ LANG: 'C.UTF-8' });
 
 function openWriter() {
@@ -71,4 +71,19 @@ test('the rows are written again after Ink has printed over them', async () => {
   draw(lines);
   writer.inkStdout.write('a warning\non two lines\n');
   expect(await cellsAfter(output())).toEqual(await cellsAfter(lines.join('\r\n')));
+});
+
+test('rows that move up are scrolled, and the rows around them stay', async () => {
+  await fc.assert(
+    fc.asyncProperty(frame, fc.nat(2), fc.integer({ min: 3, max: 5 }), line, async (first, top, end, added) => {
+      const last = first.toSpliced(top, 1).toSpliced(end, 0, added);
+      const { draw, output } = openWriter();
+      for (const lines of [first, last]) draw(lines);
+      expect(await cellsAfter(output())).toEqual(await cellsAfter(last.join('\r\n')));
+    }),
+  );
+
+  const { draw } = openWriter();
+  draw(['title', 'one', 'two', 'three', 'four', 'keys']);
+  expect(draw(['title', 'three', 'four', 'five', 'six', 'keys']).match(/[a-z]{3,}/g)).toEqual(['five', 'six']);
 });

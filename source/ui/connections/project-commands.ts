@@ -1,0 +1,72 @@
+/** The team's own commands: their entries in the menus, and the dialog that shows one before it runs. */
+import type { ProjectCommand } from '../../base/project-command.ts';
+import { findSecrets, maskSpans } from '../../base/redact/find-secrets.ts';
+import { displayName } from '../../base/replicas.ts';
+import { sanitizeForTerminal } from '../../logs/sanitize.ts';
+import type { StackView } from '../../model/view.ts';
+import { span, titleSpans } from '../../text/spans.ts';
+import { sanitizeText, wrapText } from '../../text/text.ts';
+import type { MenuCommand, RowTarget } from '../actions/action-types.ts';
+import { bulletedPanelLines, drawPanel, type Panel } from '../frame/panel.ts';
+import type { ScreenModel } from '../frame/screen.ts';
+import type { LayerOfKind } from '../layers.ts';
+
+/** Lists all commands or, with a row, those of its service. */
+export function listProjectCommands(
+  { view, projectCommands = [] }: ScreenModel,
+  row?: RowTarget,
+): readonly MenuCommand[] {
+  if (view === null || view.snapshot.engine.lacks?.includes('exec')) return [];
+
+  const entries: MenuCommand[] = [];
+  for (const command of projectCommands) {
+    const target = chooseTarget(command, view, row);
+    if (target === null) continue;
+    entries.push({
+      group: 'command',
+      name: sanitizeText(command.name),
+      description: sanitizeText(command.description ?? `Runs in ${target.name}: ${maskSecrets(formatRun(command))}`),
+      intent: { ui: 'console', of: 'command', command, target },
+    });
+  }
+  return entries;
+}
+
+function chooseTarget({ service }: ProjectCommand, { snapshot }: StackView, row?: RowTarget): RowTarget | null {
+  const containers = snapshot.containers.filter((container) => [container.service, container.name].includes(service));
+  if (row !== undefined) return containers.some(({ name }) => name === row.container) ? row : null;
+
+  const chosen = containers.find(({ state }) => state === 'running') ?? containers[0];
+  return { name: chosen ? displayName(chosen) : service, system: null, member: null, container: chosen?.name ?? null };
+}
+
+const formatRun = ({ run }: ProjectCommand): string =>
+  typeof run === 'string'
+    ? run.trimEnd()
+    : run.map((word) => (/^[^\s"']+$/.test(word) ? word : JSON.stringify(word))).join(' ');
+
+/** What the shell would expand or run is not a literal secret, and masking it would hide a part of the command. */
+function maskSecrets(text: string): string {
+  const literals = findSecrets(text).filter(({ start, end }) => !/^["']?\$|\$\(|[`;|&\n]/.test(text.slice(start, end)));
+  return maskSpans(text, literals, '***');
+}
+
+export function drawProjectCommandDialog(
+  { command, target, top }: LayerOfKind<'project-command'>,
+  model: ScreenModel,
+  room: number,
+): Panel {
+  const columns = model.columns - 4;
+  const note = (text: string) => bulletedPanelLines([span('·', 'faint')], text, columns);
+  const shell = typeof command.run === 'string' ? ', with sh -c' : '';
+  const commandLines = maskSecrets(formatRun(command))
+    .split('\n')
+    .flatMap((line) => wrapText(sanitizeForTerminal(line), columns - 2));
+  const text = [
+    ...note(`Runs this command from the project file in ${target.container}${shell}:`),
+    ...commandLines.map((line) => ({ spans: [span(`  ${line}`, 'strong')] })),
+    ...(command.description === undefined ? [] : note(command.description)),
+  ];
+  const footer = [{ spans: [span('› run it')], isSelected: true }];
+  return drawPanel({ title: titleSpans(`Run ${command.name}`, target.name), text, top, footer }, model, room);
+}

@@ -1,0 +1,68 @@
+import { globSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
+import { openTerminal } from '../../helpers/pty.ts';
+import { openTestRecording } from '../../monitor/recordings.ts';
+
+const project = 'screen-overview';
+const script = `
+for id in 1 2 3; do printf 'TypeError: no cart %s\\n    at checkout (cart.js:7)\\n' $id; done
+while sleep 0.3; do echo "serving with $API_KEY"; [ -e /tmp/flood ] && seq 3000; done`;
+const application = { image: 'paws-top/redis', healthcheck: { disable: true }, labels: { 'paws-top.system': 'none' } };
+const services = {
+  cache: { image: 'paws-top/redis', entrypoint: 'redis-server --requirepass hunter-one', healthcheck: { disable: true } },
+  web: {
+    ...application,
+    entrypoint: 'sh /web.sh --token hunter-two',
+    environment: { API_KEY: 'hunter-three', REDIS_URL: 'redis://:hunter-one@cache', MODE: 'dev' },
+    ports: ['127.0.0.1::3000'],
+    volumes: ['./web.sh:/web.sh:ro'],
+    depends_on: ['cache'],
+    healthcheck: { test: 'echo "checked $$API_KEY"', interval: '1s' },
+  },
+};
+const stack = foreignStackForFile(project, {
+  'compose.yaml': JSON.stringify({ services }),
+  'web.sh': script,
+  '.paws-top.yaml': 'commands:\n  seed: { service: web, run: "echo seeded $MODE; touch /tmp/flood; exit 3" }',
+});
+
+async function openOverview(...flags: readonly string[]) {
+  const cwd = await stack.folder();
+  const terminal = openTerminal({ args: ['--project', project, ...flags], cwd, columns: 80, rows: 24, env: { XDG_STATE_HOME: cwd } });
+  onTestFinished(async () => void (await terminal.close()));
+  async function press(keys: string, shown: RegExp): Promise<void> {
+    terminal.press(keys);
+    await terminal.waitFor(shown, 30_000);
+  }
+  await terminal.waitFor(/● OK.*web +running.*3 errors.*(web +serving with \*\*\*.*){5}/s, 60_000);
+  return { terminal, press, cwd };
+}
+
+test("--read-only removes the team's commands", async () => {
+  const { terminal, press } = await openOverview('--read-only');
+  await press(':seed', /: seed▏/);
+  expect(terminal.screen()).not.toContain('Runs in');
+});
+
+test('the overview leads to details, errors and commands, and neither it nor a recording has a secret', async () => {
+  const { terminal, press, cwd } = await openOverview();
+  await press('R', /REC/);
+  await press('j', /Log ── web/);
+  await press('Enter', /3000\/tcp +published.*sh \/web.sh --token.*checked \*\*\*.*cache +until started.*read-only/s);
+  await press('\x1b[6~', /API_KEY +\*\*\*.*MODE +dev/s);
+  await press('qw\r', /count +3,.*at checkout/s);
+  await press('qR', /recording saved/);
+  const [file = ''] = globSync('**/*.paws', { cwd });
+  const recorded = JSON.stringify(openTestRecording(join(cwd, file)).past.snapshotAt(Date.now()));
+  expect(recorded).toContain(`${project}-web-1`);
+  expect(recorded + terminal.sent()).not.toContain('hunter');
+
+  await press('l', /Logs ── web/);
+  await terminal.waitFor((screen) => /no cart 3/.test(screen.split('\n')[terminal.inverseRow()] ?? ''));
+
+  await press('q1:seed\r', /echo seeded \$MODE.*run it/s);
+  await press('Enter', /seeded dev.*status 3\. Press Enter/s);
+  await press('Enter', /sampled: too many lines from web/);
+});
