@@ -40,6 +40,8 @@ export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimesta
   let lastMs = 0;
   let lines = 0;
   let mode: Mode = 'any';
+  /** A message has one exception below it. A second one is the next error. */
+  let hasException = false;
 
   const startEntry = (text: Uint8Array, at: LogTimestamp): LogTimestamp => {
     headLength = Math.min(text.length, inspectedBytes);
@@ -47,6 +49,7 @@ export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimesta
     entry = at;
     lines = 1;
     mode = detectMode(text);
+    hasException = isExceptionLine(text);
     return at;
   };
 
@@ -79,7 +82,10 @@ export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimesta
       return true;
     }
 
-    return isStackTraceLine(text, mode) || isPostgresDetail(text) || (isExceptionLine(text) && isEntryWarningOrWorse());
+    if (isStackTraceLine(text, mode) || isPostgresDetail(text)) return true;
+    if (hasException || !isExceptionLine(text)) return false;
+    hasException = true;
+    return isEntryWarningOrWorse();
   };
 
   return (text, at) => {

@@ -5,7 +5,7 @@ import type { ConnectionRoute } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ProjectFile } from '../config/project-file.ts';
 import type { ClientAttacher } from './attach/attacher.ts';
-import type { ContainerDetails, ContainerEvent, ContainerProcess } from './container.ts';
+import type { ContainerConfiguration, ContainerDetails, ContainerEvent, ContainerProcess } from './container.ts';
 import type { Deployer } from './deployment.ts';
 import type { PlatformFaults } from './faults/injector.ts';
 import type { NetworkAttachment } from './faults/undo-steps.ts';

@@ -6,10 +6,11 @@ const longWord = /[\w+=-]{20,}/g;
 /** A generated key changes between letters and digits far more often than a name or a version does. */
 const minKeyAlternations = 3;
 
-/** Masks what looks like a generated key, and a token that is the user of an HTTP URL. */
+/** Masks what looks like a generated key, a token that is the user of an HTTP URL, and `USER:PASSWORD@` without a scheme. */
 export function maskKeys(text: string): string {
   return text
     .replace(/(?<=\bhttps?:\/\/)[^\s/@:]+(?=@)/g, mask)
+    .replace(/(?<=(?:^|[\s=])[\w.-]{1,64}:)(?!\/\/)\S{1,200}(?=@(?!sha256:))/g, mask)
     .replace(longWord, (word) => ((word.match(/\d[a-z]/gi)?.length ?? 0) >= minKeyAlternations ? mask : word));
 }
 

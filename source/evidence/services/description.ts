@@ -76,11 +76,18 @@ function listHealthCheck(
   return [['test', showCommand(check.argv)], ['last result', check.result], ...output];
 }
 
-/** The arguments of a process arrive split at spaces, so a secret may span several. */
+/** The arguments of a process arrive split at spaces, so a secret may continue up to the next option. */
+const wordsAfterMask = /(?<=…|\*{3})(?: +[^\s-]\S*)+/g;
+
 function listProcesses(processes: readonly ContainerProcess[], redact: Redact): readonly Entry[] {
   const entries = processes
     .slice(0, maxProcesses)
-    .map(({ owner, argv }): Entry => [`user ${owner}`, redactShellCommand(redact(argv.join(' ')))]);
+    .map(
+      ({ owner, argv }): Entry => [
+        `user ${owner}`,
+        redactShellCommand(redact(argv.join(' '))).replace(wordsAfterMask, ''),
+      ],
+    );
   return processes.length > maxProcesses ? [...entries, ['', `${processes.length - maxProcesses} more`]] : entries;
 }
 

@@ -97,7 +97,7 @@ export class ServiceLog {
   #classify(line: TimedLine): void {
     const timestamp = { ms: line.at, ns: 0 };
     const isContinuation = this.#trackEntry(Buffer.from(line.text), timestamp) !== timestamp;
-    if (isContinuation) {
+    if (isContinuation && !this.#isNextTraceback(line)) {
       // Both ends of a long stack matter.
       if (this.#openError?.length === maxEntryLines) this.#openError.splice(maxEntryLines / 2, 1);
       this.#openError?.push(line);
@@ -107,6 +107,12 @@ export class ServiceLog {
     this.#closeError();
     const level = parseLogLevel(line.text);
     if (level === 'error' || level === 'fatal') this.#openError = [line];
+  }
+
+  /** Python announces a chained traceback, and leaves a blank line before it. Without that, it is another error. */
+  #isNextTraceback(line: TimedLine): boolean {
+    const isTraceback = ({ text }: TimedLine): boolean => text.startsWith('Traceback (');
+    return isTraceback(line) && this.#openError?.some(isTraceback) === true && this.#openError.at(-1)?.text !== '';
   }
 
   #closeError(): void {

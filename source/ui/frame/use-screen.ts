@@ -1,8 +1,8 @@
-import type { DrillController } from '../../systems/kit/drills/types.ts';
 import { useApp, useWindowSize } from 'ink';
 import { useEffect, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import { ignoreError } from '../../base/debug.ts';
 import type { KeyIntent } from '../../keys/types.ts';
+import type { DrillController } from '../../systems/kit/drills/types.ts';
 import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Theme } from '../../text/theme.ts';
 import { actionRunStatus } from '../actions/state-actions.ts';
@@ -136,12 +136,12 @@ export function useScreen(props: ScreenProps): {
 }
 
 const toDrillsModel = (drills: DrillController, view: ScreenModel['view']): DrillsModel => ({
-      plans: (member) => (view === null ? [] : drills.plans(view, member)),
-      lease: drills.lease?.latest() ?? null,
-      progress: drills.progress.get(),
-      checkedApps: () => drills.appNames?.() ?? [],
-      journal: drills.journal(),
-    });
+  plans: (member) => (view === null ? [] : drills.plans(view, member)),
+  lease: drills.lease?.latest() ?? null,
+  progress: drills.progress.get(),
+  checkedApps: () => drills.appNames?.() ?? [],
+  journal: drills.journal(),
+});
 
 /** These intents open no layer, so they need not wait for the code that draws one. */
 const overviewIntents: readonly KeyIntent['ui'][] = [

@@ -52,7 +52,7 @@ type Claim = { readonly pane: PaneId; readonly least: number; readonly most: num
 
 /** A heading and three rows. */
 const shortTableLines = 4;
-const logLines = { short: 3, useful: 5 };
+const logLines = { short: 3, useful: 5, comfortable: 12 };
 
 /** The rule of the overview: room goes to problems, then to every service, the clusters, the log, and the rest. */
 function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly Claim[] {
@@ -97,7 +97,7 @@ function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly 
     log.length === 0 ? [...servers.map(whole), ...others.map(upTo(2))] : log.map(upTo(logLines.useful)),
     [...services, ...clusters].map(upTo(lines)),
     others.filter(({ pane }) => pane !== 'statements').map(summary),
-    log.map(upTo(half)),
+    log.map(upTo(Math.max(half, logLines.comfortable))),
 
     others.map(upTo(shortTableLines)),
     log.length === 0 ? others.map(upTo(half)) : [],

@@ -7,7 +7,18 @@ import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { TimedLine } from '../../../source/platform/log-lines.ts';
 
 export function toDetails(container: Container, fields: Partial<ContainerDetails> = {}): ContainerDetails {
-  return { container, argv: [], env: {}, labels: {}, origin: {}, hostname: '', pid: 1, ports: [], networks: [], ...fields };
+  return {
+    container,
+    argv: [],
+    env: {},
+    labels: {},
+    origin: {},
+    hostname: '',
+    pid: 1,
+    ports: [],
+    networks: [],
+    ...fields,
+  };
 }
 
 /** The real feed, on logs that the test writes. `settings` are by service. */

@@ -14,12 +14,16 @@ describe("an application's errors", () => {
   test.each([
     ['TypeError: no order 2', ['TypeError: no order ID', '    at frame (/app/a.js:1:2)']],
     ['KeyError: 2', ['Traceback (most recent call last):', '  File "a.py", line 1, in frame', 'KeyError: ID']],
-    ['java.io.IOException: order 2', ['12:00:0ID ERROR failed', 'java.io.IOException: order ID', '\tat frame(A.java:1)']],
-    ['panic: order 2', ['panic: order ID', '', 'goroutine 1 [running]:', 'main.frame()']],
+    [
+      'java.io.IOException: order 2',
+      ['12:00:0ID ERROR failed', 'java.io.IOException: order ID', '\tat frame(A.java:1)'],
+    ],
+    ['panic: order 2', ['panic: order ID', '', 'goroutine 1 [running]:', 'main.frame()', 'exit status 2']],
     ['request failed: no order 2', [JSON.stringify(pino)]],
   ])('%s is listed once, with its count and its stack', (text, entry) => {
     const { feed, write } = openFakeFeed(view);
-    for (const id of ['1', '2']) for (const line of [...entry, 'GET / 500']) write('backend', line.replace('ID', id));
+    for (const id of ['1', '2']) for (const line of entry) write('backend', line.replace('ID', id));
+    write('backend', 'GET / 500');
     expect(feed.listErrors()).toMatchObject([{ service: 'backend', text, count: 2, isFromDatabase: false }]);
     expect(feed.listErrors()[0]?.listStack().join()).toContain('frame');
   });
@@ -48,7 +52,12 @@ test("lines are merged by time, without escape sequences or any service's secret
   write('backend', 'dropped', 'Error: hunter-one', '  at hunter\x1b[1m-two');
   write('redis1', '\x1b]0;title\x07ready');
   write('backend', '{"msg":"hunter-three"}');
-  expect(feed.read(null, 4, Infinity).lines.map(({ text }) => text)).toEqual(['Error: ***', '  at ***', 'ready', '***']);
+  expect(feed.read(null, 4, Infinity).lines.map(({ text }) => text)).toEqual([
+    'Error: ***',
+    '  at ***',
+    'ready',
+    '***',
+  ]);
   expect(feed.listErrors()[0]?.listStack()).toEqual(['Error: ***', '  at ***']);
   expect(feed.read(null, 4, view.snapshot.at - 5_000).lines).toMatchObject([{ text: 'dropped' }]);
 });
@@ -99,7 +108,10 @@ describe("a container's description", () => {
       volumeMounts: [{ name: 'scratch', mountPath: '/tmp' }],
       readinessProbe: { httpGet: { port: 80, path: '/ready' } },
     };
-    const pod: Pod = { metadata: { name: 'web', uid: '1' }, spec: { containers: [spec], initContainers: [{ name: 'migrate', image: 'web' }] } };
+    const pod: Pod = {
+      metadata: { name: 'web', uid: '1' },
+      spec: { containers: [spec], initContainers: [{ name: 'migrate', image: 'web' }] },
+    };
     const platform = {
       configuration: async () => describePodConfiguration(pod, spec),
       processes: () => Promise.reject(new StackError('rejected', 'forbidden')),

@@ -11,7 +11,11 @@ for id in 1 2 3; do printf 'TypeError: no cart %s\\n    at checkout (cart.js:7)\
 while sleep 0.3; do echo "serving with $API_KEY"; [ -e /tmp/flood ] && seq 3000; done`;
 const application = { image: 'paws-top/redis', healthcheck: { disable: true }, labels: { 'paws-top.system': 'none' } };
 const services = {
-  cache: { image: 'paws-top/redis', entrypoint: 'redis-server --requirepass hunter-one', healthcheck: { disable: true } },
+  cache: {
+    image: 'paws-top/redis',
+    entrypoint: 'redis-server --requirepass hunter-one',
+    healthcheck: { disable: true },
+  },
   web: {
     ...application,
     entrypoint: 'sh /web.sh --token hunter-two',
@@ -30,13 +34,19 @@ const stack = foreignStackForFile(project, {
 
 async function openOverview(...flags: readonly string[]) {
   const cwd = await stack.folder();
-  const terminal = openTerminal({ args: ['--project', project, ...flags], cwd, columns: 80, rows: 24, env: { XDG_STATE_HOME: cwd } });
+  const terminal = openTerminal({
+    args: ['--project', project, ...flags],
+    cwd,
+    columns: 80,
+    rows: 24,
+    env: { XDG_STATE_HOME: cwd },
+  });
   onTestFinished(async () => void (await terminal.close()));
   async function press(keys: string, shown: RegExp): Promise<void> {
     terminal.press(keys);
     await terminal.waitFor(shown, 30_000);
   }
-  await terminal.waitFor(/● OK.*web +running.*3 errors.*(web +serving with \*\*\*.*){5}/s, 60_000);
+  await terminal.waitFor(/● OK.*web +running.*3 errors.*(\n \S+ web +serving with \*{3} *){5}/s, 60_000);
   return { terminal, press, cwd };
 }
 

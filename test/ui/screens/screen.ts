@@ -1,9 +1,9 @@
-import type { ServiceReader } from '../../../source/evidence/services/types.ts';
 import { Console } from 'node:console';
 import { PassThrough, Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
 import type { AttachController } from '../../../source/drills/attach/types.ts';
+import type { ServiceReader } from '../../../source/evidence/services/types.ts';
 import type { LogPipeline } from '../../../source/logs/types.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { StackView } from '../../../source/model/view.ts';

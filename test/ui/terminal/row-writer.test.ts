@@ -67,7 +67,7 @@ test('only what has changed is written', () => {
 
 test('the rows are written again after Ink has printed over them', async () => {
   const { writer, draw, output } = openWriter();
-  const lines = ['one', 'two', 'three'];
+  const lines = ['one', 'two', 'three', 'four', 'five', 'six'];
   draw(lines);
   writer.inkStdout.write('a warning\non two lines\n');
   expect(await cellsAfter(output())).toEqual(await cellsAfter(lines.join('\r\n')));
