@@ -154,6 +154,7 @@ export const filesOutsideGate = [
   'systems/tls/servers.integration.test.ts',
   'systems/versions/node.e2e.test.ts',
   'ui/activity/activity.integration.test.ts',
+  'ui/overview/project.integration.test.ts',
   'ui/terminal/actions.e2e.test.ts',
   'ui/terminal/consoles.e2e.test.ts',
   'ui/terminal/drill.e2e.test.ts',
