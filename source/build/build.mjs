@@ -23,6 +23,7 @@ import { build } from 'esbuild';
 import { bundledPackages, checkDeclaredPackages, findPackageFolder } from './bundled-packages.mjs';
 import { formatLicences } from './licences.mjs';
 import { replacePlugin } from './replacements.mjs';
+import { buildStatusScript } from './status-script.mjs';
 
 const root = join(import.meta.dirname, '..', '..');
 process.chdir(root);
@@ -73,7 +74,8 @@ const launcher = `#!/usr/bin/env node
 if (Number(process.versions.node.split('.')[0]) >= 22) {
   // Added in Node.js 22.1.
   if (!URL.parse) URL.parse = (text, base) => (URL.canParse(text, base) ? new URL(text, base) : null);
-  Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
+  if (process.argv[2] === 'status') import('./bundle/status-launch.cjs');
+  else Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
     // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
     v8.setFlagsFromString('--no-maglev --no-turbofan');
     // process.exit hangs if a background compilation is waiting for a garbage collection (nodejs/node#54918).
@@ -132,17 +134,20 @@ async function buildTestModule() {
   for (const name of ['index.d.mts', 'index.d.cts']) copyFileSync('source/testing/api.ts', `dist/testing/${name}`);
 }
 
+const command = {
+  ...common,
+  define: { ...common.define, BUILD_COMMIT: JSON.stringify(findCommit()) },
+  target: 'node22',
+};
 const bundles = [
   build({
-    ...common,
+    ...command,
     entryPoints: [
       { in: 'source/cli.ts', out: 'cli' },
       { in: 'source/logs/finder/finder-worker.ts', out: 'finder-worker' },
     ],
-    define: { ...common.define, BUILD_COMMIT: JSON.stringify(findCommit()) },
     outdir: 'dist/bundle',
     splitting: true,
-    target: 'node22',
   }),
   // An attached relay runs this one file in its helper container, which has Debian's Node.js 20.
   build({
@@ -160,7 +165,9 @@ if (existsSync('compose/backend/server.ts')) {
   bundles.push(build({ ...common, entryPoints: ['compose/backend/server.ts'], outfile, target: 'node20' }));
 }
 // esbuild has already printed the errors.
-const [results] = await Promise.all([Promise.all(bundles), buildTestModule()]).catch(() => process.exit(1));
+const [results] = await Promise.all([Promise.all(bundles), buildTestModule(), buildStatusScript(command)]).catch(() =>
+  process.exit(1),
+);
 const metafiles = results.map(({ metafile }) => metafile);
 // dist/ is not cleared first, because a running process may load chunks. The metafile has slashes on Windows too.
 const outputs = metafiles.flatMap((metafile) => Object.keys(metafile.outputs));

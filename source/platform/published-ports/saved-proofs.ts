@@ -3,14 +3,13 @@
  * that a process that starts during the fault would take the port for another program's.
  */
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { cacheDir } from '../../base/cache-dir.ts';
 import { readTextOrNull } from '../address.ts';
 
 const maxProofs = 1_000;
 
-const pathOf = (env: NodeJS.ProcessEnv): string =>
-  join(env.XDG_CACHE_HOME || join(env.HOME || homedir(), '.cache'), 'paws-top', 'published-ports');
+const pathOf = (env: NodeJS.ProcessEnv): string => join(cacheDir(env), 'published-ports');
 
 export const readSavedProofs = (env: NodeJS.ProcessEnv): readonly string[] =>
   readTextOrNull(pathOf(env))?.match(/.+/g) ?? [];

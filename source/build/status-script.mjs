@@ -1,0 +1,59 @@
+/**
+ * `status` runs for about a second, and would spend half of that loading some 300 chunks and compiling their functions.
+ * It therefore has a second build as a single script, which commands/status/launch.ts runs with V8's code cache.
+ * test/package/status-script.integration.test.ts covers both.
+ */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { builtinModules } from 'node:module';
+import { build } from 'esbuild';
+
+/** The modules that cli.ts loads on the way to `status`. Its other lazy imports are the screen and the other commands. */
+const neededByStatus =
+  /\/commands\/(status\/|debug\/|(arguments|ssl-flags|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
+
+const omitOtherCommands = {
+  name: 'omit other commands',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\// }, ({ importer, kind, path }) => {
+      const isCommand = kind === 'dynamic-import' && /source[\\/]cli\.ts$/.test(importer);
+      return isCommand && !neededByStatus.test(path) ? { external: true } : undefined;
+    });
+  },
+};
+
+/** A script cannot import, so each of Node's modules is reached through a CommonJS module that requires it. */
+const requireBuiltins = {
+  name: 'require built-in modules',
+  setup({ onLoad, onResolve }) {
+    const filter = new RegExp(`^(node:.*|${builtinModules.join('|')})$`);
+    onResolve({ filter }, ({ kind, path }) => (kind === 'require-call' ? undefined : { path, namespace: 'builtin' }));
+    onLoad({ filter, namespace: 'builtin' }, ({ path }) => ({ contents: `module.exports = require('${path}');` }));
+  },
+};
+
+/** `options` are those of the command's own bundle. */
+export async function buildStatusScript(options) {
+  const outfile = 'dist/bundle/status-script.cjs';
+  await build({
+    ...options,
+    entryPoints: ['source/cli.ts'],
+    outfile,
+    // Only this format allows top-level await. Without imports and exports, it is a valid body of an async function.
+    format: 'esm',
+    define: { ...options.define, 'import.meta': 'importMeta' },
+    banner: { js: `(async function (require, importMeta, __dirname) { 'use strict';` },
+    footer: { js: '})' },
+    plugins: [omitOtherCommands, ...options.plugins, requireBuiltins],
+  });
+
+  const hash = createHash('sha256').update(readFileSync(outfile)).digest('hex');
+  await build({
+    ...options,
+    entryPoints: ['source/commands/status/launch.ts'],
+    outfile: 'dist/bundle/status-launch.cjs',
+    format: 'cjs',
+    define: { 'import.meta.dirname': '__dirname', STATUS_SCRIPT_HASH: JSON.stringify(hash) },
+    banner: {},
+  });
+}

@@ -1,0 +1,82 @@
+/**
+ * Runs the single-script build of `status` (build/status-script.mjs). Its compiled code is saved when it exits, and so
+ * includes the functions that V8 compiles on their first call.
+ */
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { setFlagsFromString } from 'node:v8';
+import { Script } from 'node:vm';
+import { cacheDir } from '../../base/cache-dir.ts';
+
+/** Defined by the build. V8 itself compares only the length of the source (src/snapshot/code-serializer.cc). */
+declare const STATUS_SCRIPT_HASH: string;
+
+/** Another stack needs other functions, so the saved code is extended this often. */
+const refreshAfterMs = 600_000;
+/** The exit codes of ok, degraded and down. Any other run has used too little of the code. */
+const verdictExitCodes = [0, 1, 2];
+
+const isLine = process.argv.includes('--line');
+const findCachePath = (): string => join(cacheDir(process.env), isLine ? 'status-line.code' : 'status.code');
+const header = Buffer.from(`${STATUS_SCRIPT_HASH} ${process.version} ${process.arch}`.padEnd(128));
+
+/** The cache is optional, so a missing, full or read-only folder is no error. */
+function tryFileAccess<T>(access: () => T): T | undefined {
+  try {
+    return access();
+  } catch (error) {
+    if (error instanceof Error && 'syscall' in error) return undefined;
+    throw error;
+  }
+}
+
+/** Under sudo, HOME may be another user's. Root must neither run code from there, nor leave files there. */
+function isOwnPath(path: string): boolean {
+  if (!existsSync(path) && dirname(path) !== path) return isOwnPath(dirname(path));
+  return statSync(path).uid === process.getuid?.();
+}
+
+function readCache(): { readonly code: Buffer; readonly isRecent: boolean } | undefined {
+  const path = findCachePath();
+  if (!isOwnPath(dirname(path)) || !isOwnPath(path)) return undefined;
+
+  const bytes = readFileSync(path);
+  if (!bytes.subarray(0, header.length).equals(header)) return undefined;
+  return { code: bytes.subarray(header.length), isRecent: Date.now() - statSync(path).mtimeMs < refreshAfterMs };
+}
+
+function writeCache(script: Script): void {
+  const path = findCachePath();
+  if (!isOwnPath(dirname(path))) return;
+
+  const partial = `${path}.${process.pid}.new`;
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  try {
+    writeFileSync(partial, Buffer.concat([header, script.createCachedData()]), { mode: 0o600, flush: true });
+    renameSync(partial, path);
+  } finally {
+    rmSync(partial, { force: true });
+  }
+}
+
+const filename = join(import.meta.dirname, 'status-script.cjs');
+const load = createRequire(filename);
+
+// Node.js comes with compiled code for its own modules, which V8 rejects once a flag has changed.
+const commonModules = ['crypto', 'net', 'fs/promises', 'timers/promises'];
+const pollingModules = ['http', 'https', 'dns/promises', 'zlib', 'child_process', 'stream/promises', 'assert', 'tty'];
+for (const name of isLine ? commonModules : [...commonModules, ...pollingModules]) load(`node:${name}`);
+// The launcher in build.mjs explains these.
+setFlagsFromString('--no-maglev --no-concurrent-sparkplug');
+
+const cache = tryFileAccess(readCache);
+const script = new Script(readFileSync(filename, 'utf8'), { filename, cachedData: cache?.code });
+process.once('exit', (code) => {
+  const isCurrent = cache?.isRecent === true && !script.cachedDataRejected;
+  if (!isCurrent && verdictExitCodes.includes(code)) tryFileAccess(() => writeCache(script));
+});
+
+const importMeta = { url: pathToFileURL(filename).href, dirname: import.meta.dirname };
+script.runInThisContext()(load, importMeta, import.meta.dirname);
