@@ -99,7 +99,7 @@ async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[
   const [{ runTerminalUi }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-dependencies.ts'),
-    loadMonitor(flags, { isContinuous: true, keepsPast: true }),
+    loadMonitor(flags, { isContinuous: true, keepsPast: true, followsProject: true, sharesVerdict: true }),
   ]);
   const options = { flags, env, program, version: version(), monitor, leftoverFaults, openDrillMonitor };
   const { close, ...features } = await createScreenDependencies(options);
@@ -189,7 +189,10 @@ const withCommandDependencies =
       program,
       version,
       openMonitor: (isContinuous) =>
-        loadMonitor(flags, isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }),
+        loadMonitor(flags, {
+          followsProject: true,
+          ...(isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }),
+        }),
       openDrillMonitor: (project, scope) => openDrillMonitor({ ...flags, ...scope, project: project ?? flags.project }),
       stdout: {
         color: supportsColor(process.stdout, flags, env),
@@ -206,6 +209,18 @@ const withCommandDependencies =
     });
   };
 
+/** `status --line` first asks an open screen, so that it loads none of the monitoring code if one answers. */
+async function status(flags: Flags, args: readonly string[]): Promise<number> {
+  if (!flags.line) return report(flags, args);
+
+  const { askOpenScreens } = await import('./commands/status/ask-screen.ts');
+  const answer = await askOpenScreens(flags, env);
+  if (answer === null) return report(flags, args);
+
+  await write(process.stdout, `${answer.line}\n`);
+  return answer.exitCode;
+}
+
 const report = withCommandDependencies(async () => (await import('./commands/status/status-command.ts')).statusCommand);
 const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) => Promise<number>>> = {
   up,
@@ -214,7 +229,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
   logs,
   replay,
   keys: withCommandDependencies(async () => (await import('./commands/keys.ts')).keysCommand),
-  status: report,
+  status,
   drill: withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand),
   measure: withCommandDependencies(async () => (await import('./commands/measure/measure-command.ts')).measureCommand),
   break: withCommandDependencies(async () => (await import('./commands/break/break-command.ts')).breakCommand),

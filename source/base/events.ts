@@ -28,6 +28,10 @@ export type StackEvent = {
   readonly whole?: Level;
   /** On the event that ends an action: the text of the event that announced the action. */
   readonly ends?: string;
+  /** The verdict left ok only because something is starting or stopping, so the event opens no incident. */
+  readonly isExpected?: true;
+  /** On the event of a stopped project: when its first container was asked to stop, epoch ms. */
+  readonly stoppingSince?: number;
   /** Set when writes resume: the time span, in ms, of the acknowledged writes that were lost; 0 if none were lost. */
   readonly lostMs?: number;
 };

@@ -24,7 +24,7 @@ export type ContainerHealth = 'none' | 'starting' | 'healthy' | 'unhealthy';
 
 /** What a container is to its Compose project. Each field is absent if it does not apply. */
 export type ServiceFacts = {
-  /** The service is declared, has not been started, and is not needed. Its state is `missing` or `created`. */
+  /** The service is declared, has not been started, and is not needed. Its state is `missing`. */
   readonly isNotStarted?: true;
   /** It is meant to exit: another service waits for it to complete, or `docker compose run` started it. */
   readonly isJob?: true;
@@ -41,6 +41,14 @@ export type ProjectStatus = {
   readonly state: 'stopped' | 'starting' | 'running' | 'stopping';
   /** The profiles that are switched on. */
   readonly profiles: readonly string[];
+};
+
+/** What a Compose project's files add to its containers. */
+export type ProjectFacts = Pick<ProjectStatus, 'profiles'> & {
+  /** The services of the profiles that are switched off. */
+  readonly inactiveServices: readonly string[];
+  /** Why the files cannot be read as they are now. */
+  readonly fileProblem?: string;
 };
 
 /** A container as the engine describes it. A missing one has an empty id. */
@@ -138,6 +146,9 @@ export type Topology = {
   readonly profile: string | null;
   readonly containers: readonly Container[];
   readonly members: readonly Member[];
+  /** The running containers of `docker compose run`. */
+  readonly oneOffs?: readonly Container[];
+  readonly project?: ProjectFacts;
   readonly graphs?: DashboardServer;
 };
 

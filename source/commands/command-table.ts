@@ -87,7 +87,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   status: {
     argsUsage: '',
     maxArgs: 0,
-    flags: ['json', 'verbose', 'wait', 'timeout', 'from', 'at', 'heartbeat'],
+    flags: ['json', 'verbose', 'line', 'wait', 'timeout', 'from', 'at', 'heartbeat'],
     description: 'print the health of the stack',
     details: [
       'Shows the verdict with its reasons, how many members each system can still lose, and every member. On a terminal, a healthy system takes one line.',

@@ -112,6 +112,7 @@ export const flagTable = {
   debug: { type: 'string', placeholder: 'FILE', description: 'write a debug log to this file', completion: 'file' },
   json: { type: 'boolean', default: false, description: 'print JSON' },
   verbose: { type: 'boolean', default: false, description: 'show all details on a terminal too' },
+  line: { type: 'boolean', default: false, description: 'print the verdict and its first cause on one line' },
   wait: { type: 'boolean', default: false, description: 'wait until the stack is ok' },
   timeout: { type: 'number', default: 120, placeholder: 'S', description: 'limit --wait to this many seconds' },
   volumes: { type: 'boolean', default: false, description: "also remove the stack's data and secrets" },

@@ -1,8 +1,11 @@
-import { debug } from '../base/debug.ts';
+import { debug, ignoreError } from '../base/debug.ts';
 import { hasJournalEntries } from '../drills/journal/leftovers.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { Monitor, MonitorOptions } from '../monitor/types.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
 import { isPlainStack } from '../stack/linked-containers.ts';
+import type { ProjectWatch } from '../systems/find/project/watch.ts';
 import type { StackScope } from './command-dependencies.ts';
 import type { Flags } from './flags.ts';
 
@@ -19,6 +22,10 @@ export type OpenMonitorOptions = {
   readonly keepsPast?: boolean;
   /** Leaves unhealed faults out of the verdict, for callers that only wait for the members. */
   readonly ignoresJournal?: boolean;
+  /** Follows a Compose project through `down`, `up` and edits of its files. Otherwise, removed members are missing. */
+  readonly followsProject?: boolean;
+  /** Answers `status --line`. */
+  readonly sharesVerdict?: boolean;
 };
 
 // Modules are imported on first use throughout this file, so that they do not delay the first frame.
@@ -50,6 +57,8 @@ export function openMonitor({
   mayPollFast = isContinuous,
   keepsPast = false,
   ignoresJournal = false,
+  followsProject = false,
+  sharesVerdict = false,
 }: OpenMonitorOptions & {
   readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'> &
     Partial<Pick<Flags, 'clientProbes'>> &
@@ -61,23 +70,15 @@ export function openMonitor({
   let findInitiator: NonNullable<MonitorOptions['findInitiator']> = () => null;
   // The heartbeat sends test writes. Without --heartbeat, it writes only to the stack that is included with paws-top.
   const heartbeat = { open: isContinuous ? loadHeartbeat : null, loadTestWrite, writesToAnyStack: flags.heartbeat };
-  let plainContainers: StackScope['containers'] | 'all' = flags.containers;
+  const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject });
 
   const monitor = createMonitor({
     async connect() {
       const { connectPlatform } = await import('../platform/connect.ts');
       return connectPlatform({ host: flags.host ?? null, env });
     },
-    async discover(platform, details, stack) {
-      const { runStackDiscovery } = await import('../systems/find/stack-discovery.ts');
-      const options = { project: flags.project ?? stack, plainContainers, skipSlowCompose: isContinuous };
-      const discovered = await runStackDiscovery(platform, details, options);
-      // Plain containers keep their first name, even if the network that they are named after is removed.
-      // `up` must not do that: it waits for a project, whose name a network may have until then.
-      const keepsStack = isContinuous || flags.project === undefined;
-      if (keepsStack && isPlainStack(discovered.topology)) plainContainers ??= 'all';
-      return discovered;
-    },
+    discover,
+    followsProject,
     cluster: flags.cluster ?? null,
     keepsMetrics,
     mayPollFast,
@@ -116,7 +117,46 @@ export function openMonitor({
       findInitiator = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
     });
   }
+  if (sharesVerdict) {
+    const unsubscribe = monitor.store.subscribe(async () => {
+      unsubscribe();
+      const { shareVerdict } = await import('./status/share-verdict.ts');
+      await shareVerdict({ monitor, flags, env, selectStack }).catch(ignoreError('listen for status --line'));
+    });
+  }
   return monitor;
+}
+
+function createDiscovery(
+  flags: Pick<Flags, 'project'> & Pick<StackScope, 'containers'>,
+  { isContinuous, followsProject }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject'>>,
+) {
+  let plainContainers: StackScope['containers'] | 'all' = flags.containers;
+  let watch: ProjectWatch | undefined;
+  let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
+
+  const discover: MonitorOptions['discover'] = async (platform, details, stack) => {
+    latest = { platform, details };
+    const { runStackDiscovery } = await import('../systems/find/stack-discovery.ts');
+    if (followsProject && watch === undefined) {
+      const { ProjectWatch } = await import('../systems/find/project/watch.ts');
+      watch = new ProjectWatch({ remembersStart: isContinuous });
+    }
+
+    const options = { project: flags.project ?? stack, plainContainers, skipSlowCompose: isContinuous, watch };
+    const discovered = await runStackDiscovery(platform, details, options);
+    // Plain containers keep their first name, even if the network that they are named after is removed.
+    // `up` must not do that: it waits for a project, whose name a network may have until then.
+    const keepsStack = isContinuous || flags.project === undefined;
+    if (keepsStack && isPlainStack(discovered.topology)) plainContainers ??= 'all';
+    return discovered;
+  };
+
+  async function selectStack(env: NodeJS.ProcessEnv, folder: string): Promise<string | null> {
+    const { selectStackName } = await import('../systems/find/stack-discovery.ts');
+    return latest && selectStackName(latest.platform, latest.details, env, folder);
+  }
+  return { discover, selectStack };
 }
 
 /** The texts of the reasons change with every poll, so only their codes count as a change. */
@@ -124,7 +164,7 @@ function logVerdictChanges({ store }: Monitor): void {
   let previous = '';
   store.subscribe(() => {
     const { level = 'unknown', reasons = [] } = store.get()?.report.verdict ?? {};
-    const current = [level, ...reasons.map(({ code, member }) => `${code} ${member}`)].join();
+    const current = [level, ...reasons.map(({ code, member, members }) => `${code} ${member ?? members}`)].join();
     if (current === previous) return;
     previous = current;
     debug?.write('verdict', [level, ...reasons.map(({ code, text }) => `${text} [${code}]`)].join('; '));

@@ -1,5 +1,6 @@
 import type { Finding } from '../model/finding.ts';
 import { orchestratorReasons } from '../stack/orchestrator.ts';
+import { hasMonitoredTargets } from '../stack/verdict.ts';
 import type { CheckArea, DoctorCheck } from '../systems/kit/check.ts';
 import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
 
@@ -26,7 +27,7 @@ const isFromOrchestrator = ({ code }: Finding, { snapshot, report }: State): boo
 
 /** Before the first `up` there is no stack to be healthy, and the doctor checks the machine only. */
 const isWithoutStack = ({ code }: Finding, { snapshot }: State): boolean =>
-  code === 'engine.nothing-to-watch' && snapshot.containers.length === 0;
+  (code === 'engine.nothing-to-watch' || code === 'containers.project-stopped') && !hasMonitoredTargets(snapshot);
 
 export const platformVerdictChecks: readonly DoctorCheck[] = [
   createVerdictCheck(
@@ -40,7 +41,8 @@ export const platformVerdictChecks: readonly DoctorCheck[] = [
     'containers.status',
     'containers',
     'status should find no problem in the containers',
-    (finding, state) => finding.system === 'containers' && !isFromOrchestrator(finding, state),
+    (finding, state) =>
+      finding.system === 'containers' && !isFromOrchestrator(finding, state) && !isWithoutStack(finding, state),
   ),
   createVerdictCheck(
     'containers.kubernetes',

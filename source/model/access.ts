@@ -65,4 +65,8 @@ export type DiscoveredStack = {
   readonly shipped?: true;
   /** The delay before repeating discovery, because a member may still appear in a container that has just started. */
   readonly rediscoverAfterMs?: number;
+  /** Whether the project's files call for another discovery. It is cheap enough to call every second. */
+  readonly isOutdated?: () => boolean;
+  /** Resolves when the containers have been compared with the files. The next discovery has the result. */
+  readonly comparing?: Promise<void>;
 };

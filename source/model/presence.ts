@@ -1,5 +1,5 @@
 import { type ErrorFields, errorCodeOf } from '../base/errors.ts';
-import { formatDuration, sanitizeLine } from '../base/format.ts';
+import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
 import { type Reading, readingAgeMs } from '../base/reading.ts';
 import type { Container } from '../base/topology.ts';
 import type { ProbedMember } from './by-system.ts';
@@ -119,7 +119,7 @@ export function describeContainerProblem(container: Container | null): string {
     case 'restarting':
       return `keeps restarting${exit}`;
     case 'created':
-      return 'has not been started';
+      return describeWait(container) ?? 'has not been started';
     case 'dead':
       return `is dead${exit}`;
     case 'removing':
@@ -129,6 +129,14 @@ export function describeContainerProblem(container: Container | null): string {
     default:
       return 'is missing: its container does not exist';
   }
+}
+
+const awaitedSteps = { started: 'start', healthy: 'become healthy', completed: 'complete' } as const;
+
+function describeWait({ waitsFor }: Container): string | null {
+  if (waitsFor === undefined) return null;
+  const steps = waitsFor.map(({ service, until }) => `${sanitizeLine(service)} to ${awaitedSteps[until]}`);
+  return `waits for ${formatList(steps)}`;
 }
 
 /** Returns the fields that all rows of a system's member table have in common. */
@@ -147,6 +155,7 @@ export function commonRowFields(member: MemberWithAvailability<ProbedMember<unkn
 export function rowErrorFields(reading: Reading<unknown>, container: Container | null, now: number): ErrorFields {
   const { status, problem, at } = reading;
   if (status === 'ok') return {};
+  if (container?.isNotStarted) return { error: 'not started', code: 'not-running.missing' };
   if (container !== null && container.state !== 'running') {
     const exit = container.state === 'exited' && container.exitCode !== null ? ` (${container.exitCode})` : '';
     const ago = container.finishedAt == null ? '' : ` ${formatDuration(now - container.finishedAt)} ago`;

@@ -2,7 +2,7 @@ import { type ErrorCode, errorCodeOf, type Problem, StackError } from '../base/e
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
 import { nameOneOff } from '../base/replicas.ts';
-import type { Container, DashboardServer, SystemName } from '../base/topology.ts';
+import type { Container, DashboardServer, ProjectFacts, SystemName } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { FaultOffer } from '../platform/faults/kinds.ts';
 import type { OrchestratorStatus } from '../platform/orchestrator.ts';
@@ -63,6 +63,10 @@ export type Snapshot = {
   readonly containers: readonly (Container & { readonly usage: Reading<ResourceUsageSample> })[];
   /** The running containers of `docker compose run`; absent if there are none. */
   readonly oneOffs?: readonly Container[];
+  /** Absent unless the stack is a Compose project whose files are on this machine. */
+  readonly project?: ProjectFacts;
+  /** Every container that still runs has been asked to stop. */
+  readonly isStopping?: true;
   /** Absent if no client is stranded or the check has not run. */
   readonly stranded?: readonly StrandedClient[];
   readonly unhealed?: readonly UnhealedFault[];

@@ -10,6 +10,8 @@ const shutdownEvents: ReadonlySet<ContainerEventType> = new Set(['signalled', 'e
 const maxShutdownMs = 60_000;
 /** Events that accompany an exit arrive within this time. Later, the container may have restarted unnoticed. */
 const exitWindowMs = 10_000;
+/** Compose signals the next container as soon as the previous one is gone. A longer pause ends a series of stops. */
+const maxSeriesGapMs = 5_000;
 
 /**
  * Tracks when each container's shutdown began, as an epoch ms time. The engine reports the signal at once
@@ -19,6 +21,17 @@ const exitWindowMs = 10_000;
 export function createShutdownTracker(onStopRequest: (container: string) => void = () => {}) {
   const signalledAt = new Map<string, number>();
   const exitedAt = new Map<string, number>();
+  const seriesByProject = new Map<string | null, { readonly since: number; readonly lastAt: number }>();
+
+  function recordSeries({ containerId, project, type, at }: ContainerEvent): void {
+    const since = signalledAt.get(containerId);
+    if (since === undefined || !shutdownEvents.has(type)) return;
+
+    for (const [name, { lastAt }] of seriesByProject) if (at - lastAt > maxShutdownMs) seriesByProject.delete(name);
+    const series = seriesByProject.get(project);
+    const continues = series !== undefined && since - series.lastAt <= maxSeriesGapMs;
+    seriesByProject.set(project, { since: continues ? series.since : since, lastAt: at });
+  }
 
   function recordEvent({ containerId, name, type, at, signal }: ContainerEvent): void {
     if (type === 'started' || type === 'removed') {
@@ -35,7 +48,15 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
 
   return {
     record(events: readonly ContainerEvent[]): void {
-      for (const event of events) recordEvent(event);
+      for (const event of events) {
+        recordEvent(event);
+        recordSeries(event);
+      }
+    },
+    /** When the project's current series of requested stops began; null if there is none. */
+    stoppingSince(project: string, now: number): number | null {
+      const series = seriesByProject.get(project);
+      return series !== undefined && now - series.lastAt <= maxSeriesGapMs ? series.since : null;
     },
     /** Whether the container has been told to stop, and is not yet assumed to have survived that. */
     wasSignalled: (containerId = ''): boolean => Date.now() - (signalledAt.get(containerId) ?? 0) <= maxShutdownMs,

@@ -6,10 +6,12 @@ import {
   type StateStore,
   type StoreServer,
   serviceWithHostSuffix,
+  type Topology,
 } from '../base/topology.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { PlatformConnectionStatus, Snapshot } from '../model/snapshot.ts';
 import type { ContainerDetails } from '../platform/container.ts';
+import { omitNullish } from '../systems/kit/fields.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
 export function mergeDiscovery(before: DiscoveredStack | null, discovered: DiscoveredStack): DiscoveredStack {
@@ -27,7 +29,8 @@ export function updateContainerStates(stack: DiscoveredStack, details: readonly 
     const { state, health, exitCode, startedAt } = byId.get(before.id) ?? before;
     if (state === before.state && health === before.health) return before;
     hasChanged = true;
-    return { ...before, state, health, exitCode, startedAt };
+    const { waitsFor: _, ...started } = before;
+    return { ...started, state, health, exitCode, startedAt };
   });
   return hasChanged ? { ...stack, topology: { ...stack.topology, containers } } : stack;
 }
@@ -75,16 +78,29 @@ function keepRemovedServers(previous: StateStore | undefined, current: StateStor
   return { store: { ...current, servers } };
 }
 
-/** Keeps members whose container has disappeared, marked as missing, unless a Compose profile defines the members. */
-function keepMissingMembers(before: DiscoveredStack, discovered: DiscoveredStack): DiscoveredStack {
-  if (discovered.topology.profile !== null) return discovered;
+/** Whether the stack is a project that is down. */
+export const isWithoutContainers = ({ project, containers }: Topology): boolean =>
+  project !== undefined && containers.every(({ isNotStarted }) => isNotStarted);
 
-  const present = new Set(discovered.topology.containers.map(containerKey));
-  const gone = before.topology.containers.filter(
-    (old) => old.role !== null && !old.hasController && !present.has(containerKey(old)),
-  );
+/** A member is not missed if its project is down, its profile is switched off, or the files no longer declare it. */
+function listVanishedMembers(before: Topology, current: Topology): readonly Container[] {
+  const members = before.containers.filter((old) => old.role !== null && !old.hasController && !old.isNotStarted);
+  const byKey = new Map(current.containers.map((container) => [containerKey(container), container]));
+  const isWithoutRow = (old: Container): boolean => !byKey.has(containerKey(old));
+  const isNotStarted = (old: Container): boolean => byKey.get(containerKey(old))?.isNotStarted === true;
+  if (isWithoutContainers(current)) return [];
+  if (current.project === undefined || current.project.fileProblem !== undefined)
+    return current.profile === null ? members.filter((old) => isWithoutRow(old) || isNotStarted(old)) : [];
+  return members.filter(isNotStarted);
+}
+
+/** Keeps members whose container has disappeared, marked as missing. */
+function keepMissingMembers(before: DiscoveredStack, discovered: DiscoveredStack): DiscoveredStack {
+  const gone = listVanishedMembers(before.topology, discovered.topology);
   if (gone.length === 0) return discovered;
 
+  const goneKeys = new Set(gone.map(containerKey));
+  const others = discovered.topology.containers.filter((container) => !goneKeys.has(containerKey(container)));
   const members = new Set(discovered.topology.members.map(memberKey));
   const missing = before.access
     .filter(({ member }) => !members.has(memberKey(member)) && gone.some(({ name }) => name === member.container))
@@ -94,7 +110,7 @@ function keepMissingMembers(before: DiscoveredStack, discovered: DiscoveredStack
     topology: {
       ...discovered.topology,
       stack: discovered.topology.stack || before.topology.stack,
-      containers: [...discovered.topology.containers, ...gone.map(asMissing)],
+      containers: [...others, ...gone.map(asMissing)],
       members: [...discovered.topology.members, ...missing.map(({ member }) => member)],
     },
     access: [...discovered.access, ...missing],
@@ -119,9 +135,9 @@ function asMissing(container: Container): Container {
 /** Returns the fields of a snapshot that only discovery changes. */
 export function describeDiscoveredStack(
   discovered: DiscoveredStack | null,
-): Pick<Snapshot, 'stack' | 'profile' | 'graphs' | 'accepted'> {
-  const { stack = '', profile = null, graphs } = discovered?.topology ?? {};
-  return { stack, profile, ...(graphs && { graphs }), ...(discovered?.accepted && { accepted: discovered.accepted }) };
+): Pick<Snapshot, 'stack' | 'profile' | 'graphs' | 'accepted' | 'project' | 'oneOffs'> {
+  const { stack = '', profile = null, graphs, project, oneOffs } = discovered?.topology ?? {};
+  return { stack, profile, ...omitNullish({ graphs, accepted: discovered?.accepted, project, oneOffs }) };
 }
 
 /** Serializes what a discovery found, so that a result without changes can be recognized. */

@@ -14,6 +14,7 @@ import type { ContainerEvent } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { assessSnapshot } from '../stack/assess.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
+import type { StartAndStopTracker } from '../stack/start-and-stop.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
 import { type PollTrigger, reportFingerprint, triggerOfContainerEvents, triggerOfEvents } from './adaptive-polling.ts';
 import { createMonitorEventAttributor } from './attribution.ts';
@@ -26,7 +27,13 @@ import { createMetricHistory } from './history.ts';
 import { createIdlePolling, type PollKind } from './idle-polling.ts';
 import { isContainerUp, MemberPollers } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/poller.ts';
-import { describeDiscoveredStack, discoveryKeyOf, mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
+import {
+  describeDiscoveredStack,
+  discoveryKeyOf,
+  isWithoutContainers,
+  mergeDiscovery,
+  updateContainerStates,
+} from './merge-discovery.ts';
 import { type PlatformWatcher, watchPlatform } from './platform-watch.ts';
 import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';
@@ -40,6 +47,7 @@ import type { CreateInspector, Inspector, Monitor, MonitorOptions } from './type
 /** A poll round waits at most this long before it publishes, so a slow or hung member cannot hold up the others. */
 const roundMs = 250;
 const latePublishDelayMs = 100;
+const fileCheckIntervalMs = 1_000;
 
 export function createMonitor(options: MonitorOptions): Monitor {
   const monitor = new StackMonitor(options);
@@ -50,7 +58,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     start: () => monitor.start(),
     refresh: (refreshOptions) => monitor.refresh(refreshOptions),
     sendTestWrites: () => monitor.sendTestWrites(),
-    inspect: monitor.inspector.inspect,
+    inspect: () => monitor.inspect(),
     followLogs: monitor.inspector.followLogs,
     readPlatform: () => monitor.readPlatform(),
     listProjectCommands: () => monitor.listProjectCommands(),
@@ -87,7 +95,9 @@ class StackMonitor {
   /** Late responses arrive in bursts when the machine is busy, so publish them together. */
   readonly #publishLate = createDeferredCall(() => this.#publish([]));
   readonly #retryDiscovery = createDeferredCall(() => this.#rediscover([]));
+  readonly #fileCheck = createDeferredCall(() => this.#checkFiles());
 
+  #startAndStop: StartAndStopTracker | null = null;
   #discovered: DiscoveredStack | null = null;
   #unhealed: readonly UnhealedFault[] = [];
   /** The containers whose resource usage is read; null for all. */
@@ -97,9 +107,14 @@ class StackMonitor {
   #fingerprint = '';
   #cancelAging = () => {};
   #isStarted = false;
+  /** False while only a project that is down has been seen. It may yet start under another name. */
+  #isStackChosen = false;
   /** True once every member has been polled. From then on, each state change is logged as an event. */
   #isSettled = false;
   #discovering = Promise.resolve();
+  /** Resolves when the comparison with the Compose files is in the snapshot. */
+  #comparing = Promise.resolve();
+  #awaitedComparison: Promise<void> | undefined;
   #lastDiscoveryKey: string | undefined;
   #discoveryError: unknown = null;
   #watch: PlatformWatcher | null = null;
@@ -163,6 +178,10 @@ class StackMonitor {
     this.#settleIfAllPolled();
   }
 
+  async inspect(): Promise<void> {
+    await Promise.all([this.inspector.inspect(), this.#comparing]);
+  }
+
   async sendTestWrites(): Promise<void> {
     await this.#heartbeat.sendTestWrites(this.store.get()?.report ?? null);
     await this.#stranded.waitForSample();
@@ -195,6 +214,7 @@ class StackMonitor {
   async stop(): Promise<void> {
     for (const part of [this.#scheduler, this.#retryDiscovery, this.#stranded, this.inspector, this.#publishLate])
       part.stop();
+    this.#fileCheck.stop();
     this.#cancelAging();
     this.#watch?.stop();
     this.#watch = null;
@@ -233,8 +253,9 @@ class StackMonitor {
     const platform = this.#watch?.platform;
     if (platform && this.#watch?.view.state === 'connected') {
       try {
-        const stack = this.#discovered?.topology.stack || null;
+        const stack = this.#isStackChosen ? this.#discovered?.topology.stack || null : null;
         const discovered = await this.#options.discover(platform, this.#watch.details, stack);
+        if (discovered.topology.project !== undefined) await this.#loadStartAndStop();
         this.#applyDiscovery(discovered);
         this.#discoveryError = null;
       } catch (error) {
@@ -248,6 +269,12 @@ class StackMonitor {
     this.#startFastPolling(triggerOfContainerEvents(events, this.#discovered?.topology));
     this.#publish(events);
     if (events.some(({ type }) => type === 'started' || type === 'resumed')) void this.#pollRound();
+  }
+
+  async #loadStartAndStop(): Promise<void> {
+    if (!this.#options.followsProject || this.#startAndStop !== null) return;
+    const { StartAndStopTracker } = await import('../stack/start-and-stop.ts');
+    this.#startAndStop = new StartAndStopTracker(this.#shutdowns);
   }
 
   #setDiscovered(discovered: DiscoveredStack): void {
@@ -266,9 +293,39 @@ class StackMonitor {
     const selected = restrictAccessToCluster(discovered, this.#options.cluster);
     this.#pushes.follow(selected.access);
     this.#heartbeat.follow(selected);
+    this.#isStackChosen ||= !isWithoutContainers(discovered.topology);
+    if (this.#watch !== null) this.#followFiles(discovered);
     if (discovered.rediscoverAfterMs === undefined || this.#watch === null) return;
     this.#retryDiscovery.stop(); // an earlier request may have had a longer delay
     this.#retryDiscovery.schedule(discovered.rediscoverAfterMs);
+  }
+
+  #followFiles({ isOutdated, comparing }: DiscoveredStack): void {
+    if (isOutdated !== undefined && this.#options.followsProject) this.#fileCheck.schedule(fileCheckIntervalMs);
+    if (comparing === undefined || comparing === this.#awaitedComparison) return;
+
+    this.#awaitedComparison = comparing;
+    this.#comparing = comparing.then(() => {
+      this.#rediscover([]);
+      return this.#discovering;
+    });
+  }
+
+  /** Polls the files' times, because file notifications miss editors that replace a file, and some shared folders. */
+  #checkFiles(): void {
+    if (this.#discovered?.isOutdated?.()) this.#rediscover([]);
+    else this.#fileCheck.schedule(fileCheckIntervalMs);
+  }
+
+  /** The stop of a project's only running container is not told from that of a server. */
+  #isProjectStopping(): boolean {
+    const { project, containers = [] } = this.#discovered?.topology ?? {};
+    if (this.#startAndStop === null || project === undefined) return false;
+
+    const signalled = containers.filter(({ id }) => this.#shutdowns.wasSignalled(id));
+    const running = containers.filter(isContainerUp);
+    const hasBegun = signalled.length > 1 || this.store.get()?.snapshot.isStopping === true;
+    return hasBegun && running.length > 0 && running.every((container) => signalled.includes(container));
   }
 
   #takeSnapshot(at: number): Snapshot {
@@ -286,6 +343,7 @@ class StackMonitor {
       ...buildRecordBySystem<MembersBySystem>((name) =>
         this.#members.read(name, topology?.members ?? [], at, expectedMs, this.#containers),
       ),
+      ...(this.#isProjectStopping() && { isStopping: true }),
       ...this.#heartbeat.read(),
       ...this.#stranded.read(),
       ...this.inspector.read(),
@@ -334,7 +392,8 @@ class StackMonitor {
   /** Logs what changed since the previous report, and passes the new one to the parts that depend on it. */
   #followChanges(current: Snapshot, report: Report, events: readonly ContainerEvent[], at: number): void {
     const changes = eventsBetween(this.#diffBaseline, report, at);
-    const attributed = changes.events.map((event) => this.#attributor.attributeContainerEvent(event, events));
+    const judged = this.#startAndStop?.follow(report, changes.events, at) ?? changes.events;
+    const attributed = judged.map((event) => this.#attributor.attributeContainerEvent({ ...event, at }, events));
     this.#log.add(attributed, at, createRequestTimeLookup(current));
     this.#diffBaseline = changes.known;
 

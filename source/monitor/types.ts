@@ -138,6 +138,8 @@ export type MonitorOptions = {
   readonly mayPollFast?: boolean;
   /** Whether to keep a history of metrics. Default: true. A one-off report does not need it. */
   readonly keepsMetrics?: boolean;
+  /** Whether a project's start and stop are ordinary events, and no incidents. Default: false. */
+  readonly followsProject?: boolean;
   /** Whether to keep past snapshots. Default: false. */
   readonly keepsSnapshots?: boolean;
   /** Reads a stack's unhealed faults from the fault journal. Never rejects. If omitted, the journal is not read. */

@@ -12,9 +12,10 @@ import type { Cluster } from '../systems/kit/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { linkFindings } from './causes.ts';
-import { assessContainers } from './container-rules.ts';
+import { assessContainers, listOneOffRows } from './container-rules.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
+import { attributeToStop, describeProject, listProjectNotes } from './project-rules.ts';
 import { withLocatedSettings } from './setting-advice.ts';
 import { strandedClientReasons } from './stranded.ts';
 import { acceptFindings, isSnapshotStale, overallVerdict } from './verdict.ts';
@@ -28,6 +29,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
   // Evidence is the result of the last inspection, a deeper check than a poll. It has `at` only if one has run.
   const { reasons: evidenceReasons = [], ...evidence } = snapshot.evidence ?? {};
   const isStale = isSnapshotStale(snapshot);
+  const project = describeProject(snapshot);
 
   // A system's own key in the report holds its first cluster. If it has several, `clusters` lists them all.
   const multiClusterSystems = [...assessed].filter(([, clusters]) => clusters.length > 1);
@@ -47,6 +49,8 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     verdict: { level: 'unknown', reasons: [] }, // replaced below, because some reasons depend on the rest
     engine: { state: engine.state, version: engine.version, ...toErrorFields(engine.problem) },
     containers: containers.rows,
+    ...(snapshot.oneOffs && { oneOffs: listOneOffRows(snapshot) }),
+    ...(project && { project }),
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
     ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed.map(withErrorCode) }),
     ...('at' in evidence ? { evidence } : {}),
@@ -62,11 +66,12 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...containers.reasons,
     ...strandedClientReasons(snapshot),
     ...unhealedReasons(snapshot),
+    ...listProjectNotes(snapshot),
   ]);
   const linked = linkFindings(verdict.reasons, snapshot, result).map((finding) =>
     withLocatedSettings(finding, snapshot),
   );
-  return addHostRows({ ...result, verdict: { ...verdict, reasons: linked } }, snapshot);
+  return addHostRows({ ...result, verdict: { ...verdict, reasons: attributeToStop(linked, snapshot) } }, snapshot);
 }
 
 /** A member that refuses only paws-top is not down, but out of our reach. */

@@ -15,6 +15,7 @@ import { splitIntoClusters, systemNames } from '../systems/by-system.ts';
 import { systemByName } from '../systems/systems.ts';
 import { clustersIn } from './clusters.ts';
 import { coordinatorsOf } from './components.ts';
+import { hasFailed } from './project-rules.ts';
 
 // Each finding gets a kind from its code, and a place in the stack. `possibleCauses` lists rules for each kind, and the
 // first other finding that satisfies one becomes the cause. For example, a stopped primary explains a replica that does
@@ -91,6 +92,8 @@ type PlacedFinding = {
   /** The members to which a proxy or an application sends its queries, also through other proxies. */
   readonly servers: readonly Member[];
   readonly isOnLostHost: boolean;
+  /** The services that keep its container from starting, also through others that wait. */
+  readonly awaitedServices: ReadonlySet<string | null>;
 };
 
 /** A rule that tells whether one finding is the cause of another. Each is named from the effect's point of view. */
@@ -155,15 +158,20 @@ const linkIsCut: Explains = (cause, effect) =>
 /** The server's log has the error that a client's finding quotes and repairs. */
 const clientHasSameError: Explains = ({ kind, finding }, effect) =>
   kind === 'failing' && finding.fix !== undefined && isLoggedAbout(effect.finding, finding);
-/** Compose creates all containers, and then starts none that depends on one that has failed. */
+const isAwaited: Explains = ({ container }, { awaitedServices }) =>
+  container !== undefined && container.waitsFor === undefined && awaitedServices.has(container.service);
+const awaitedHasFailed: Explains = (cause, effect) =>
+  cause.container !== undefined && hasFailed(cause.container) && isAwaited(cause, effect);
+/** Compose starts no container that depends on one that has failed. Without the files, any failure may be that one. */
 const dependencyHasFailed: Explains = ({ container }, effect) =>
   effect.container?.state === 'created' &&
+  effect.awaitedServices.size === 0 &&
   container !== undefined &&
   (container.health === 'unhealthy' || container.state === 'restarting' || Boolean(container.exitCode));
 
 /** What can explain each kind of finding, the most direct first. */
 const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
-  stopped: [hostIsLost, platformStopsMember, memberIsExhausted],
+  stopped: [hostIsLost, platformStopsMember, memberIsExhausted, awaitedHasFailed, isAwaited],
   silent: [hostIsLost, platformStopsMember, memberIsExhausted, coordinatorIsDown],
   leaderless: [coordinatorIsDown, peerIsOut, peerIsObstructed],
   uncoordinated: [coordinatorIsDown],
@@ -174,7 +182,7 @@ const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
   unrouted: [addressIsStale, serverIsDown, serversHaveNoLeader, replicaIsOut],
   clients: [memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing],
   failing: [dependencyIsDown, dependencyHinders, linkIsCut],
-  absent: [clientIsFailing, dependencyHasFailed],
+  absent: [clientIsFailing, awaitedHasFailed, isAwaited, dependencyHasFailed],
   repeated: [memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing, clientHasSameError],
 };
 
@@ -335,7 +343,21 @@ function placeFinding(finding: Finding, snapshot: Snapshot, report: Report): Pla
     coordinators: around.coordinators.map(([, coordinator]) => coordinator),
     servers: serversBehind(finding.system, member, snapshot),
     isOnLostHost: [...lostHosts, ...unreachableHostsOf(snapshot.engine)].includes(container?.host ?? ''),
+    awaitedServices: listAwaitedServices(finding, snapshot),
   };
+}
+
+function listAwaitedServices(finding: Finding, snapshot: Snapshot): ReadonlySet<string> {
+  // The containers of a shared finding all wait for the same.
+  const member = finding.member ?? finding.members?.[0] ?? '';
+  const waiting = findContainer({ ...finding, member }, snapshot);
+  const awaited = new Set(waiting?.waitsFor?.map(({ service }) => service));
+  // The loop also visits the services that it adds.
+  for (const name of awaited) {
+    const next = snapshot.containers.find(({ service }) => service === name);
+    for (const { service } of next?.waitsFor ?? []) awaited.add(service);
+  }
+  return awaited;
 }
 
 function isAboutLeader({ code, system, member }: Finding, report: Report): boolean {

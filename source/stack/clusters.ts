@@ -48,7 +48,7 @@ export function ambiguousClusterMessage(
 /** Describes the stack's size in containers, or in members if they are known only by address and have no containers. */
 export function describeStackSize(report: Report): string {
   const members = systemNames.reduce((sum, system) => sum + membersIn(report, system).length, 0);
-  const containers = report.containers.length;
+  const containers = report.containers.filter(({ isNotStarted }) => !isNotStarted).length;
   const isByAddress = containers === 0 && (members > 0 || report.engine.version === noEngineVersion);
   return isByAddress ? plural(members, 'member') : plural(containers, 'container');
 }

@@ -14,7 +14,7 @@ type ComparedContainer = Pick<
   ContainerRow,
   'id' | 'name' | 'service' | 'replica' | 'role' | 'state' | 'health' | 'exitCode' | 'restarts' | 'startedAt'
 > &
-  Partial<Pick<Container, 'project' | 'network'>>;
+  Partial<Pick<Container, 'project' | 'network' | 'isNotStarted'>>;
 
 /** Returns events for containers that appeared, disappeared, or changed state or health. */
 export function containerDifferences(
@@ -29,6 +29,7 @@ export function containerDifferences(
   for (const row of next) {
     const old = before.get(keyOf(row));
     if (old === undefined) {
+      if (row.isNotStarted) continue;
       const text = row.state === 'running' ? 'appeared' : `appeared (${row.state})`;
       events.push({ ...containerEvent(row, 'info', { code: 'appeared', text }), implies: listImpliedFacts(row) });
     } else {
@@ -185,6 +186,7 @@ function stateDifference(old: ComparedContainer, row: ComparedContainer): Change
     case 'restarting':
       return [event('warning', { code: 'restarting', text: `restarting${exitSuffix(row.exitCode)}` })];
     case 'missing':
+      if (row.isNotStarted) return [containerEvent(row, 'info', 'removed', ...listImpliedFacts(row))];
       return [event('bad', { code: 'missing', text: 'was removed and is now missing' })];
     default:
       return [event('info', { code: row.state, text: `is in state "${row.state}"` })];

@@ -1,18 +1,21 @@
 import { formatList, sanitizeLine } from '../base/format.ts';
+import { emptyReading } from '../base/reading.ts';
 import { displayName } from '../base/replicas.ts';
+import type { ServiceFacts } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { adviseIfMissing, createReason } from '../model/member-reasons.ts';
 import { describeContainerProblem, rowErrorFields } from '../model/presence.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
+import { omitNullish } from '../systems/kit/fields.ts';
 
 type SnapshotContainer = Snapshot['containers'][number];
 
 /** Returns a row for each container, and verdict reasons for the containers that are not members of any system. */
 export function assessContainers(snapshot: Snapshot): { rows: readonly ContainerRow[]; reasons: readonly Finding[] } {
   const members = new Set(systemNames.flatMap((system) => (snapshot[system] ?? []).map((member) => member.container)));
-  const nonMembers = snapshot.containers.filter((container) => !members.has(container.name));
+  const nonMembers = snapshot.containers.filter(({ name, isNotStarted }) => !members.has(name) && !isNotStarted);
   return {
     rows: snapshot.containers.map((container) => containerRow(container, snapshot.at)),
     reasons: [
@@ -22,6 +25,9 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
     ],
   };
 }
+
+export const listOneOffRows = ({ oneOffs = [], at }: Snapshot): readonly ContainerRow[] =>
+  oneOffs.map((container) => containerRow({ ...container, usage: emptyReading }, at));
 
 function findMisroutedPortReasons(container: SnapshotContainer): readonly Finding[] {
   const { misroutedPorts } = container;
@@ -81,13 +87,15 @@ function findProblemReasons(containers: readonly SnapshotContainer[]): readonly 
   });
 }
 
-/** Describes a container's problem, or returns null. Exiting with code 0 is fine only for a container without a role. */
+/** Describes a container's problem, or returns null. Exiting with code 0 is fine only for a job or without a role. */
 function describeProblem(container: SnapshotContainer): string | null {
   if (container.state === 'running') {
     if (container.health === 'unhealthy') return 'is running, but its health check fails';
     return container.health === 'starting' ? 'is starting' : null;
   }
-  if (container.state === 'exited' && container.exitCode === 0 && container.role === null) return null;
+  if (container.state === 'exited' && container.exitCode === 0 && (container.role === null || container.isJob))
+    return null;
+  if (container.state === 'exited' && container.isJob) return `is a job that failed (exit ${container.exitCode})`;
   return describeContainerProblem(container);
 }
 
@@ -118,5 +126,9 @@ function containerRow(container: SnapshotContainer, now: number): ContainerRow {
     reading: status,
     ageMs: container.usage.at === null ? null : Math.max(0, now - container.usage.at),
     ...rowErrorFields({ ...container.usage, status }, container, now),
+    ...pickServiceFacts(container),
   };
 }
+
+const pickServiceFacts = ({ isNotStarted, isJob, differsFromFile, waitsFor, ports }: ServiceFacts): ServiceFacts =>
+  omitNullish({ isNotStarted, isJob, differsFromFile, waitsFor, ports });

@@ -26,8 +26,10 @@ const maxEventsScanned = 1_000;
  * returns the same array if nothing changed.
  */
 export function updateIncidents(incidents: Incidents, event: StackEvent, log: Log = []): Incidents {
+  if (event.stoppingSince !== undefined) return endWithProject(incidents, event.stoppingSince, event.at);
+
   const signal = toIncidentSignal(event);
-  if (signal.component === null) return incidents;
+  if (signal.component === null || event.isExpected) return incidents;
 
   // A cause belongs to its own component. Any other event may also join the incident of the system that it supports.
   const index = signal.cause
@@ -67,6 +69,21 @@ export function updateIncidents(incidents: Incidents, event: StackEvent, log: Lo
   const updated = addIncidentEvent(current, event, signal, event.at, log);
   const open = [...new Set([...current.open, signal.component])];
   return upsertIncident(incidents, index, withDependencyCause({ ...updated, open }, incidents));
+}
+
+/**
+ * A project stops one container at a time, which looks like a failure until the last one follows. This withdraws the
+ * incidents that the stop has opened, and closes the earlier ones.
+ */
+function endWithProject(incidents: Incidents, stoppingSince: number, at: number): Incidents {
+  const isUnrelated = ({ system, cause }: Incident) => system === 'engine' || cause?.by?.startsWith('drill') === true;
+  return incidents
+    .filter((incident) => incident.from < stoppingSince || isUnrelated(incident))
+    .map((incident) => {
+      if (incident.to !== null || isUnrelated(incident)) return incident;
+      // It has ended without a recovery, so it gains no phase.
+      return { ...closeIncident({ ...incident, open: [] }, at), phases: incident.phases };
+    });
 }
 
 /** Derives incidents from an event log. To continue from known incidents (`after`), pass the first new index as `from`. */

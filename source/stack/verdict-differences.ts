@@ -3,6 +3,7 @@ import { findWorstLevel, type Level } from '../base/levels.ts';
 import type { Report } from '../model/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { systemByName } from '../systems/systems.ts';
+import { orderByCause } from './causes.ts';
 import { clustersIn } from './clusters.ts';
 import { isWriteTarget } from './components.ts';
 
@@ -76,6 +77,15 @@ export function restatedVerdicts(previous: Report, next: Report): readonly Chang
     events.push({ ...event, subject: member, text: `${system} remains ${level}: ${text}` });
   }
   return events;
+}
+
+/** States a component's verdict once more, which opens the incident that it lacks. */
+export function restateVerdict(report: Report, component: StackComponent): ChangeEvent {
+  const level = computeLevels(report)[component] ?? 'unknown';
+  const event = componentChange(report, report, component, level, level);
+  const reason = orderByCause(report.verdict.reasons).find(({ system }) => system === component);
+  const text = `${component} remains ${level}: ${reason?.text}`;
+  return { ...event, subject: reason?.member ?? null, text, isRepeatable: true };
 }
 
 const isLoss = (code: string): boolean => /\.(?:member|leader)-down$/.test(code);

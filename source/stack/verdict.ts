@@ -5,6 +5,7 @@ import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import { namespaceOf, platformTitleOf, type Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
+import { createStoppedReason, listProjectNotes } from './project-rules.ts';
 
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */
 const staleAfterIntervals = 3;
@@ -14,6 +15,10 @@ export function overallVerdict(snapshot: Snapshot, reasons: readonly Finding[]):
   const hasTargets = hasMonitoredTargets(snapshot);
   const engine = engineReason(snapshot, hasTargets);
   if (engine !== null && (!hasTargets || isSnapshotStale(snapshot))) return { level: 'unknown', reasons: [engine] };
+  if (!hasTargets && snapshot.project !== undefined) {
+    const notes = listProjectNotes({ ...snapshot, containers: [] });
+    return { level: 'unknown', reasons: [createStoppedReason(snapshot), ...notes] };
+  }
   if (!hasTargets) {
     const namespace = namespaceOf(snapshot);
     const where = namespace === null ? '' : ` in namespace ${namespace}`;
@@ -36,7 +41,8 @@ export const acceptFindings = (findings: readonly Finding[], { accepted = [] }: 
 
 /** Whether there is anything to monitor. Members can exist without containers. */
 export const hasMonitoredTargets = (snapshot: Snapshot): boolean =>
-  snapshot.containers.length > 0 || systemNames.some((system) => (snapshot[system]?.length ?? 0) > 0);
+  snapshot.containers.some(({ isNotStarted }) => !isNotStarted) ||
+  systemNames.some((system) => (snapshot[system]?.length ?? 0) > 0);
 
 /** Whether the engine is unreachable and all readings are too old to describe the current state. */
 export const isSnapshotStale = (snapshot: Snapshot): boolean =>

@@ -11,6 +11,7 @@ const names = [
   'goals',
   'logs',
   'errors',
+  'status',
   'record',
   'history',
   'timeline',

@@ -136,6 +136,7 @@ export const filesOutsideGate = [
   'stack/timeline.e2e.test.ts',
   'systems/etcd/actions/rejoin.integration.test.ts',
   'systems/find/colocated-systems.integration.test.ts',
+  'systems/find/project/watch.integration.test.ts',
   'systems/patroni/dcs/standby-cluster.integration.test.ts',
   'systems/pgbouncer/exhausted.integration.test.ts',
   'systems/postgres/addresses.integration.test.ts',

@@ -1,7 +1,7 @@
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ComposeService } from '../../platform/compose/compose-file.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { recogniseComposeService } from '../../systems/find/stack-discovery.ts';
+import { recogniseComposeService } from '../../systems/find/recognise.ts';
 import type { DeclaredMember } from '../../systems/kit/actions/cold-start.ts';
 import { systems } from '../../systems/systems.ts';
 

@@ -1,7 +1,7 @@
 import { formatBytes, formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { type ComposeService, servicesInProfile } from '../../platform/compose/compose-file.ts';
-import { recogniseComposeService } from '../../systems/find/stack-discovery.ts';
+import { recogniseComposeService } from '../../systems/find/recognise.ts';
 import type { MemberCountChange, PlannedSwitchover } from '../../systems/kit/actions/scale-down.ts';
 import { sortDependentsFirst } from '../operable-systems.ts';
 import type { ProfilePlanInput } from './plan-input.ts';

@@ -4,7 +4,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import { inferActiveProfile } from '../../platform/compose/active-profile.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
-import { recogniseComposeService } from '../../systems/find/stack-discovery.ts';
+import { recogniseComposeService } from '../../systems/find/recognise.ts';
 import type { PlannedSwitchover, ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import { containerRowOfTarget, memberOfTarget } from '../../systems/kit/actions/targets.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';

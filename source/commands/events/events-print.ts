@@ -117,8 +117,12 @@ function createIncrementalFormatter(format: EventFormat): (view: TimelineView) =
     lastId = Math.max(lastId, events.at(-1)?.id ?? 0);
     if (incidents === previousIncidents) return lines;
 
+    // A project's stop withdraws incidents. One that was printed as open must still be seen to end.
+    const withdrawn = (previousIncidents ?? [])
+      .filter(({ id, to }) => to === null && !incidents.some((incident) => incident.id === id))
+      .map((incident) => ({ ...incident, to: events.at(-1)?.at ?? incident.from, open: [], outageSince: null }));
     previousIncidents = incidents;
-    for (const incident of incidents) {
+    for (const incident of [...withdrawn, ...incidents]) {
       if (isPast(incident) || printedEndTimes.get(incident.id) === incident.to) continue;
       printedEndTimes.set(incident.id, incident.to);
       lines.push(format.incident(incident));

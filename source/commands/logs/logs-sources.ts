@@ -4,7 +4,7 @@ import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceNa
 import type { LogSource } from '../../logs/types.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
-import { findIntendedProject } from '../../systems/find/intended-project.ts';
+import { findIntendedProjectOn } from '../../systems/find/intended-project.ts';
 import type { Flags } from '../flags.ts';
 
 export type LogsCommandOptions = {
@@ -22,7 +22,7 @@ export type LogsCommandOptions = {
 export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
   const platform = await connect();
   const all = await platform.list();
-  const { name, containers } = chooseStack(all, flags.project ?? (await findIntendedProject(all)));
+  const { name, containers } = chooseStack(all, flags.project ?? (await findIntendedProjectOn(platform, all)));
   const available = assignLogReplicaNames(
     containers.map(({ details: { container } }) => ({
       container: container.name,

@@ -11,12 +11,12 @@ export async function rejectComposeUp(dependencies: CommandDependencies): Promis
   if (words === null || flags.listen !== '127.0.0.1') return;
 
   const { listEngine } = await import('../target/engine-stacks.ts');
-  const { findIntendedProject } = await import('../../systems/find/intended-project.ts');
+  const { findOwnProject } = await import('../../systems/find/intended-project.ts');
   const { recogniseContainerRole } = await import('../../systems/find/recognise.ts');
   // An address selects a platform without containers.
   const host = flags.typedAddresses === undefined ? flags.host : undefined;
   const { all } = await listEngine({ flags: { ...flags, host }, env }).catch(fallbackOnStackError({ all: [] }));
-  const project = flags.project ?? (await findIntendedProject(all, env));
+  const project = flags.project ?? (await findOwnProject(all, env));
   const clients = all
     .filter(({ container }) => container.project === project)
     .filter((details) => (recogniseContainerRole(details) ?? 'backend') === 'backend');

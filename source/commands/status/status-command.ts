@@ -6,7 +6,13 @@ import { printLiveStatus } from './status.ts';
 /** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */
 export async function statusCommand({ flags, stdout, stderr, env, openMonitor }: CommandDependencies): Promise<number> {
   const isTerminal = 'isTTY' in stdout.stream && stdout.stream.isTTY === true;
-  const printOptions = { ...stdout, json: flags.json, isTerminal, isBrief: isTerminal && !flags.verbose };
+  const printOptions = {
+    ...stdout,
+    json: flags.json,
+    isOneLine: flags.line,
+    isTerminal,
+    isBrief: isTerminal && !flags.verbose,
+  };
   if (flags.from !== undefined) {
     const { printRecordedStatus } = await import('../recording/recording-status.ts');
     const print = (line: string) => void stderr.write(`paws-top: ${line}\n`);
@@ -17,6 +23,7 @@ export async function statusCommand({ flags, stdout, stderr, env, openMonitor }:
   const waitMs = flags.wait ? flags.timeout : null;
   const monitor = await openMonitor(false);
   const code = await printLiveStatus({ ...printOptions, monitor, waitMs });
+  if (flags.line) return code;
 
   const stack = monitor.store.get()?.snapshot.stack;
   if (stack && hasJournalEntries(env, stack)) {

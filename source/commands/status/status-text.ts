@@ -66,7 +66,10 @@ function summarizeContainers({ containers, verdict }: Report, opts: TextOptions)
   return [{ lines: containerLines(containers, opts, affected), isAffected }];
 }
 
-const isAbnormal = ({ state, health }: ContainerRow): boolean => state !== 'running' || health === 'unhealthy';
+const isAtRest = ({ isNotStarted, isJob, exitCode }: ContainerRow): boolean =>
+  isNotStarted === true || (isJob === true && exitCode === 0);
+const isAbnormal = (row: ContainerRow): boolean =>
+  row.health === 'unhealthy' || (row.state !== 'running' && !isAtRest(row));
 
 async function systemLines(
   name: SystemName,
@@ -102,13 +105,13 @@ function toContainerCells(row: ContainerRow, hasHosts: boolean): Cell[] {
   return [
     cell(formatContainerLabel(row)),
     ...(hasHosts ? [cell(format.sanitizeLine(row.host ?? format.missingValue))] : []),
-    cell(row.state, isAbnormal(row) ? 'red' : undefined),
+    cell(row.isNotStarted ? format.missingValue : row.state, isAbnormal(row) ? 'red' : undefined),
     cell(health, row.health === 'unhealthy' ? 'red' : undefined),
     rightAlignedCell(format.formatPercent(row.cpuPercent)),
     rightAlignedCell(format.formatBytes(row.memoryBytes)),
     rightAlignedCell(format.formatBytes(row.memoryLimitBytes)),
     rightAlignedCell(format.formatBytes(traffic)),
     rightAlignedCell(format.formatAge(row.uptimeMs)),
-    cell(row.state === 'running' ? restarts : (row.error ?? ''), 'red'),
+    cell(row.state === 'running' ? restarts : (row.error ?? ''), isAtRest(row) ? undefined : 'red'),
   ];
 }

@@ -79,6 +79,9 @@ function groupLines({ level, roots, consequences }: CauseGroup, report: Report, 
     lines.push(...labelled('fix', 'bold', fixLines, options));
   }
 
+  // That each member of a stopped project is stopped goes without saying.
+  if (roots[0]?.code === 'containers.project-stopped') return lines;
+
   const effects = consequences.flatMap(({ text }) => labelled('effect', 'dim', wrap(text, options), options));
   return [...lines, ...effects];
 }

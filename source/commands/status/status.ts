@@ -3,7 +3,6 @@
  * inspection, which probes entry points and reads limits and logs. Each of them can change the verdict.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Level } from '../../base/levels.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 import { mayBeExplainedByLog } from '../../evidence/advise/explanations.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
@@ -16,13 +15,12 @@ import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { buildRecordBySystem, systemNames } from '../../systems/by-system.ts';
 import { isRecentlyStarted } from '../../systems/find/start-cache.ts';
+import { formatStatusLine, verdictExitCodes } from './status-line.ts';
 import { formatStatusReport, type StatusTextOptions } from './status-text.ts';
-
-/** The exit codes of a monitoring plugin (Nagios convention). */
-const exitCodes: Record<Level, number> = { ok: 0, degraded: 1, down: 2, unknown: 3 };
 
 export type PrintReportOptions = StatusTextOptions & {
   readonly json: boolean;
+  readonly isOneLine?: boolean;
   /** Resolves once the text is flushed. Exiting the process earlier would truncate the output. */
   readonly write: (text: string) => Promise<void>;
 };
@@ -42,9 +40,10 @@ export async function printLiveStatus({ monitor, waitMs, ...options }: LiveStatu
 
 /** Prints an existing report and returns the exit code of its verdict. */
 export async function printReport(report: Report, { json, write, ...options }: PrintReportOptions): Promise<number> {
-  const text = json ? formatJsonReport(report) : await formatStatusReport(report, options);
+  const formatText = options.isOneLine ? formatStatusLine : formatStatusReport;
+  const text = json ? formatJsonReport(report) : await formatText(report, options);
   await write(`${text}\n`);
-  return exitCodes[report.verdict.level];
+  return verdictExitCodes[report.verdict.level];
 }
 
 export function formatJsonReport(report: Report): string {
@@ -75,7 +74,7 @@ function hasAnyMemberAnswered({ store }: Monitor): boolean {
 
 /** An application's log and variables may also show why its server rejects paws-top. */
 const hasLogToRead = ({ containers, verdict }: Report): boolean =>
-  containers.some(({ role }) => role === null || role === 'backend') ||
+  containers.some(({ role, isNotStarted }) => !isNotStarted && (role === null || role === 'backend')) ||
   (containers.length > 0 && verdict.reasons.some(mayBeExplainedByLog));
 
 function isUnknownForLackOfAnswers({ store }: Monitor): boolean {

@@ -4,7 +4,7 @@ import { parseEngineHostname } from '../../platform/address.ts';
 import { publishesOnThisMachine } from '../../platform/compose/preflight.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { findIntendedProject } from '../../systems/find/intended-project.ts';
+import { findOwnProject } from '../../systems/find/intended-project.ts';
 import { attachProcessLists } from '../../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 
@@ -32,5 +32,5 @@ export async function findHistoryProject(options: Options): Promise<string> {
   if (named !== undefined) return named;
 
   const { all } = await listEngine(options).catch(fallbackOnStackError({ all: [] }));
-  return (await findIntendedProject(all, options.env)) ?? 'paws';
+  return (await findOwnProject(all, options.env)) ?? 'paws';
 }

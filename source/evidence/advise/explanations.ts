@@ -80,7 +80,11 @@ export async function explainFindings(context: Context): Promise<readonly Explan
 
 /** Quotes why each container that is no member has stopped. It may run any program, so the servers' fixes do not apply. */
 function explainApplicationExits({ report, containers, readLog, unchecked }: Context) {
-  const stopped = problemsOf(report.verdict).filter(({ code }) => code === 'containers.not-running');
+  // A container that waits for another has no log yet.
+  const waiting = report.containers.filter(({ waitsFor }) => waitsFor !== undefined).map(formatContainerLabel);
+  const stopped = problemsOf(report.verdict).filter(
+    ({ code, member = '' }) => code === 'containers.not-running' && !waiting.includes(member),
+  );
   return Promise.all(
     stopped.slice(0, maxPeers).map(async (finding): Promise<Explanation | null> => {
       const row = report.containers.find((container) => formatContainerLabel(container) === finding.member);
@@ -98,7 +102,10 @@ function explainApplicationExits({ report, containers, readLog, unchecked }: Con
 
       const log = await unchecked.attempt(`the log of ${finding.member}`, () => readLog(details), logTimeoutMs);
       const lines = log?.lines.filter(({ at }) => at >= finishedAt - lastWordsMs);
-      const error = findLastError((lines ?? []).map(({ text }) => text));
+      const texts = (lines ?? []).map(({ text }) => text);
+      // A job's last line is its result, whether or not it looks like an error.
+      const lastLine = row?.isJob ? texts.findLast((text) => text.trim() !== '') : undefined;
+      const error = findLastError(texts) ?? lastLine ?? null;
       return error === null ? null : { ...quote(`${finding.member} logs`, error), ...findStalePidFix(error, details) };
     }),
   );

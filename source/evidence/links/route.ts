@@ -54,7 +54,14 @@ export function findRoute(
 
   const other = stack.containers.find((details) => isNameOf(host, details) || details.hostname === host);
   if (other !== undefined) return { server: null, port, detail: `${displayName(other.container)} is not a member` };
+  if (isUnstartedService(trip)) return { server: null, port, detail: 'that service is not started' };
   return routeUnknownHost(trip);
+}
+
+/** A project often has settings for all of its optional services. Such a name is no misspelling of a member's. */
+function isUnstartedService({ host, stack: { snapshot } }: Trip): boolean {
+  const notStarted = snapshot.containers.filter(({ isNotStarted }) => isNotStarted).map(({ service }) => service);
+  return [...notStarted, ...(snapshot.project?.inactiveServices ?? [])].some((name) => name?.toLowerCase() === host);
 }
 
 /** An orchestrator, or a network between hosts, has names and routes that containers do not show. */

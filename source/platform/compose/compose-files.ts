@@ -69,7 +69,7 @@ export function pickComposeContainer(containers: readonly ContainerDetails[]): C
 
 /** In Compose's order (compose-go, cli/options.go). */
 const mainFileNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
-const overrideFileNames = [
+export const overrideFileNames = [
   'compose.override.yml',
   'compose.override.yaml',
   'docker-compose.override.yml',

@@ -153,8 +153,9 @@ function serviceFromLabels(labels: Labels): string | null {
   return compose || labels['io.podman.compose.service'] || null;
 }
 
-/** Tests the container-number label, because `docker run` copies the project and service labels from a Compose image. */
-const isCreatedByCompose = (labels: Labels): boolean => labels['com.docker.compose.container-number'] !== undefined;
+/** `docker run` copies the project and service labels from a Compose image. Compose 5 gives a one-off container no number. */
+const isCreatedByCompose = (labels: Labels): boolean =>
+  labels['com.docker.compose.container-number'] !== undefined || labels['com.docker.compose.oneoff'] === 'True';
 
 /** Keeps Docker's states and translates Podman's (libpod/define/containerstate.go). */
 function toState(status: string): ContainerState {

@@ -34,6 +34,7 @@ import { listInstancePorts } from './instances.ts';
 import { type MemberTlsPolicies, resolveMemberTlsPolicies } from './member-policies.ts';
 import { applyPortChecks, checkPublishedPorts } from './port-checks.ts';
 import { applyListenOverrides, findListenOverrides, findServiceConfig } from './project-config.ts';
+import { findPublishedPorts } from './published-ports.ts';
 import { colocatedSystems } from './recognise.ts';
 import { fallbackServerTrust, withholdPasswordsIfUnverified } from './server-trust.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
@@ -44,10 +45,14 @@ import { assignClusters, type MemberClusterConfig } from './stores.ts';
 // endpoint, login and TLS settings with which it is queried. It then fills in missing passwords from other members,
 // adds placeholders for missing services, and gives the members unique aliases and their clusters.
 
-/** The services that should exist, so that absent ones can be shown as missing. The caller keeps it between calls. */
+/** The services that get a row even without a container. Such a service is missing, unless it `isNotStarted`. */
 export type ExpectedServices = {
   readonly profile: string | null;
-  readonly expected: readonly { readonly service: string; readonly role: ContainerRole }[];
+  readonly expected: readonly {
+    readonly service: string;
+    readonly role: ContainerRole;
+    readonly isNotStarted?: boolean;
+  }[];
 };
 
 type Options = {
@@ -121,9 +126,10 @@ export async function discoverTopology(
   const clusterMembers = assignClusters(disambiguated, (member) => placementOf(member).cluster, allContainers);
 
   const accessByMember = new Map(finalAccess.map((entry) => [memberKey(entry.member), entry]));
-  const present = group.containers.map(({ details: { container }, role }) => ({
-    ...container,
-    ...replicaOf(container),
+  const present = group.containers.map(({ details, role }) => ({
+    ...details.container,
+    ...replicaOf(details.container),
+    ...findPublishedPorts(details),
     role,
   }));
   const containers = [...present, ...missing.containers].sort(compareByName);
@@ -376,10 +382,13 @@ function createMissingPlaceholders(group: ContainerGroup, expectedServices: Expe
 
   const containers: Container[] = [];
   const members: Member[] = [];
-  for (const { service, role } of absent) {
+  for (const { service, role, isNotStarted } of absent) {
     const containerName = `${group.name}-${service}-1`;
-    containers.push(missingContainer(containerName, service, group.name, role));
-    if (role !== null && role !== 'backend')
+    containers.push({
+      ...missingContainer(containerName, service, group.name, role),
+      ...(isNotStarted && { isNotStarted }),
+    });
+    if (role !== null && role !== 'backend' && !isNotStarted)
       members.push({ name: service, system: role, container: containerName, aliases: [service.toLowerCase()] });
   }
   return { containers, members };

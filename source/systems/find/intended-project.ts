@@ -1,43 +1,118 @@
 /** Which stack does a user mean who gave no --project? */
 import { existsSync, realpathSync, statSync } from 'node:fs';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
+import { findComposeFiles } from '../../platform/compose/compose-files.ts';
 import { readEnvFile } from '../../platform/compose/env-file.ts';
+import { isShippedFile } from '../../platform/compose/shipped.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { chooseStack, listStacks } from './choose-stack.ts';
 import { labelConfiguredMembers, readProjectFileIn } from './project-config.ts';
 
 type Intent = { readonly project: string; readonly source: string };
 type Containers = readonly ContainerDetails[];
 
-/** In Compose's order (compose-go, cli/options.go). */
-const composeFileNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
-const overrideFileNames = [
-  'compose.override.yml',
-  'compose.override.yaml',
-  'docker-compose.override.yml',
-  'docker-compose.override.yaml',
-];
-
 /**
- * Returns the project that COMPOSE_PROJECT_NAME names, or else that of the nearest folder that has one. Returns null if
- * there is none, which leaves the choice to `chooseStack`. @throws StackError `usage` for an invalid project file
+ * The one rule for all commands, which manual/discovery.md describes. The project need not be running. Null leaves the
+ * choice to `chooseStack`. @throws StackError `usage` for an invalid project file
  */
 export async function findIntendedProject(
   all: Containers,
   env: NodeJS.ProcessEnv = process.env,
   folder: string = process.cwd(),
 ): Promise<string | null> {
-  // Our own `npm start` shows the stack that it has just started, wherever the clone is.
-  if (env.npm_package_name === 'paws-top' && env.npm_lifecycle_event === 'start') return null;
-  if (all.some(({ origin }) => origin.isNamespaced)) return null;
+  if (ignoresFolder(all, env)) return null;
+  return (await findOwnProject(all, env, folder)) ?? logIntent(await findDeclared(all, env, resolveLinks(folder)));
+}
 
-  const intent = findInEnvironment(all, env) ?? (await findInFolderOrParent(all, env, resolveLinks(folder)));
+/** The files in this folder say nothing about a remote engine or a cluster on which their project does not exist. */
+export function findIntendedProjectOn(
+  { local, machine, hosts, status }: Platform,
+  ...query: Parameters<typeof findIntendedProject>
+): Promise<string | null> {
+  const isOwnEngine = (local || machine.forwardsPorts === true) && hosts === undefined && status === undefined;
+  return isOwnEngine ? findIntendedProject(...query) : findOwnProject(...query);
+}
+
+/**
+ * The first part of that rule: the project that the user has named, or that has members and belongs to this folder. It is
+ * never a stand-in. @throws StackError `usage` for an invalid project file
+ */
+export async function findOwnProject(
+  all: Containers,
+  env: NodeJS.ProcessEnv = process.env,
+  folder: string = process.cwd(),
+): Promise<string | null> {
+  if (ignoresFolder(all, env)) return null;
+
+  const path = resolveLinks(folder);
+  const intent = findInEnvironment(all, env) ?? (await findInFolderOrParent(all, env, path));
+  return logIntent(intent ?? (await findInRepository(all, env, path)));
+}
+
+/** Our own `npm start` shows the stack that it has just started, wherever the clone is. */
+const ignoresFolder = (all: Containers, env: NodeJS.ProcessEnv): boolean =>
+  (env.npm_package_name === 'paws-top' && env.npm_lifecycle_event === 'start') ||
+  all.some(({ origin }) => origin.isNamespaced);
+
+function logIntent(intent: Intent | null): string | null {
   if (intent !== null) debug?.writeIfNew('discovery', `${intent.source} selects the project "${intent.project}"`);
   return intent?.project ?? null;
+}
+
+/** Chooses between a folder's project that has no members, and the stacks that have some. */
+async function findDeclared(all: Containers, env: NodeJS.ProcessEnv, folder: string): Promise<Intent | null> {
+  const declared = await readDeclared(folder, env);
+  // `docker stack deploy` takes the same files, and records no folder.
+  if (declared === null || all.some(({ origin }) => origin.isReplaceable)) return null;
+  // The databases of such a project are usually those of another.
+  const running = listStacks(all).filter(({ containers }) => containers.some(({ details }) => isRunning(details)));
+  if (!declared.mayHaveDatabase && running.length > 0) return null;
+
+  const source = `the folder ${declared.folder}`;
+  const startedHere = listStartedIn(declared.folder, all).filter(({ origin }) => !origin.isOneOff);
+  const named = all.filter(({ container }) => container.project === declared.name);
+  const live = named.find(isRunning) ?? startedHere.find(isRunning);
+  const included = running.find(({ containers }) => containers.every(({ details }) => details.origin.isShipped));
+  if (live === undefined && included !== undefined)
+    return { project: included.name, source: `${source}, whose own project is down,` };
+
+  const { findLastUsedName } = await import('./project/folder.ts');
+  const existing = live ?? named[0] ?? startedHere[0];
+  return { project: existing?.container.project ?? findLastUsedName(declared.name, declared.folder, env), source };
+}
+
+/** Reads the project that `docker compose` would use in this folder. */
+async function readDeclared(folder: string, env: NodeJS.ProcessEnv) {
+  const files = await findComposeFiles(folder, env).catch(fallbackOnStackError(null));
+  if (files === null || isShippedFile(files.path)) return null;
+
+  const { readFolderProject } = await import('./project/folder.ts');
+  return { ...(await readFolderProject(files, env)), folder: files.folder };
+}
+
+/** Finds a project that was started from another folder of this Git repository, as with `-f docker/compose.yaml`. */
+async function findInRepository(all: Containers, env: NodeJS.ProcessEnv, folder: string): Promise<Intent | null> {
+  const root = findRepositoryRoot(folder);
+  // A repository of dotfiles contains every folder of its user.
+  if (root === null || root === env.HOME) return null;
+
+  const isInRepository = (path: string): boolean =>
+    findRepositoryRoot(resolveLinks(path)) === root && !isShippedFile(join(path, 'compose.yaml'));
+  const inRepository = all.filter(({ origin }) => origin.folder !== undefined && isInRepository(origin.folder));
+  const [stack] = [...listStacks(inRepository.filter(isRunning)), ...listStacks(inRepository)];
+  if (stack === undefined || (await readDeclared(folder, env))?.mayHaveDatabase) return null;
+  return { project: stack.name, source: `the repository ${root}` };
+}
+
+/** In a worktree, `.git` is a file. */
+function findRepositoryRoot(folder: string): string | null {
+  if (existsSync(join(folder, '.git'))) return folder;
+  return dirname(folder) === folder ? null : findRepositoryRoot(dirname(folder));
 }
 
 /** A project without members gives way to the included stack and to plain containers, but not to the user's others. */
@@ -64,11 +139,7 @@ async function findInFolderOrParent(all: Containers, env: NodeJS.ProcessEnv, fol
  * Compose would use decides between several such projects, and finds the project of a folder that has moved.
  */
 async function findComposeProjectOf(folder: string, all: Containers, env: NodeJS.ProcessEnv): Promise<string | null> {
-  const recordedFolders = new Set(all.map(({ origin }) => origin.folder));
-  const spellings = [...recordedFolders].filter((path) => path !== undefined && resolveLinks(path) === folder);
-  const startedHere = all.filter(
-    ({ container, origin }) => container.project !== null && spellings.includes(origin.folder),
-  );
+  const startedHere = listStartedIn(folder, all);
   const projects = listStacks(startedHere).map(({ name }) => name);
   if (projects.length === 1) return projects[0] ?? null;
   if (listStacks(all).length === 0) return null;
@@ -76,7 +147,7 @@ async function findComposeProjectOf(folder: string, all: Containers, env: NodeJS
   const name = await readComposeName(folder, env).catch(fallbackOnStackError(null));
   if (name !== null && hasMembers(projects.length === 0 ? all : startedHere, name)) return name;
 
-  const [running, rival] = listStacks(startedHere.filter(({ container }) => container.startedAt !== null));
+  const [running, rival] = listStacks(startedHere.filter(isRunning));
   if (running !== undefined && rival !== undefined) {
     const problem = `several projects run from ${folder}, and no readable Compose file or .env names one of them`;
     warnOnce(sanitizeLine(`${problem}; using "${running.name}", select another with --project`));
@@ -93,33 +164,19 @@ async function readComposeName(folder: string, env: NodeJS.ProcessEnv): Promise<
   const variables = hasEnvFile ? await readEnvFile(envFile, env) : {};
   if (variables.COMPOSE_PROJECT_NAME) return variables.COMPOSE_PROJECT_NAME;
 
-  const [path, ...overrides] = listComposeFiles(folder, { ...variables, ...env });
-  if (path === undefined) return null;
-  const composeFile = { path, overrides, folder: dirname(path), envFiles: hasEnvFile ? [envFile] : null };
-  const { loadComposeProject } = await import('../../platform/compose/compose.ts');
-  const { name } = await loadComposeProject({ project: null, composeFile, env });
-  return name;
+  const declared = await readDeclared(folder, env);
+  // A parent's file has its turn after that parent's project file.
+  const isListed = Boolean(env.COMPOSE_FILE ?? variables.COMPOSE_FILE);
+  return declared !== null && (isListed || declared.folder === folder) ? declared.name : null;
 }
 
-/** Lists the files that Compose would merge in this folder. The last `name` among them counts. */
-function listComposeFiles(folder: string, variables: NodeJS.ProcessEnv): readonly string[] {
-  const { COMPOSE_FILE: list, COMPOSE_PATH_SEPARATOR: separator } = variables;
-  if (list) return list.split(separator || delimiter).map((path) => resolve(folder, path));
-
-  const main = findComposeFileIn(folder);
-  if (main === undefined) return [];
-  const override = overrideFileNames.map((name) => join(folder, name)).find(existsSync);
-  return override === undefined ? [main] : [main, override];
+function listStartedIn(folder: string, all: Containers): Containers {
+  const recordedFolders = new Set(all.map(({ origin }) => origin.folder));
+  const spellings = [...recordedFolders].filter((path) => path !== undefined && resolveLinks(path) === folder);
+  return all.filter(({ container, origin }) => container.project !== null && spellings.includes(origin.folder));
 }
 
-const findComposeFileIn = (folder: string): string | undefined =>
-  composeFileNames.map((name) => join(folder, name)).find(existsSync);
-
-/** Returns the Compose file of this folder, or else of the nearest parent. */
-export function findNearestComposeFile(folder: string): string | null {
-  const parent = dirname(folder);
-  return findComposeFileIn(folder) ?? (parent === folder ? null : findNearestComposeFile(parent));
-}
+const isRunning = ({ container }: ContainerDetails): boolean => container.startedAt !== null;
 
 const hasMembers = (all: Containers, project: string): boolean =>
   listStacks(all.filter(({ container }) => container.project === project)).length > 0;

@@ -1,4 +1,5 @@
 import type { ContainerRole, SystemName as Name } from '../../base/topology.ts';
+import { type ComposeService, declaredSystemOf } from '../../platform/compose/compose-file.ts';
 import type { ContainerDetails, ContainerProcess } from '../../platform/container.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
@@ -191,4 +192,10 @@ function splitIntoKeywords(image: string, project: string | null = null): string
   const hasPrefix = project !== null && /^[-_]/.test(name.slice(project.length)) && name.startsWith(project);
   const keywords = (hasPrefix ? name.slice(project.length + 1) : name).toLowerCase().split(/[-_.]+/);
   return keywords.map((keyword) => keyword.replace(/\d+$/, '')); // patroni1 → patroni
+}
+
+export function recogniseComposeService(service: ComposeService, configured?: string | null): ContainerRole {
+  const { name, image, argv, environment: env, ports } = service;
+  const origin = { system: configured ?? declaredSystemOf(service) };
+  return recogniseContainerRole({ argv, env, origin, ports, container: { image: image ?? name } });
 }

@@ -1,31 +1,20 @@
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
-import type { ContainerRole } from '../../base/topology.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
-import { inferActiveProfile } from '../../platform/compose/active-profile.ts';
-import {
-  type ComposeFile,
-  type ComposeService,
-  declaredSystemOf,
-  usesAdvancedComposeSyntax,
-} from '../../platform/compose/compose-file.ts';
-import {
-  type ComposeFilePaths,
-  pickComposeContainer,
-  readComposeFileLabels,
-  readComposeFiles,
-} from '../../platform/compose/compose-files.ts';
-import { readAdjustableAddresses } from '../../platform/compose/saved-addresses.ts';
+import { readComposeFileLabels } from '../../platform/compose/compose-files.ts';
 import type { ContainerDetails, ContainerProcess } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { omitNullish } from '../kit/fields.ts';
 import { chooseStack, plainStackName } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { logMembers } from './describe.ts';
-import { discoverTopology, type ExpectedServices } from './discovery.ts';
+import { discoverTopology } from './discovery.ts';
 import { listInstancePorts, mayStartSeveral } from './instances.ts';
-import { findIntendedProject } from './intended-project.ts';
+import { findIntendedProjectOn } from './intended-project.ts';
+import { findOneOffs } from './one-offs.ts';
+import type { discoverProject } from './project/project.ts';
+import type { ProjectWatch } from './project/watch.ts';
 import {
   addListedMembers,
   discoverListedStack,
@@ -47,6 +36,8 @@ type StackDiscoveryOptions = {
   readonly skipSlowCompose?: boolean;
   /** The directory to search for a project file instead of the current directory; null to search neither. */
   readonly folder?: string | null;
+  /** With it, a project is also found while it is down, and its containers are compared with its files. */
+  readonly watch?: ProjectWatch | undefined;
 };
 
 /** Runs discovery, taking the expected services from the containers' compose files if those are readable. */
@@ -68,7 +59,7 @@ const discoverPlainStack: typeof discoverStack = async (platform, listed, option
 async function discoverStack(
   platform: Platform,
   listed: readonly ContainerDetails[],
-  { project: requestedProject, skipSlowCompose = false, folder, plainContainers = 'all' }: StackDiscoveryOptions,
+  { project: requestedProject, skipSlowCompose = false, folder, plainContainers = 'all', watch }: StackDiscoveryOptions,
 ): Promise<DiscoveredStack> {
   const { membersFile } = platform;
   if (membersFile?.startAddresses !== undefined) {
@@ -78,19 +69,19 @@ async function discoverStack(
   if (membersFile !== undefined) return { ...(await discoverListedStack(membersFile)), ...settingsIn(membersFile) };
 
   const inspected = await attachProcessLists(platform, listed, requestedProject);
-  const intended = requestedProject ?? (await findIntendedProject(inspected));
+  const intended = requestedProject ?? (await findIntendedProjectOn(platform, inspected));
   const { projectFile, project, ...configured } = await applyProjectFile(inspected, intended, folder);
   const details = keepPlainMembers(configured.details, plainContainers);
   const containers = keepPlainMembers(configured.containers, plainContainers);
 
-  // Skip this with several hosts, because each has its own compose file.
-  const composeLoad = platform.hosts === undefined ? await loadComposeFor(containers) : null;
-  const isComposePending = skipSlowCompose && composeLoad !== null && composeLoad.result === undefined;
-  const compose = composeLoad === null || isComposePending ? null : (composeLoad.result ?? (await composeLoad.parsed));
-  if (projectFile !== null && containers.length > 0 && !isComposePending) {
-    warnOfUnknownServices(projectFile, configured.containers, compose?.file.services.map(({ name }) => name) ?? []);
-  }
-  const expectedServices = compose ? expectedServicesFrom(compose, containers, projectFile) : null;
+  const name = containers[0]?.container.project ?? (containers.length === 0 && watch !== undefined ? project : null);
+  const compose =
+    name === null
+      ? null
+      : await readComposeProject({ platform, name, containers, projectFile, watch, skipSlowCompose });
+  if (projectFile !== null && containers.length > 0 && compose?.serviceNames !== null)
+    warnOfUnknownServices(projectFile, configured.containers, compose?.serviceNames ?? []);
+  const expectedServices = compose?.expectedServices ?? null;
 
   const options = { project, projectFile, expectedServices, triesLogins: true };
   const discovered = await discoverTopology(platform, details, options);
@@ -98,18 +89,40 @@ async function discoverStack(
   const labeled = await identifyRegisteredContainers(containers, discovered.access);
   const withRegistered = labeled === null ? discovered : await discoverTopology(platform, labeled, options);
 
-  const rediscoverAfterMs = chooseRediscoveryDelayMs(containers, isComposePending);
   const isShipped = containers.some(({ origin }) => origin.isShipped);
   const stack = projectFile === null ? withRegistered : await addListedMembers(withRegistered, projectFile);
   const dashboard = isShipped ? await findDashboardServer(platform, listed, stack.topology.stack) : {};
 
-  return {
+  const result: DiscoveredStack = {
     ...stack,
     ...settingsIn(projectFile),
-    topology: { ...stack.topology, ...dashboard },
-    ...(rediscoverAfterMs === null ? {} : { rediscoverAfterMs }),
+    topology: { ...stack.topology, ...dashboard, ...findOneOffs(listed, stack.topology.stack) },
+    ...(mayStillStartMembers(containers) && { rediscoverAfterMs: processRecheckIntervalMs }),
     ...(isShipped ? { shipped: true } : {}),
   };
+  return compose?.complete(result) ?? result;
+}
+
+const readComposeProject: typeof discoverProject = async (query) => {
+  const { platform, containers } = query;
+  // Each of several hosts has its own Compose file, and an orchestrator has none.
+  const isOrchestrated = containers.some(({ origin }) => origin.isNamespaced || origin.isReplaceable);
+  if (platform.hosts !== undefined || platform.status !== undefined || isOrchestrated) return null;
+  if (containers.length > 0 && containers.every((details) => readComposeFileLabels(details) === null)) return null;
+
+  const project = await import('./project/project.ts');
+  return project.discoverProject(query);
+};
+
+/** Returns the name of the stack that a discovery without a project would select in this folder. */
+export async function selectStackName(
+  platform: Platform,
+  listed: readonly ContainerDetails[],
+  env: NodeJS.ProcessEnv,
+  folder: string,
+): Promise<string> {
+  const inspected = await attachProcessLists(platform, listed, null);
+  return chooseStack(inspected, await findIntendedProjectOn(platform, inspected, env, folder)).name;
 }
 
 /** Leaves out the members without a project that are not named. */
@@ -155,11 +168,6 @@ async function applyProjectFile(
   return { projectFile, project, details, containers };
 }
 
-function chooseRediscoveryDelayMs(containers: readonly ContainerDetails[], isComposePending: boolean): number | null {
-  if (isComposePending) return composeRetryMs;
-  return mayStillStartMembers(containers) ? processRecheckIntervalMs : null;
-}
-
 const settingsIn = (
   file: ProjectFile | null,
 ): Pick<DiscoveredStack, 'logins' | 'commands' | 'probesClients' | 'accepted'> =>
@@ -169,77 +177,6 @@ const settingsIn = (
     probesClients: file?.probesClients,
     accepted: file?.accepted,
   });
-
-/** The delay before discovery is repeated while Compose is still parsing the project, which takes about 100 ms. */
-const composeRetryMs = 300;
-
-/** `active` lists the profiles that COMPOSE_PROFILES enables. */
-type ParsedCompose = { readonly file: ComposeFile; readonly active: readonly string[] };
-
-function expectedServicesFrom(
-  { file, active }: ParsedCompose,
-  containers: readonly ContainerDetails[],
-  projectFile: ProjectFile | null,
-): ExpectedServices {
-  const existing = containers.map(({ container }) => container.service).filter((service) => service != null);
-  const { profile, expected } = inferActiveProfile(file, existing, active);
-  const roles = expected.map((service) => ({
-    service: service.name,
-    role: recogniseComposeService(service, projectFile?.services[service.name]?.system),
-  }));
-  return { profile, expected: roles };
-}
-
-/** `result` is set once parsing has finished. If the files are unreadable it is null, and no service is expected. */
-type ComposeLoad = { result?: ParsedCompose | null; readonly parsed: Promise<ParsedCompose | null> };
-const composeLoads = new Map<string, Promise<ComposeLoad>>();
-
-/** Reads the compose files once per config hash, because later edits do not affect the containers that already exist. */
-async function loadComposeFor(containers: readonly ContainerDetails[]): Promise<ComposeLoad | null> {
-  const fromCompose = pickComposeContainer(containers);
-  const files = fromCompose && readComposeFileLabels(fromCompose);
-  if (!files) return null;
-
-  const hashes = containers.map(({ origin }) => origin.revision);
-  const key = JSON.stringify([files, ...new Set(hashes.toSorted())]);
-  const reading = composeLoads.get(key) ?? loadCompose(files, fromCompose.container.project);
-  composeLoads.set(key, reading);
-  return reading;
-}
-
-async function loadCompose(files: ComposeFilePaths, project: string | null): Promise<ComposeLoad> {
-  const unreadable = { result: null, parsed: Promise.resolve(null) };
-  try {
-    const { texts, defaults } = await readComposeFiles(files, process.env);
-    const active = (defaults.COMPOSE_PROFILES ?? '').split(',').filter(Boolean);
-    const [text = '', ...overrideTexts] = texts;
-    if (!texts.some(usesAdvancedComposeSyntax)) {
-      const { saved } = readAdjustableAddresses({ env: process.env, stack: project ?? '' }, text, defaults);
-      const { parseComposeFile } = await import('../../platform/compose/parse-compose-file.ts');
-      const file = parseComposeFile(text, { ...defaults, ...process.env, ...saved }, overrideTexts);
-      return file === null ? unreadable : { result: { file, active }, parsed: Promise.resolve({ file, active }) };
-    }
-
-    // Only Compose itself can parse these files. It runs in the background, so that the caller need not wait.
-    const parsed = import('../../platform/compose/compose.ts')
-      .then(({ loadComposeProject }) => loadComposeProject({ project, composeFile: files, env: process.env }))
-      .then(({ file }) => ({ file, active }), fallbackOnStackError(null));
-    const reading: ComposeLoad = { parsed };
-    void parsed.then((result) => {
-      reading.result = result;
-    });
-    return reading;
-  } catch (error) {
-    // The files are on another machine, deleted or invalid. The doctor reports those problems.
-    return fallbackOnStackError(unreadable)(error);
-  }
-}
-
-export function recogniseComposeService(service: ComposeService, configured?: string | null): ContainerRole {
-  const { name, image, argv, environment: env, ports } = service;
-  const origin = { system: configured ?? declaredSystemOf(service) };
-  return recogniseContainerRole({ argv, env, origin, ports, container: { image: image ?? name } });
-}
 
 /** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
 const lateStartWindowMs = 120_000;

@@ -34,9 +34,9 @@ export const doctorFeature: Feature = {
     let lastAutoRunAt = -Infinity;
 
     const autoRunIfDue = (): void => {
-      const level = store.get()?.report.verdict.level ?? 'ok';
+      const { verdict, project } = store.get()?.report ?? {};
       const now = clock.now();
-      if (level === 'ok') {
+      if ((verdict?.level ?? 'ok') === 'ok' || project?.state === 'stopped') {
         unhealthySince = null;
         hasAutoRun = false;
         return;

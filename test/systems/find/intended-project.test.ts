@@ -41,6 +41,9 @@ const two = ['big big', 'small shop'];
 const twins = ['a shop', 'b shop'];
 const services = 'services: { db: { image: redis } }';
 const named = (name: string): string => `name: ${name}\n${services}`;
+const shopFile = { 'shop/compose.yaml': services };
+const appFile = { 'shop/compose.yaml': 'services: { web: { image: nginx } }' };
+const repository = { 'shop/.git/HEAD': '' };
 const namesBig = { 'shop/.paws-top.yaml': 'project: big' };
 
 test.each<[string, Situation, string | null]>([
@@ -86,7 +89,26 @@ test.each<[string, Situation, string | null]>([
   ],
   ['two projects, one stopped', { projects: ['a shop stopped', 'b shop'] }, 'b'],
   ['a folder named .env', { projects: twins, files: { 'shop/.env/pyvenv.cfg': '' } }, 'a'],
-  ['an invalid Compose file', { projects: ['big big'], files: { 'shop/compose.yaml': '{' } }, null],
+  ['an invalid Compose file', { projects: ['big big'], files: { 'shop/compose.yaml': '{' } }, 'shop'],
+  ['a project that is down', { projects: [], files: shopFile, cwd: 'shop/api' }, 'shop'],
+  ['the same beside another project', { projects: ['big big'], files: shopFile }, 'shop'],
+  [
+    'the same beside a running included stack',
+    { projects: ['big big', 'big big', 'paws x included'], files: shopFile },
+    'paws',
+  ],
+  ['a project that has lost its database', { projects: ['mine shop app', 'paws x included'], files: shopFile }, 'mine'],
+  ['a project without a database', { projects: ['big big stopped'], files: appFile }, 'shop'],
+  ['the same beside running databases', { projects: ['big big', 'shop shop app'], files: appFile }, null],
+  ["a repository's root", { projects: ['big big', 'dev shop/docker'], files: repository }, 'dev'],
+  ['a sibling folder in it', { projects: ['dev shop/docker'], files: repository, cwd: 'shop/api' }, 'dev'],
+  ['a worktree inside it', { projects: ['dev shop/api'], files: { ...repository, 'shop/api/.git': '' } }, null],
+  [
+    'an installation of paws-top inside it',
+    { projects: ['paws shop/paws-top/compose included'], files: repository },
+    null,
+  ],
+  ['its root with its own databases', { projects: ['dev shop/api'], files: { ...repository, ...shopFile } }, 'shop'],
   ['the project file', { projects: two, files: namesBig, cwd: 'shop/api' }, 'big'],
   [
     'a configured member',

@@ -99,7 +99,10 @@ test('configuring one system of a container keeps the other discovered systems',
 });
 
 test('a service without a container gets its system from the config file', async () => {
-  writeFileSync(join(folder, 'compose.yaml'), 'services: { odd: { image: shop/odd }, cache: { image: redis } }');
+  writeFileSync(
+    join(folder, 'compose.yaml'),
+    'services: { odd: { image: shop/odd }, cache: { image: redis, depends_on: [odd] } }',
+  );
   writeFileSync(join(folder, '.paws-top.yaml'), 'services: { odd: etcd }');
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   const { members } = await discover(container('cache', 'redis', ['redis-server'], inFolder));

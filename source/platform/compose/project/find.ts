@@ -37,11 +37,17 @@ export async function findComposeProject(query: ProjectQuery): Promise<ComposePr
     throw new StackError('precondition.swarm-stack', `"${project}" is a Swarm stack, so Compose cannot change it`);
   if (composeFile !== null) return loadComposeProject({ project, env, mayFetch, composeFile });
 
-  const files = containers.length > 0 ? readLabelledFiles(query, containers) : await findFilesWithoutContainers(query);
+  const files = await findProjectFiles(query);
   return loadComposeProject({ project, env, mayFetch, composeFile: files }).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
     throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });
   });
+}
+
+/** Finds the files without loading them. Returns null for a name that nothing knows. @throws StackError */
+export async function findProjectFiles(query: ProjectQuery): Promise<ComposeFilePaths | null> {
+  const containers = listServiceContainers(query.containers, query.project);
+  return containers.length > 0 ? readLabelledFiles(query, containers) : findFilesWithoutContainers(query);
 }
 
 /** Leaves out other projects, and the containers of `docker compose run`. */

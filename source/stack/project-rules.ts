@@ -1,0 +1,101 @@
+/** Judges a Compose project as a whole: whether it runs, and what the user should know although nothing is wrong. */
+import { formatList, sanitizeLine } from '../base/format.ts';
+import { findWorstLevel } from '../base/levels.ts';
+import type { Container, ProjectStatus } from '../base/topology.ts';
+import type { Finding, FindingCode } from '../model/finding.ts';
+import { createReason } from '../model/member-reasons.ts';
+import type { Snapshot } from '../model/snapshot.ts';
+
+/** Exit 0, and 128 plus SIGINT or SIGTERM. */
+const cleanExitCodes: readonly (number | null)[] = [0, 130, 143];
+/** Docker kills a container that outlasts its grace period, so an ordinary stop can end with this code too. */
+const killedExitCode = 137;
+/** If a container has run for longer, another one's start is not that of the project. */
+const maxStartMs = 120_000;
+
+export function describeProject(snapshot: Snapshot): ProjectStatus | null {
+  return snapshot.project === undefined ? null : { state: findState(snapshot), profiles: snapshot.project.profiles };
+}
+
+function findState(snapshot: Snapshot): ProjectStatus['state'] {
+  if (isStopped(snapshot.containers)) return 'stopped';
+  if (snapshot.isStopping) return 'stopping';
+  return isStarting(snapshot) ? 'starting' : 'running';
+}
+
+/** Whether the containers were removed or stopped, as opposed to having crashed or been killed. */
+function isStopped(containers: readonly Container[]): boolean {
+  const existing = containers.filter(({ state }) => state !== 'missing' && state !== 'removing');
+  if (existing.length === 0) return true;
+  // The finding about a project's only service says all that there is to say.
+  if (containers.length === 1 || existing.some(({ state }) => state !== 'exited')) return false;
+
+  const wasSignalled = ({ exitCode }: Container) => cleanExitCodes.includes(exitCode) || exitCode === killedExitCode;
+  const servers = existing.filter(({ role }) => role !== null && role !== 'backend');
+  if (servers.length === 0) return existing.every(wasSignalled);
+  if (!servers.every(wasSignalled) || servers.every(({ exitCode }) => exitCode === killedExitCode)) return false;
+
+  // Some programs, such as npm, answer SIGTERM with exit code 1. One that failed after its servers has lost them.
+  const lastServerExitAt = Math.max(...servers.map(({ finishedAt }) => finishedAt ?? 0));
+  return existing.every((container) => wasSignalled(container) || (container.finishedAt ?? 0) <= lastServerExitAt);
+}
+
+function isStarting({ containers, at }: Snapshot): boolean {
+  const isPending = containers.some(({ state, health }) => state === 'created' || health === 'starting');
+  const isNew = containers.every(({ startedAt }) => startedAt === null || at - startedAt < maxStartMs);
+  return isPending && isNew && !containers.some(hasFailed);
+}
+
+export const hasFailed = ({ state, health, exitCode }: Pick<Container, 'state' | 'health' | 'exitCode'>): boolean =>
+  health === 'unhealthy' || state === 'restarting' || state === 'paused' || Boolean(exitCode);
+
+/** Returns the reason for a project that has no containers. Nothing can be checked, so its health is unknown. */
+export const createStoppedReason = ({ stack }: Snapshot): Finding =>
+  createReason('containers.project-stopped', 'unknown', null, `the project ${sanitizeLine(stack)} is not running`);
+
+/** Makes a project's stop the cause of its problems. Their levels stay, because its clients are not served. */
+export function attributeToStop(findings: readonly Finding[], snapshot: Snapshot): readonly Finding[] {
+  const state = describeProject(snapshot)?.state;
+  if (state !== 'stopped' && state !== 'stopping') return findings;
+
+  const code = 'containers.project-stopped';
+  const effects = findings.filter(
+    (finding) =>
+      finding.level !== 'ok' && finding.system !== 'engine' && ![code, 'containers.unhealed'].includes(finding.code),
+  );
+  if (effects.length === 0) return findings;
+
+  const text = `the project ${sanitizeLine(snapshot.stack)} is ${state}`;
+  const toEffect = ({ fix: _, ...finding }: Finding): Finding => ({ cause: { code }, ...finding });
+  return [
+    createReason(code, findWorstLevel(effects), null, text),
+    ...findings.map((finding) => (effects.includes(finding) ? toEffect(finding) : finding)),
+  ];
+}
+
+function listFileNotes({ project }: Snapshot): readonly Finding[] {
+  if (project?.fileProblem === undefined) return [];
+  return [createReason('containers.file-invalid', 'ok', null, sanitizeLine(project.fileProblem))];
+}
+
+export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
+  const { containers, oneOffs = [] } = snapshot;
+  const changed = listServices(containers.filter(({ differsFromFile }) => differsFromFile));
+  const notStarted = listServices(containers.filter(({ isNotStarted }) => isNotStarted));
+  const oneOffNames = oneOffs.map(({ name }) => sanitizeLine(name));
+  return [
+    ...listFileNotes(snapshot),
+    ...createNote('containers.differs-from-file', 'changed in the Compose files, and not yet applied', changed),
+    ...createNote('containers.not-started', 'not started', notStarted),
+    ...createNote('containers.one-off', 'started by `docker compose run`', oneOffNames),
+  ];
+}
+
+const listServices = (containers: readonly Container[]): readonly string[] => [
+  ...new Set(containers.map(({ service, name }) => sanitizeLine(service ?? name))),
+];
+
+function createNote(code: FindingCode, title: string, members: readonly string[]): readonly Finding[] {
+  if (members.length === 0) return [];
+  return [{ ...createReason(code, 'ok', null, `${title}: ${formatList(members)}`), members }];
+}

@@ -1,0 +1,63 @@
+/** Reads a project's files, and reads them again only after they have changed, because that may start Compose. */
+import { existsSync } from 'node:fs';
+import { StackError } from '../../../base/errors.ts';
+import { type ComposeProject, loadComposeProject } from '../../../platform/compose/compose.ts';
+import type { ComposeFilePaths } from '../../../platform/compose/compose-files.ts';
+import { omitDeletedFiles } from '../../../platform/compose/project/find.ts';
+import { type FileTimes, haveFilesChanged, readFileTimes } from './files.ts';
+
+export type Definition = {
+  /** The last version that could be read; null if there has been none. */
+  readonly project: ComposeProject | null;
+  /** Why the files cannot be read now. Files that are deleted, or on another machine, are no problem. */
+  readonly problem: string | null;
+  readonly times: FileTimes;
+};
+
+/** Until `isDone`, `latest` is the result of the previous load. */
+export type DefinitionLoad = {
+  latest: Definition | null;
+  isDone: boolean;
+  readonly startedAt: number;
+  readonly result: Promise<Definition>;
+};
+
+const maxLoads = 20;
+const loads = new Map<string, DefinitionLoad>();
+
+/** With a null `name`, the files and `env` name the project. */
+export function loadDefinition(files: ComposeFilePaths, name: string | null, env: NodeJS.ProcessEnv): DefinitionLoad {
+  const key = JSON.stringify([files, name ?? env.COMPOSE_PROJECT_NAME]);
+  const known = loads.get(key);
+  const previous = known?.latest ?? null;
+  if (known !== undefined && (!known.isDone || previous === null || !haveFilesChanged(previous.times))) return known;
+
+  const result = readDefinition(files, name, env, previous).then((definition) => {
+    load.latest = definition;
+    load.isDone = true;
+    return definition;
+  });
+  result.catch(() => {}); // reported where it is awaited
+  const load: DefinitionLoad = { latest: previous, isDone: false, startedAt: performance.now(), result };
+  if (known === undefined && loads.size >= maxLoads) loads.clear();
+  loads.set(key, load);
+  return load;
+}
+
+async function readDefinition(
+  files: ComposeFilePaths,
+  name: string | null,
+  env: NodeJS.ProcessEnv,
+  previous: Definition | null,
+): Promise<Definition> {
+  // The times come first, so that an edit during the load is noticed.
+  const times = await readFileTimes(files);
+  try {
+    const project = await loadComposeProject({ project: name, composeFile: omitDeletedFiles(files), env });
+    return { project, problem: null, times };
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    const isInvalid = existsSync(files.path) && error.code !== 'precondition.no-compose';
+    return { project: previous?.project ?? null, problem: isInvalid ? error.message : null, times };
+  }
+}

@@ -1,0 +1,91 @@
+/** Combines a project's definition with its containers. Pure. */
+import type { Container, ProjectFacts, Topology } from '../../../base/topology.ts';
+import type { ProjectFile } from '../../../config/project-file.ts';
+import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import { type ComposeFile, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
+import { isAwaitedJob, isJob } from '../../../platform/compose/project/jobs.ts';
+import type { LastStart } from '../../../platform/compose/project/last-start.ts';
+import { findActiveProfiles, listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ExpectedServices } from '../discovery.ts';
+import { recogniseComposeService, recogniseContainerRole } from '../recognise.ts';
+import { type DeclaredService, isNeeded, listAwaited } from './services.ts';
+
+type Input = {
+  readonly project: ComposeProject;
+  readonly containers: readonly ContainerDetails[];
+  readonly lastStart: LastStart | null;
+  readonly projectFile: ProjectFile | null;
+};
+
+/** Lists the services that get a row although they have no container. */
+export function describeServices(input: Input): ExpectedServices & { readonly facts: ProjectFacts } {
+  const { project, lastStart } = input;
+  const { file } = project;
+  const services = listServices(input);
+  const existing = services.filter(({ containers }) => containers.length > 0);
+  const absent = services.filter(({ containers, declared }) => containers.length === 0 && declared.scale > 0);
+  const existingNames = existing.map(({ declared }) => declared.name);
+  const configured = listConfiguredProfiles(project).filter((name) => !lastStart?.profilesOff.includes(name));
+  const { profile, expected: inferred } = inferActiveProfile(file, existingNames, configured);
+  if (project.isShipped) {
+    // Its profiles are sizes, each of which needs all of its services.
+    const expected = absent.filter(({ declared }) => inferred.includes(declared)).map(toExpected);
+    return { profile, expected, facts: { profiles: profile === null ? [] : [profile], inactiveServices: [] } };
+  }
+
+  const started = existing.map(({ declared, containers }) => ({
+    name: declared.name,
+    isJob: isJob(file, declared, containers[0]),
+  }));
+  const profiles = findActiveProfiles(project, started, lastStart);
+  // A profile that lacks a container is not active, but its services still belong to the picture.
+  const serverNames = started.filter((service) => !service.isJob).map(({ name }) => name);
+  const active = [...servicesInAnyProfile(file, profiles), ...inferActiveProfile(file, serverNames, profiles).expected];
+  const possiblyActive = new Set([...active, ...servicesInAnyProfile(file, lastStart?.profiles ?? [])]);
+  const missing = absent.filter((service) => possiblyActive.has(service.declared) && isNeeded(service, existing, file));
+  const unneeded = absent.filter((service) => !missing.includes(service));
+  const notStarted = unneeded.filter(({ declared }) => active.includes(declared));
+  const inactive = unneeded.filter((service) => !notStarted.includes(service));
+  return {
+    profile,
+    expected: [
+      ...missing.map(toExpected),
+      ...notStarted.map((service) => ({ ...toExpected(service), isNotStarted: true })),
+    ],
+    facts: { profiles, inactiveServices: inactive.map(({ declared }) => declared.name) },
+  };
+}
+
+const toExpected = ({ declared, role }: DeclaredService) => ({ service: declared.name, role });
+
+function listServices({ project, containers: all, projectFile }: Input): readonly DeclaredService[] {
+  const byService = Map.groupBy(all, ({ container }) => container.service);
+  return project.file.services.map((declared) => {
+    const containers = byService.get(declared.name) ?? [];
+    const role =
+      containers[0] === undefined
+        ? recogniseComposeService(declared, projectFile?.services[declared.name]?.system)
+        : recogniseContainerRole(containers[0]);
+    return { declared, role, containers };
+  });
+}
+
+export function withServiceFacts(
+  { containers }: Topology,
+  file: ComposeFile,
+  differsFromFile: (container: Container) => boolean,
+): readonly Container[] {
+  const byName = new Map(file.services.map((service) => [service.name, service]));
+  return containers.map((container) => {
+    const declared = byName.get(container.service ?? '');
+    const waitsFor = declared !== undefined && container.state === 'created' ? listAwaited(declared, containers) : [];
+    return {
+      ...container,
+      ...(declared !== undefined && isAwaitedJob(file, declared.name) && { isJob: true }),
+      ...(differsFromFile(container) && { differsFromFile: true }),
+      ...(waitsFor.length > 0 && { waitsFor }),
+    };
+  });
+}

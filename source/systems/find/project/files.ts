@@ -1,0 +1,63 @@
+/** Notices when a Compose project's files change, without reading them again. */
+import { statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { logIgnoredError } from '../../../base/debug.ts';
+import { fallbackOnStackError } from '../../../base/errors.ts';
+import { readText } from '../../../config/text-file.ts';
+import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { type ComposeFilePaths, listComposePaths, overrideFileNames } from '../../../platform/compose/compose-files.ts';
+
+/** When each file last changed, in epoch ms; 0 if it does not exist. */
+export type FileTimes = ReadonlyMap<string, number>;
+
+const maxComposeFiles = 100;
+
+/** Uses the last change of status, because moving or copying a file can keep its modification time. */
+function readChangeTime(path: string): number {
+  try {
+    const stats = statSync(path, { throwIfNoEntry: false });
+    return stats?.isFile() ? stats.ctimeMs : 0;
+  } catch (error) {
+    logIgnoredError("read the time of a project's file", error);
+    return 0;
+  }
+}
+
+export const haveFilesChanged = (times: FileTimes): boolean =>
+  [...times].some(([path, time]) => readChangeTime(path) !== time);
+
+/** Covers the files that these refer to, and those that Compose would use if they were created. */
+export async function readFileTimes(files: ComposeFilePaths): Promise<FileTimes> {
+  const optional = ['.env', ...overrideFileNames].map((name) => join(files.folder, name));
+  const times = new Map([...optional, ...(files.envFiles ?? [])].map((path) => [path, readChangeTime(path)]));
+  const mainPaths = listComposePaths(files);
+  // The loop also visits the files that it adds.
+  const composePaths = new Set(mainPaths);
+  for (const path of composePaths) {
+    times.set(path, readChangeTime(path));
+    if (times.get(path) === 0 || composePaths.size > maxComposeFiles) continue;
+
+    const { composeFiles, envFiles } = listReferences(await readText(path).catch(fallbackOnStackError('')));
+    const folder = mainPaths.includes(path) ? files.folder : dirname(path);
+    for (const name of composeFiles) composePaths.add(resolve(folder, name));
+    for (const name of envFiles) times.set(resolve(folder, name), readChangeTime(resolve(folder, name)));
+  }
+  return times;
+}
+
+/** A path with a variable, or a remote address, names no existing file, and so is not followed. */
+function listReferences(text: string): Readonly<Record<'composeFiles' | 'envFiles', readonly string[]>> {
+  const tree = /\b(include|extends|env_file)["']?\s*:/.test(text) ? parseYamlMapping(text) : null;
+  const services = Object.values(isRecord(tree?.services) ? tree.services : {}).filter(isRecord);
+  const extended = services.map((service) => (isRecord(service.extends) ? service.extends.file : null));
+  return {
+    composeFiles: listPaths([tree?.include, extended]),
+    envFiles: listPaths(services.map((service) => service.env_file)),
+  };
+}
+
+/** Each of these keys takes a path, `{ path }`, or a list of either (compose-spec, 05-services.md and 14-include.md). */
+function listPaths(values: readonly unknown[]): readonly string[] {
+  const entries = values.flat();
+  return entries.flatMap((entry) => (isRecord(entry) ? entry.path : entry)).filter((path) => typeof path === 'string');
+}

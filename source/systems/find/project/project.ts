@@ -1,0 +1,101 @@
+/** The part of discovery that reads a stack's Compose files. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fallbackOnStackError } from '../../../base/errors.ts';
+import type { Container } from '../../../base/topology.ts';
+import type { ProjectFile } from '../../../config/project-file.ts';
+import type { DiscoveredStack } from '../../../model/access.ts';
+import type { ComposeFilePaths } from '../../../platform/compose/compose-files.ts';
+import { findProjectFiles } from '../../../platform/compose/project/find.ts';
+import { readLastStart } from '../../../platform/compose/project/last-start.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import type { ExpectedServices } from '../discovery.ts';
+import { type Definition, loadDefinition } from './definition.ts';
+import { describeServices, withServiceFacts } from './describe.ts';
+import { haveFilesChanged } from './files.ts';
+import type { ProjectWatch } from './watch.ts';
+
+type Query = {
+  readonly platform: Platform;
+  readonly name: string;
+  readonly containers: readonly ContainerDetails[];
+  readonly projectFile: ProjectFile | null;
+  readonly watch: ProjectWatch | undefined;
+  readonly skipSlowCompose: boolean;
+};
+
+export type DiscoveredProject = {
+  readonly expectedServices: ExpectedServices | null;
+  /** Null while Compose is still reading the files. */
+  readonly serviceNames: readonly string[] | null;
+  /** Adds what the files say to the discovered stack. */
+  readonly complete: (stack: DiscoveredStack) => DiscoveredStack;
+};
+
+/** Long enough for paws-top's own parser, but not for Compose. */
+const quickLoadMs = 150;
+
+export async function discoverProject(query: Query): Promise<DiscoveredProject | null> {
+  const files = await findFiles(query);
+  if (files === null) return null;
+
+  const load = loadDefinition(files, query.name, process.env);
+  if (!query.skipSlowCompose || query.containers.length === 0) await load.result;
+  else if (!load.isDone)
+    await Promise.race([load.result, sleep(Math.max(0, load.startedAt + quickLoadMs - performance.now()))]);
+
+  const { latest, isDone } = load;
+  const project = latest === null ? null : applyDefinition(latest, query);
+  const comparing = query.watch?.comparing;
+  const isOutdated = (): boolean => latest !== null && haveFilesChanged(latest.times);
+  return {
+    expectedServices: project?.expectedServices ?? null,
+    serviceNames: project?.serviceNames ?? null,
+    complete: (stack) => ({
+      ...(project?.complete(stack) ?? stack),
+      ...(isDone ? { isOutdated } : { rediscoverAfterMs: quickLoadMs }),
+      ...(comparing && { comparing }),
+    }),
+  };
+}
+
+/** Without containers, the search may start Compose, so it is done once. */
+async function findFiles({ name: project, containers, watch }: Query): Promise<ComposeFilePaths | null> {
+  if (containers.length === 0 && watch?.lastFiles?.project === project) return watch.lastFiles.files;
+
+  const files = await findProjectFiles({ project, containers, env: process.env }).catch(fallbackOnStackError(null));
+  if (watch !== undefined) watch.lastFiles = { project, files };
+  return files;
+}
+
+function applyDefinition({ project, problem, times }: Definition, query: Query): DiscoveredProject {
+  if (project === null) {
+    const facts = problem === null ? {} : { project: { profiles: [], inactiveServices: [], fileProblem: problem } };
+    const complete = (stack: DiscoveredStack) => ({ ...stack, topology: { ...stack.topology, ...facts } });
+    return { expectedServices: null, serviceNames: [], complete };
+  }
+
+  const { platform, containers, projectFile, watch } = query;
+  const stored = project.isShipped ? null : readLastStart(process.env, project.name);
+  const lastStart = stored?.files.path === project.path ? stored : null;
+  const { facts, ...expectedServices } = describeServices({ project, containers, lastStart, projectFile });
+  if (problem === null && !project.isShipped) watch?.compare({ platform, project, containers, times });
+
+  const fileProblem = problem ?? watch?.comparison.problem;
+  const isAdded = ({ service }: Container): boolean =>
+    containers.length > 0 && lastStart?.services.every(({ name }) => name !== service) === true;
+  const differs = (container: Container): boolean =>
+    container.state === 'missing' ? isAdded(container) : watch?.comparison.changedIds.has(container.id) === true;
+  return {
+    expectedServices,
+    serviceNames: project.file.services.map(({ name }) => name),
+    complete: ({ topology, ...stack }) => ({
+      ...stack,
+      topology: {
+        ...topology,
+        containers: withServiceFacts(topology, project.file, differs),
+        project: { ...facts, ...(fileProblem && { fileProblem }) },
+      },
+    }),
+  };
+}

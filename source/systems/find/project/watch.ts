@@ -1,0 +1,99 @@
+/** What one monitor knows about its project between discoveries. Compose runs only after a file or a container changed. */
+import { existsSync } from 'node:fs';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import {
+  type ComposeFilePaths,
+  listComposePaths,
+  readComposeFileLabels,
+} from '../../../platform/compose/compose-files.ts';
+import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import type { FileTimes } from './files.ts';
+
+type Subject = {
+  readonly platform: Platform;
+  readonly project: ComposeProject;
+  readonly containers: readonly ContainerDetails[];
+  readonly times: FileTimes;
+};
+
+/** It holds the ids of containers, so that a replaced one loses its mark at once. */
+type Comparison = { readonly changedIds: ReadonlySet<string>; readonly problem: string | null };
+
+const unchanged: Comparison = { changedIds: new Set(), problem: null };
+
+export class ProjectWatch {
+  /** The files that were last found for a project, which Compose forgets at `down`. */
+  lastFiles: { readonly project: string; readonly files: ComposeFilePaths | null } | null = null;
+  comparison = unchanged;
+  /** Resolves when the comparison in progress has ended; null if there is none. */
+  comparing: Promise<void> | null = null;
+
+  readonly #remembersStart: boolean;
+  /** It is kept, because it searches for Compose only once. */
+  #engine: ProjectEngine | null = null;
+  #comparedKey = '';
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor({ remembersStart }: { readonly remembersStart: boolean }) {
+    this.#remembersStart = remembersStart;
+  }
+
+  /** Starts comparing the containers with the files, unless neither has changed. @throws what the last comparison threw */
+  compare(subject: Subject): void {
+    // A clean exit is worth remembering, because only the engine's recent events tell a finished job from a stopped server.
+    const containers = subject.containers.map(({ container }) => `${container.id} ${container.exitCode === 0}`);
+    const key = JSON.stringify([[...subject.times], containers.sort()]);
+    if (key === this.#comparedKey && this.#failure !== null) throw this.#failure.error;
+    if (key === this.#comparedKey || this.comparing !== null) return;
+
+    this.#comparedKey = key;
+    this.#failure = null;
+    if (subject.containers.length > 0 && (this.#remembersStart || mayDiffer(subject)))
+      this.comparing = this.#run(subject);
+    else this.comparison = unchanged;
+  }
+
+  async #run(subject: Subject): Promise<void> {
+    try {
+      this.comparison = await this.#readComparison(subject);
+    } catch (error) {
+      if (!(error instanceof StackError)) this.#failure = { error };
+      else if (error.code.endsWith('.invalid-compose-file')) this.comparison = { ...unchanged, problem: error.message };
+    } finally {
+      this.comparing = null;
+    }
+  }
+
+  async #readComparison(subject: Subject): Promise<Comparison> {
+    const { platform, project, containers } = subject;
+    const { openProjectEngine } = await import('../../../platform/compose/project/config.ts');
+    const { readLaunch } = await import('../../../platform/compose/project/launch.ts');
+    if (this.#engine?.platform !== platform)
+      this.#engine = openProjectEngine(platform, { env: process.env, mayFetch: false });
+    const engine = this.#engine;
+    const launch = await readLaunch(engine, project, containers);
+    if (this.#remembersStart) {
+      const { rememberWatchedLaunch } = await import('../../../platform/compose/project/remember.ts');
+      await rememberWatchedLaunch(process.env, launch).catch(fallbackOnStackError(undefined));
+    }
+    if (!mayDiffer(subject)) return unchanged;
+
+    const { findChangedServices } = await import('../../../platform/compose/project/compare.ts');
+    const services = await findChangedServices(engine, launch);
+    const changed = containers.filter(({ container }) => services.includes(container.service ?? ''));
+    return { changedIds: new Set([...changed, ...launch.orphans].map(({ container }) => container.id)), problem: null };
+  }
+}
+
+/** Whether a file was changed or deleted after a container was created. podman-compose leaves no hash to compare. */
+function mayDiffer({ containers, times }: Subject): boolean {
+  const changedAt = Math.max(...times.values());
+  return containers.some((details) => {
+    const files = readComposeFileLabels(details);
+    if (files === null || details.origin.revision === undefined) return false;
+    return changedAt > (details.createdAt ?? 0) || !listComposePaths(files).every(existsSync);
+  });
+}

@@ -1,0 +1,40 @@
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { runCli } from '../helpers/cli.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'paws-top-code-'));
+const cache = join(folder, 'paws-top/status.code');
+afterAll(() => rmSync(folder, { recursive: true }));
+
+async function run(args: string, home = folder) {
+  const { code, stdout, stderr } = await runCli(args.split(' '), { env: { XDG_CACHE_HOME: home } });
+  return { code, stdout, stderr };
+}
+
+test('the script prints what the modules do, with a new, a saved, an outdated and an unwritable cache', async () => {
+  // Only a command line that begins with `status` runs the script.
+  const expected = await run('--json status --from demo');
+  const args = 'status --json --from demo';
+  expect(expected.code).toBe(0);
+  expect(await run(args)).toEqual(expected);
+
+  // Code that V8 rejects would be saved again.
+  const { mtimeMs } = statSync(cache);
+  expect(await run(args)).toEqual(expected);
+  expect(statSync(cache).mtimeMs).toBe(mtimeMs);
+
+  writeFileSync(cache, readFileSync(cache).fill('x', 0, 8));
+  expect(await run(args)).toEqual(expected);
+  expect(readFileSync(cache).toString('latin1', 0, 8)).toMatch(/^[\da-f]+$/);
+  expect(await run(args, cache)).toEqual(expected);
+});
+
+test('--line prints one line, and rejects another format', async () => {
+  expect(await run('status --line --from demo')).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^OK \S+\n$/),
+  });
+  expect((await run('status --line --json')).code).toBe(64);
+});

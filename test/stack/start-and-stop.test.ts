@@ -1,0 +1,105 @@
+import { expect, test } from 'vitest';
+import type { Container } from '../../source/base/topology.ts';
+import { createShutdownTracker } from '../../source/monitor/engine-times.ts';
+import { createEventLog } from '../../source/monitor/event-log.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import { groupByCause } from '../../source/stack/causes.ts';
+import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
+import { StartAndStopTracker } from '../../source/stack/start-and-stop.ts';
+import { healthySnapshot, now } from '../helpers/snapshots.ts';
+
+const running = { state: 'running', health: 'healthy', exitCode: null } as const;
+const starting = { ...running, health: 'starting' } as const;
+const exited = (exitCode: number) => ({ state: 'exited', health: 'none', exitCode }) as const;
+
+/** Follows a healthy project through changes of the containers whose services match. */
+function watch() {
+  const log = createEventLog();
+  const stops = createShutdownTracker();
+  const tracker = new StartAndStopTracker(stops);
+  let snapshot = healthySnapshot({ project: { profiles: [], inactiveServices: [] } });
+  let known: DiffBaseline | null = null;
+  let at = now;
+
+  function change(services: RegExp, state: Partial<Container>, afterMs = 1_000) {
+    at += afterMs;
+    const containers = snapshot.containers.map((row) =>
+      services.test(row.service ?? '') ? { ...row, ...state } : row,
+    );
+    snapshot = { ...snapshot, containers };
+    const report = assessSnapshot(snapshot);
+    const changes = eventsBetween(known, report, at);
+    known = changes.known;
+    log.add(
+      tracker.follow(report, changes.events, at).map((event) => ({ ...event, at })),
+      at,
+    );
+    return report;
+  }
+
+  function stop(services: RegExp) {
+    const stopped = snapshot.containers.filter(({ service }) => services.test(service ?? ''));
+    const signal = { project: snapshot.stack, type: 'signalled', signal: 15, at } as const;
+    stops.record(stopped.map(({ id, name }) => ({ ...signal, containerId: id, name })));
+    return change(services, exited(0));
+  }
+
+  const wait = (ms: number) => change(/./, {}, ms);
+  wait(0);
+  const incidents = () => log.incidents.map(({ system, to }) => `${system} ${to === null ? 'open' : 'closed'}`);
+  return { change, stop, wait, incidents };
+}
+
+test('a project that stops and starts in stages leaves no incident', () => {
+  const { change, stop, incidents } = watch();
+  stop(/patroni/);
+  expect(incidents()).toEqual(['patroni open']);
+
+  const { verdict, project } = stop(/./);
+  expect(project?.state).toBe('stopped');
+  expect(groupByCause(verdict.reasons)[0]).toMatchObject({
+    level: 'down',
+    roots: [{ code: 'containers.project-stopped' }],
+  });
+  change(/etcd/, running);
+  change(/./, starting);
+  expect(change(/./, running).verdict.level).toBe('ok');
+  expect(incidents()).toEqual([]);
+});
+
+test('an earlier failure stays on record when the project stops', () => {
+  const { change, stop, wait, incidents } = watch();
+  change(/etcd1/, exited(137));
+  wait(2_000);
+  stop(/./);
+  expect(incidents()).toEqual(['etcd closed']);
+});
+
+test('a project whose containers were all killed is not merely stopped', () => {
+  const { change, incidents } = watch();
+  expect(change(/./, exited(137)).project?.state).toBe('running');
+  expect(incidents()).toContain('patroni open');
+});
+
+test.each([
+  [/backend/, exited(1), 'containers open'],
+  [/etcd1/, exited(137), 'etcd open'],
+])('a crash of %s during the start is an incident at once', (service, state, incident) => {
+  const { change, stop, incidents } = watch();
+  stop(/./);
+  change(/./, starting);
+  change(service, state);
+  expect(incidents()).toEqual([incident]);
+});
+
+test('a hung start lowers the verdict at once, and becomes an incident', () => {
+  const { change, stop, wait, incidents } = watch();
+  stop(/./);
+  expect(change(/./, starting).verdict.level).toBe('degraded');
+  wait(20_000);
+  expect(incidents()).toEqual([]);
+  wait(11_000);
+  expect(incidents()).toEqual(['containers open']);
+  change(/./, running);
+  expect(incidents()).toEqual(['containers closed']);
+});
