@@ -7,7 +7,7 @@ import { enableOptimizingCompiler, keepHeapSmall, stopYoungGenerationGrowth } fr
 import type { ParsedArguments } from './commands/arguments.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
 import type { ScreenFlags } from './commands/flags.ts';
-import { defaultFlags, type Flags, rejectIfReadOnly, resolveUpProjectName, supportsColor } from './commands/flags.ts';
+import { defaultFlags, type Flags, rejectIfReadOnly, supportsColor } from './commands/flags.ts';
 import { createInterruptSignal, ignoreClosedOutput } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { withSettings } from './commands/screen-flags.ts';
@@ -135,20 +135,25 @@ async function replay(flags: ScreenFlags, [name]: readonly string[]): Promise<nu
   return code;
 }
 
-async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
-  const monitor = await loadMonitor({ ...flags, project: resolveUpProjectName(flags, env) }, { ignoresJournal: true });
+async function up(flags: Flags, [argument]: readonly string[]): Promise<number> {
+  const options = await stackCommandOptions('up', argument, flags);
   const { loadUpCommand } = await import('./commands/deployers.ts');
   const { up } = await loadUpCommand(flags);
+  let monitor: Monitor | undefined;
   return up({
-    ...mutatingCommandOptions(flags),
-    profile: profile ?? null,
-    install: flags.install,
+    ...options,
+    install: flags.install && !flags.dryRun,
     observe: flags.observe,
-    openDependencies: switchoverDependencies(flags),
-    ready: async () => (await import('./commands/stack/up-wait.ts')).checkStackReadiness(monitor),
+    build: flags.build,
+    resetVariables: flags.resetVariables,
+    async ready(project) {
+      const { checkStackReadiness } = await import('./actions/project/up/wait.ts');
+      monitor ??= await loadMonitor({ ...flags, project }, { ignoresJournal: true });
+      return checkStackReadiness(monitor);
+    },
   })
     .catch((error: unknown) => offerDemoWithoutEngine(error, flags))
-    .finally(() => monitor.stop());
+    .finally(() => monitor?.stop());
 }
 
 /** If no container engine is available, prints the error and offers to replay the demo recording. */
@@ -160,11 +165,26 @@ async function offerDemoWithoutEngine(error: unknown, flags: Flags): Promise<num
   return code;
 }
 
-async function down(flags: Flags): Promise<number> {
+async function down(flags: Flags, [argument]: readonly string[]): Promise<number> {
+  const options = await stackCommandOptions('down', argument, flags);
   const { loadDownCommand } = await import('./commands/deployers.ts');
   const { down } = await loadDownCommand(flags);
-  const options = { ...mutatingCommandOptions(flags), openDependencies: switchoverDependencies(flags) };
   return down({ ...options, volumes: flags.volumes, yesRemote: flags.yesRemote });
+}
+
+async function stackCommandOptions(command: 'up' | 'down', argument: string | undefined, flags: Flags) {
+  const { parseStackArgument } = await import('./commands/stack/arguments.ts');
+  const { dryRun, yes, service: services } = flags;
+  return {
+    // A dry run changes nothing, so --read-only allows it.
+    ...mutatingCommandOptions({ ...flags, readOnly: flags.readOnly && !dryRun }),
+    ...parseStackArgument(command, argument, flags),
+    dryRun,
+    yes,
+    services,
+    stdout: process.stdout,
+    openDependencies: switchoverDependencies(flags),
+  };
 }
 
 /** Returns a function that opens the dependencies for a switchover, so that they load only if a leader has to move. */

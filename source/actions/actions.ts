@@ -11,11 +11,14 @@ import type {
   ActionDependencies,
   ActionProgress,
 } from '../systems/kit/types.ts';
+import { OutputError } from './project/progress.ts';
 
 export type ActionControllerOptions = {
   /** Returns the built-in actions, once they have been loaded. */
   readonly builtInActions: () => readonly Action[];
   readonly open: () => Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }>;
+  /** Returns the stack on the screen, which changes when a project starts or ends. */
+  readonly currentStack?: () => string;
   /** Loads the actions for the compose file's profiles. */
   readonly loadProfileActions: (dependencies: ActionDependencies) => Promise<readonly Action[]>;
   /** Returns the reason why changes are blocked right now, or null if they are allowed. */
@@ -36,18 +39,22 @@ type StartOptions = Parameters<ActionController['start']>[1];
 
 /** The connection is closed after this idle time, because it polls the stack twice as often as the UI does. */
 const idleMs = 30_000;
+const outputLineCount = 5;
 
 type WithDependencies = <T>(use: (dependencies: ActionDependencies) => Promise<T>) => Promise<T>;
 
 /** Returns a function that runs `use` with a shared connection, which stays open until it has been idle for `idleMs`. */
-function shareConnection(open: ActionControllerOptions['open']): WithDependencies {
+function shareConnection({ open, currentStack }: ActionControllerOptions): WithDependencies {
   let opened: ReturnType<typeof open> | null = null;
+  let openedStack: string | undefined;
   let userCount = 0;
   let idleTimer: NodeJS.Timeout | undefined;
 
   async function withDependencies<T>(use: (dependencies: ActionDependencies) => Promise<T>): Promise<T> {
     clearTimeout(idleTimer);
+    if (openedStack !== currentStack?.() && userCount === 0) closeIdleConnection();
     userCount += 1;
+    if (opened === null) openedStack = currentStack?.();
     opened ??= open();
 
     const connection = opened;
@@ -76,9 +83,9 @@ function shareConnection(open: ActionControllerOptions['open']): WithDependencie
 
 /** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
 export function createActionController(options: ActionControllerOptions): ActionController {
-  const { builtInActions, open, loadProfileActions, findBlocker, logEvent, now } = options;
+  const { builtInActions, loadProfileActions, findBlocker, logEvent, now } = options;
   let profileActionList: readonly Action[] = [];
-  const withDependencies = shareConnection(open);
+  const withDependencies = shareConnection(options);
   const progress = createStore<ActionProgress>();
   let running: { readonly stop: AbortController; readonly ended: Promise<void> } | null = null;
 
@@ -94,8 +101,14 @@ export function createActionController(options: ActionControllerOptions): Action
     const title = `${action.label.toLowerCase()} ${formatTargetNames(targets)}`.trim();
 
     const log = (text: string): void => {
-      updateProgress({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }] });
+      updateProgress({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }], output: [] });
       logEvent(text, subject, 'info', 'action.step');
+    };
+
+    const showOutput = (line: string): void => {
+      const output = progress.get()?.output ?? [];
+      if (line !== '' && line !== output.at(-1))
+        updateProgress({ output: [...output.slice(1 - outputLineCount), line] });
     };
 
     let hasStarted = false;
@@ -106,15 +119,17 @@ export function createActionController(options: ActionControllerOptions): Action
         logEvent(title, subject, 'warning', 'action.started');
         for (const line of preview.redactedCommands ?? preview.commands)
           logEvent(line, subject, 'info', 'action.command');
-        return action.run({ ...context, choice, log, signal });
+        return action.run({ ...context, choice, log, showOutput, signal });
       });
       logEvent(`${title}: ${result}`, subject, 'good', 'action.finished', title);
-      updateProgress({ stage: 'done', endedAt: now(), result });
+      updateProgress({ stage: 'done', endedAt: now(), result, output: [] });
     } catch (error) {
-      const result = sanitizeLine(toProblem(error).message);
+      const { summary, output } =
+        error instanceof OutputError ? error : { summary: toProblem(error).message, output: [] };
+      const result = sanitizeLine(summary);
       if (hasStarted) logEvent(`${title} failed: ${result}`, subject, 'bad', 'action.failed', title);
       else logEvent(`${title} was not started: ${result}`, subject, 'info', 'action.not-started');
-      updateProgress({ stage: 'failed', endedAt: now(), result });
+      updateProgress({ stage: 'failed', endedAt: now(), result, output });
     }
   }
 

@@ -1,12 +1,12 @@
 import type { SystemName } from '../base/topology.ts';
 import type { Action } from '../systems/kit/types.ts';
 import { containerActions } from './container-actions.ts';
-import { recreateActions } from './container-recreate.ts';
+import { removeAction } from './container-remove.ts';
 import { guardAction } from './guarded.ts';
 import { loadSystemOperations, sortDependentsFirst } from './operable-systems.ts';
+import { projectActions, serviceActions } from './project/actions.ts';
 import { rollingRestartAction } from './rolling-restart.ts';
 import { stackPauseActions } from './stack-pause.ts';
-import { stackUpDownActions } from './stack-up-down.ts';
 
 const needingLifecycle = (action: Action): Action => ({ ...action, needs: 'lifecycle' });
 
@@ -19,11 +19,11 @@ export async function loadActionCatalogue(systemNames?: readonly SystemName[]): 
   const bySystem = sortDependentsFirst(systems).map(({ actions }) => actions);
   const actions = [
     ...containerActions.map((action) => (action.id === 'container.restart' ? action : needingLifecycle(action))),
-    ...recreateActions.map(needingLifecycle),
+    ...[...serviceActions, removeAction].map(needingLifecycle),
     ...bySystem.flatMap((actions) => actions?.above ?? []),
     ...systems.map(rollingRestartAction),
     ...bySystem.flatMap((actions) => actions?.below ?? []),
-    ...[...stackPauseActions, ...stackUpDownActions].map(needingLifecycle),
+    ...[...stackPauseActions, ...projectActions].map(needingLifecycle),
   ];
   return actions.map(guardAction);
 }

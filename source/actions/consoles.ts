@@ -72,7 +72,7 @@ function requireRunning(name: string, details: ContainerDetails | undefined): Co
   if (details !== undefined && state === 'running') return details;
 
   const hints: Readonly<Partial<Record<typeof state, string>>> = {
-    missing: 'has no container; press P to start its profile',
+    missing: 'has no container; press S to start it',
     paused: 'is paused; press S to unpause it',
     restarting: 'is restarting; try again once it is running',
     removing: 'is being removed',

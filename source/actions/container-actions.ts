@@ -1,10 +1,12 @@
+import { fallbackOnStackError } from '../base/errors.ts';
+import { formatList } from '../base/format.ts';
 import type { ContainerState } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/health.ts';
 import { containerRowOfTarget, formatTargetNames } from '../systems/kit/actions/targets.ts';
 import { createActionPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
+import type { Action, ActionContext, ActionPreview, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
 import {
   type ContainerOperation,
   describeContainerChanges,
@@ -19,7 +21,7 @@ export function createContainerStateCheck(states: readonly ContainerState[]) {
   return (target: ActionTarget, stackState: StackState): string | null => {
     const state = containerRowOfTarget(target, stackState)?.state ?? 'missing';
     if (states.includes(state)) return null;
-    if (state === 'missing') return 'the container is missing; recreate it';
+    if (state === 'missing') return 'the container is missing; start its service';
     return `the container is ${state === 'exited' ? 'stopped' : state}`;
   };
 }
@@ -68,6 +70,23 @@ const disruptiveAction = (operation: ContainerOperation): Pick<Action, 'changes'
   preview: (context) => previewContainerOperation(operation, context),
   run: (running) => runContainerOperation(operation, running),
 });
+
+/** `docker compose restart` would also restart the services that ask for it. A restart of one container does not. */
+async function previewRestart(context: ActionContext): Promise<ActionPreview> {
+  const { targets, stackState, dependencies } = context;
+  const preview = await previewContainerOperation(restartOperation, context);
+  const compose = await dependencies.compose().catch(fallbackOnStackError(null));
+  const restarted = targets.map((target) => containerRowOfTarget(target, stackState)?.service);
+  const running = stackState.report.containers.filter(({ state }) => state === 'running').map(({ service }) => service);
+  const dependents = (compose?.project.file.services ?? [])
+    .filter(({ dependsOn }) => dependsOn.some(({ service, restarts }) => restarts && restarted.includes(service)))
+    .map(({ name }) => name)
+    .filter((name) => running.includes(name) && !restarted.includes(name));
+  if (dependents.length === 0) return preview;
+
+  const note = `Does not restart ${formatList(dependents)}, although depends_on asks for that. To restart several rows, mark them with Space.`;
+  return { ...preview, effects: [...preview.effects, note] };
+}
 
 /** Builds `preview` and `run` for start or unpause, which cause no downtime. `run` waits until each target is healthy. */
 function resumingAction(verb: 'start' | 'unpause', pastParticiple: string): Pick<Action, 'preview' | 'run'> {
@@ -118,6 +137,7 @@ export const containerActions: readonly Action[] = [
     danger: 'disrupts',
     unavailable: createContainerStateCheck(['running', 'restarting']),
     ...disruptiveAction(restartOperation),
+    preview: previewRestart,
   },
   {
     ...base,

@@ -22,6 +22,8 @@ export type ContainerOperation = MemberOutage & {
   readonly apply: (target: ActionTarget, running: ActionRunContext) => Promise<void>;
   /** Past participle for messages, such as `stopped` or `restarted`. */
   readonly pastParticiple: string;
+  /** `apply` waits until the container is healthy, which leaves only a member's own health to wait for. */
+  readonly waitsForContainer?: boolean;
   /** Progress text logged when a slow operation starts, such as `is restarting`. */
   readonly progressText?: string;
 };
@@ -55,9 +57,8 @@ export async function previewContainerOperation(
   // A member that runs outside any container has an empty container name.
   const noun = targets[0]?.container === '' ? 'member' : 'container';
   const subject = targets.length > 1 ? 'each container' : `the ${noun}`;
-  const waits = operation.isTemporary
-    ? [`Waits up to ${healthyTimeoutMs / 1_000} s for ${subject} to become healthy.`]
-    : [];
+  const limit = operation.waitsForContainer ? '' : ` up to ${healthyTimeoutMs / 1_000} s`;
+  const waits = operation.isTemporary ? [`Waits${limit} for ${subject} to become healthy.`] : [];
   return createActionPreview({ effects: [...effects, ...waits], commands, choices });
 }
 
@@ -171,7 +172,8 @@ async function runOnTarget(
   const hasMoreInSystem = remaining.some(
     (other) => other !== target && memberOfTarget(other, before)?.system === member?.system,
   );
-  if (operation.isTemporary) await waitUntilHealthy(running, target, since);
+  if (operation.isTemporary && (member !== null || !operation.waitsForContainer))
+    await waitUntilHealthy(running, target, since);
 
   // Let the system recover after a restart, and before it loses another member, unless the user accepted downtime.
   const needsStableSystem = choice !== 'anyway' && (operation.isTemporary || hasMoreInSystem);

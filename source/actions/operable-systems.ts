@@ -23,6 +23,14 @@ export const loadSystemOperations = (names: readonly Name[] = systemNames): Prom
     }),
   );
 
+/** Returns the names of the systems that support a switchover in a stack with these roles. */
+export async function listMovableSystems(roles: readonly (string | null)[]): Promise<readonly Name[]> {
+  const operations = await loadSystemOperations();
+  return operations
+    .filter(({ system, scaleDown }) => scaleDown?.planSwitchover && roles.includes(scaleDown.switchedOverBy ?? system))
+    .map(({ system }) => system);
+}
+
 /** Sorts the systems so that those that depend on another system come first, such as Patroni before etcd. */
 export const sortDependentsFirst = (all: readonly SystemWithOperations[]): readonly SystemWithOperations[] =>
   all.toSorted((a, b) => Number(b.dependsOn.length > 0) - Number(a.dependsOn.length > 0));

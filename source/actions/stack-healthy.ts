@@ -8,7 +8,10 @@ import { loadSystemOperations } from './operable-systems.ts';
 const healthyTimeoutMs = 180_000;
 
 /** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */
-export async function waitForStackHealthy({ dependencies, signal }: ActionRunContext, since: number): Promise<void> {
+export async function waitForStackHealthy(
+  { dependencies, signal }: Pick<ActionRunContext, 'dependencies' | 'signal'>,
+  since: number,
+): Promise<void> {
   const recoveryChecks = (await loadSystemOperations()).flatMap(({ pauseImpact }) => pauseImpact?.isRecovering ?? []);
   const isHealthy = ({ snapshot, report }: StackState): boolean =>
     snapshot.at >= since &&

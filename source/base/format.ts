@@ -88,8 +88,13 @@ export const roleDisplayName = (role: string | null): string =>
 /** Formats names as `a`, `a and b` or `a, b and c`; more than five: `a, b, c and 9 more`. */
 export function formatList(names: readonly string[]): string {
   const shown = names.length > 5 ? [...names.slice(0, 3), `${names.length - 3} more`] : names;
-  if (shown.length < 2) return shown[0] ?? '';
-  return `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
+  return formatFullList(shown);
+}
+
+/** Like `formatList`, but leaves no name out. */
+export function formatFullList(names: readonly string[]): string {
+  if (names.length < 2) return names[0] ?? '';
+  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
 /** Formats a count with its noun: `1 member`, `2 members`. */

@@ -1,8 +1,7 @@
 import { StackError } from '../base/errors.ts';
-import { createComposeRunner, findCompose } from '../platform/compose/compose.ts';
+import { openProjectEngine } from '../platform/compose/project/config.ts';
 import { findComposeProject } from '../platform/compose/project/find.ts';
 import { connectPlatform } from '../platform/connect.ts';
-import { createEngineCliRunners } from '../platform/engine-cli.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { DrillMonitor } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
@@ -17,7 +16,7 @@ export type ActionDependenciesOptions = {
   readonly project: string;
   /** The value of `--cluster`; null if the stack has one cluster per system. */
   readonly cluster: string | null;
-  /** The value of `--compose-file`; null to use the file in the containers' labels, or else the shipped one. */
+  /** The value of `--compose-file`; null to look the project's files up. */
   readonly composeFile: string | null;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
@@ -32,14 +31,15 @@ export async function openActionDependencies(
   const { host, env, project, cluster, openDrillMonitor, program } = options;
   const platform = await connectPlatform({ host, env });
   const monitor = await openDrillMonitor();
-  const { cli, run } = createEngineCliRunners(platform, { env });
+  const engine = openProjectEngine(platform, { env, mayFetch: true });
   const containers = async () => (await platform.list()).filter(({ container }) => container.project === project);
 
   const dependencies: ActionDependencies = {
     platform,
     env,
     project,
-    cli,
+    engine,
+    cli: engine.cli,
     async access() {
       const { access } = await runStackDiscovery(platform, await platform.list(), { project });
       return filterConnectionsByCluster(cluster, access, monitor.latest());
@@ -53,15 +53,9 @@ export async function openActionDependencies(
       throw new StackError('timeout.condition', `timed out after ${timeoutMs / 1_000} s waiting until ${what}`);
     },
     async compose() {
-      const composeCli = await findCompose(run);
-      if (composeCli === null)
-        throw new StackError('precondition.no-compose', 'Compose v2 not found: install docker-compose-plugin');
-
-      const composeProject = await findComposeProject({ ...options, containers: await containers(), mayFetch: true });
-      return {
-        project: composeProject,
-        withProfiles: (profiles) => createComposeRunner(run, { ...composeCli, project: composeProject, env, profiles }),
-      };
+      const all = await platform.list();
+      const found = await findComposeProject({ ...options, containers: all, mayFetch: true });
+      return { project: found, containers: all, files: options.composeFile === null ? 'labels' : 'given' };
     },
     ...openActionJournal({ env, project, host, engine: platform.address, program, ...createHealDependencies(env) }),
   };

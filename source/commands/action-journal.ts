@@ -31,7 +31,7 @@ type ActionJournal = Pick<ActionDependencies, 'pendingChanges' | 'undoLeftovers'
 export function openActionJournal(options: ActionJournalOptions): ActionJournal {
   const { env, project, host, engine, program, ...healing } = options;
   const journal = openJournal({ env, project });
-  const lockFolder = join(stackStateDir(env, project), 'drilling');
+  const lockFolder = lockFolderOf(env, project);
   // Entries can nest, as with a switchover within a profile change. They share the lock, and the last one releases it.
   let sharedLock: Promise<FileLock> | null = null;
   let lockUsers = 0;
@@ -96,7 +96,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
     /** Takes the lock and records the undo steps. Returns the function to call when the change is over. */
     async journalUndo(what, undo, { maxMs = defaultMaxMs } = {}) {
       lockUsers += 1;
-      sharedLock ??= acquireLock(lockFolder);
+      sharedLock ??= lockStack(env, project);
       try {
         await sharedLock;
         const owner = await currentProcessIdentity();
@@ -145,7 +145,11 @@ const actionMarker = 'action';
 /** How long other processes leave an entry alone while its owner is alive. No action takes nearly this long. */
 const defaultMaxMs = 3_600_000;
 
-async function acquireLock(lockFolder: string): Promise<FileLock> {
+const lockFolderOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'drilling');
+
+/** Takes the lock that drills and actions share. @throws StackError `precondition` if another process has it */
+export async function lockStack(env: NodeJS.ProcessEnv, project: string): Promise<FileLock> {
+  const lockFolder = lockFolderOf(env, project);
   const lock = await writeInStateDir(lockFolder, () => tryLock(lockFolder));
   if ('release' in lock) return lock;
   const message = `process ${lock.heldBy.pid} is running a drill or changing the stack: wait for it to finish`;

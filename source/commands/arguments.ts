@@ -83,9 +83,9 @@ export function parseArguments(
   checkNotifyChannels(command, notify);
 
   const { host, startAddresses } = parseStackSelection(command, flags, addresses);
-  const { app = [], appHeader = [], attach = [] } = flags;
+  const { app = [], appHeader = [], attach = [], service = [], add = [], remove = [] } = flags;
   const logFlags = parseLogFlags(command, flags);
-  const parsed = { app, appHeader, attach, host, ...logFlags, notify, interval, timeout };
+  const parsed = { app, appHeader, attach, service, add, remove, host, ...logFlags, notify, interval, timeout };
 
   return {
     command,

@@ -50,39 +50,45 @@ const relayFlagOverrides = {
 /** All subcommands. Help, the reference page, completions and usage errors are generated from this table. */
 export const commands: Readonly<Record<string, CommandSpec>> = {
   up: {
-    argsUsage: '[PROFILE]',
+    argsUsage: '[DIR|PROFILE]',
     maxArgs: 1,
     completion: 'profile',
-    flags: ['install', 'swarm', 'observe', 'allowDataLoss'],
-    description: 'build missing images, start the stack and wait until it is healthy',
+    flags: ['build', 'service', 'resetVariables', 'dryRun', 'yes', 'install', 'swarm', 'observe', 'allowDataLoss'],
+    description: 'start your project or the included stack, and apply changes',
     details: [
-      'PROFILE is minimal, backend, full (the default) or proxy. The command is safe to repeat, and continues where an interrupted run stopped. Use --compose-file to start your own stack.',
+      'DIR, such as ".", selects the Compose project of that folder. The command prints its plan, and asks before it replaces a container or repeats a job.',
+      'Without DIR, it starts the included stack. PROFILE is minimal, backend, full (the default) or proxy. The command is safe to repeat, and continues where an interrupted run stopped.',
     ],
     exitCodes: mutatingExitCodes,
-    examples: ['paws-top up', 'paws-top up minimal --observe', 'paws-top up --compose-file shop/compose.yaml'],
+    examples: ['paws-top up .', 'paws-top up . --build --service web', 'paws-top up minimal --observe'],
   },
   down: {
-    argsUsage: '',
-    maxArgs: 0,
-    flags: ['volumes', 'swarm', 'allowDataLoss', 'yesRemote'],
+    argsUsage: '[DIR]',
+    maxArgs: 1,
+    flags: ['service', 'dryRun', 'yes', 'volumes', 'swarm', 'allowDataLoss', 'yesRemote'],
     description: 'stop the stack and remove its containers',
     details: [
+      'DIR, such as ".", selects the Compose project of that folder, and asks for confirmation. Without DIR, the command means the included stack.',
       'Before stopping, moves leadership to the members that every profile includes, so that the next start is quick.',
     ],
     exitCodes: mutatingExitCodes,
-    examples: ['paws-top down', 'paws-top down --volumes'],
+    examples: ['paws-top down .', 'paws-top down', 'paws-top down --volumes'],
   },
   profile: {
-    argsUsage: 'NAME',
+    argsUsage: '[NAME]',
     maxArgs: 1,
     completion: 'profile',
-    flags: ['dryRun', 'yes', 'allowDataLoss', 'json'],
-    description: 'switch the running stack to another profile without data loss',
+    flags: ['add', 'remove', 'dryRun', 'yes', 'allowDataLoss', 'json'],
+    description: 'switch to another profile, or switch profiles on and off',
     details: [
       'Prints the plan, asks for confirmation, and moves leaders before it stops members. If it is interrupted, run it again to continue.',
     ],
     exitCodes: mutatingExitCodes,
-    examples: ['paws-top profile minimal --dry-run', 'paws-top profile full --yes'],
+    examples: [
+      'paws-top profile minimal --dry-run',
+      'paws-top profile full --yes',
+      'paws-top profile --add tools --remove debug',
+    ],
   },
   status: {
     argsUsage: '',

@@ -15,6 +15,9 @@ type ParsedFlags = {
   readonly notify: readonly string[];
   readonly app: readonly string[];
   readonly attach: readonly string[];
+  readonly service: readonly string[];
+  readonly add: readonly string[];
+  readonly remove: readonly string[];
   readonly appHeader: readonly string[];
   readonly archiveSize: number;
   readonly logBytes: number;
@@ -37,6 +40,9 @@ export const defaultFlags = {
   timeout: 120_000,
   app: [],
   attach: [],
+  service: [],
+  add: [],
+  remove: [],
   appHeader: [],
   notify: [],
   archiveSize: 2 ** 30,
@@ -80,11 +86,6 @@ export const conflictingFlagsError = (message: string): StackError =>
 /** Guards commands that change the stack. @throws StackError `usage` if `--read-only` is set */
 export function rejectIfReadOnly({ readOnly }: Flags): void {
   if (readOnly) throw new StackError('usage.read-only', 'cannot use --read-only with a command that changes the stack');
-}
-
-/** Returns the project name for `up`; undefined if only Compose can determine it. */
-export function resolveUpProjectName(flags: Flags, env: NodeJS.ProcessEnv): string | undefined {
-  return flags.project ?? (flags.composeFile === undefined ? (env.PAWS_PROJECT ?? 'paws') : undefined);
 }
 
 /**

@@ -123,9 +123,8 @@ const projectNameOf = ({ flags, monitor }: ScreenDependenciesOptions): string =>
   flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
 
 /** Returns the options that select the stack for drills and actions. */
-function buildStackOptions(options: ScreenDependenciesOptions) {
+function buildStackOptions(options: ScreenDependenciesOptions, project = projectNameOf(options)) {
   const { flags, env, program } = options;
-  const project = projectNameOf(options);
 
   const openDrillMonitor = async (scope?: StackScope) => {
     const drillMonitor = await options.openDrillMonitor({ ...flags, ...scope, project });
@@ -241,7 +240,10 @@ async function createScreenActions(
 ): Promise<ActionController> {
   const { createActionController } = await import('../actions/actions.ts');
   const { flags, monitor } = options;
+  // Without any stack, the one action that is available starts the included one.
+  const currentStack = (): string => projectNameOf(options) || options.env.PAWS_PROJECT || 'paws';
   return createActionController({
+    currentStack,
     builtInActions: loadBuiltInActionsLazily(monitor),
     now: Date.now,
     logEvent: (text, subject, level, code, ends) => {
@@ -253,14 +255,17 @@ async function createScreenActions(
     },
     async open() {
       const { openActionDependencies } = await import('./action-dependencies.ts');
-      return openActionDependencies({ ...buildStackOptions(options), composeFile: flags.composeFile ?? null });
+      return openActionDependencies({
+        ...buildStackOptions(options, currentStack()),
+        composeFile: flags.composeFile ?? null,
+      });
     },
     async loadProfileActions(dependencies) {
       // A platform with its own deployer, such as Kubernetes, does not use Compose and so has no profiles.
       if (dependencies.platform.deployer !== undefined) return [];
-      const { profileActions } = await import('../actions/profile/actions.ts');
+      const { profileActions } = await import('../actions/project/profile/actions.ts');
       const { project } = await dependencies.compose();
-      return profileActions(project.file);
+      return profileActions(project);
     },
     async findBlocker(dependencies) {
       const drill = drills.progress.get();

@@ -1,5 +1,5 @@
+import type { ProgressOutput, ProgressReporter } from '../actions/project/progress.ts';
 import { StackError, shellExitCodes } from '../base/errors.ts';
-import type { ProgressOutput, ProgressReporter } from './stack/progress.ts';
 
 /** Resolves with the result of `work`, or rejects with the signal's reason on abort. Pending work is abandoned. */
 export async function runUntilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {

@@ -1,7 +1,14 @@
 /** Will this member have its data afterwards? Pure. */
 import { sanitizeLine } from '../base/format.ts';
-import type { DataFate } from '../model/guard.ts';
-import { type ContainerStorage, type Disruption, findStorageArea, type StorageArea } from '../platform/storage.ts';
+import type { ContainerChange, DataFate, MemberData } from '../model/guard.ts';
+import {
+  type ContainerStorage,
+  type Disruption,
+  findStorageArea,
+  isWithinFolder,
+  type Remount,
+  type StorageArea,
+} from '../platform/storage.ts';
 import type { DataLocation } from '../systems/kit/data-rules.ts';
 
 /** `location` has absolute directories. `storage` is null if the platform does not report it. */
@@ -52,4 +59,30 @@ function guessFate(areas: readonly StorageArea[], disruption: Disruption): DataF
 
   const isCertain = lost.length === 0 && !candidates.some(({ uncertainOn }) => uncertainOn?.includes(disruption));
   return isCertain ? { outcome: 'kept' } : { outcome: 'unknown', why: 'its data directory is unknown' };
+}
+
+/** The images' own variables for the data directory. A server that is pointed at an empty one creates a new database. */
+const dataDirectoryVariable = /^(PGDATA|(PATRONI_POSTGRESQL|POSTGRESQL|ETCD|REDIS)_DATA_DIR)$/;
+/** Where databases that paws-top does not monitor keep their files, such as /var/lib/mysql and /data/db. */
+const customaryDataPath = /^\/(var\/lib|var\/opt|bitnami)\/|data\b|\/(db|storage)(\/|$)/i;
+
+/** Says why a container's replacement would not find its data; null if it would. `data` is absent for an unknown program. */
+export function findDetachedData(
+  { remounts = [], changedVariables = [] }: ContainerChange,
+  data: MemberData | undefined,
+): string | null {
+  function hidesData({ path, from }: Remount): boolean {
+    if (data?.places === undefined) return from !== null && customaryDataPath.test(path) && !/\.\w{1,5}$/.test(path);
+    return data.places.some(({ directory, mount }) => isWithinFolder(directory, path) && isWithinFolder(path, mount));
+  }
+
+  const remount = remounts.find(hidesData);
+  if (remount !== undefined) {
+    const { path, from, to } = remount;
+    return sanitizeLine(
+      `its replacement would mount ${to ?? 'nothing'} at ${path}, instead of ${from ?? 'the files that are there now'}`,
+    );
+  }
+  const variable = changedVariables.find((name) => dataDirectoryVariable.test(name));
+  return variable === undefined || data === undefined ? null : `${variable} would name another directory`;
 }

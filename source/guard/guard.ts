@@ -20,6 +20,7 @@ import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import { findDetachedData } from './fate.ts';
 import { type ClusterRules, dataRulesBySystem } from './rules.ts';
 
 /** A member, and what the change does to it. */
@@ -71,6 +72,8 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
       dataLoss(`${storage[container]?.name} would be removed for good, because it was started with --rm`),
     );
 
+  remarks.push(...assessOtherPrograms(changes, storage));
+
   const removed = changes.filter(({ disruption }) => disruption === 'remove').map(({ container }) => container);
   const endsStack = Object.keys(storage).every((container) => removed.includes(container));
 
@@ -93,6 +96,17 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
       .filter(([container, { data }]) => data[name] !== undefined && !watched.has(container))
       .map(([container, data]) => toMember({ name: data.name, container, reading: 'failed' }));
     remarks.push(...unwatched.filter(isWiped).map(describePossiblyOnlyCopy), ...describeUnknown(unwatched));
+  }
+  return remarks;
+}
+
+/** A database that paws-top does not monitor can lose its volume just as well. */
+function assessOtherPrograms(changes: readonly ContainerChange[], storage: StackStorage): Remark[] {
+  const remarks: Remark[] = [];
+  for (const change of changes) {
+    const { name = change.container, data = {} } = storage[change.container] ?? {};
+    const why = Object.keys(data).length === 0 ? findDetachedData(change, undefined) : null;
+    if (why !== null) remarks.push(dataLoss(`${name} may lose its data: ${why}`));
   }
   return remarks;
 }
@@ -124,9 +138,12 @@ function describeMember(
   const hasDurableData = container !== undefined && data?.fates.stop.outcome !== 'lost';
   const hasDataToLose = isResponding || hasDurableData || container?.isRunning === true;
 
-  function fateAfter({ disruption }: ContainerChange): DataFate {
+  function fateAfter(change: ContainerChange): DataFate {
+    const { disruption } = change;
     if (disruption === 'wipe') return { outcome: 'lost', why: 'it is deleted on purpose', keepsFiles: false };
     if (disruption === 'suspend' || !hasDataToLose) return losesNothing;
+    const why = findDetachedData(change, data);
+    if (why !== null) return { outcome: 'lost', why, keepsFiles: false };
     return data?.fates[disruption] ?? { outcome: 'unknown', why: 'its container could not be inspected' };
   }
 

@@ -8,7 +8,7 @@ import type { ContainerData, MemberData, StackStorage } from '../model/guard.ts'
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
-import type { ContainerStorage, Disruption } from '../platform/storage.ts';
+import { type ContainerStorage, type Disruption, findStorageArea } from '../platform/storage.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import type { DataLocation } from '../systems/kit/data-rules.ts';
 import { findDataFate } from './fate.ts';
@@ -94,6 +94,10 @@ export function toMemberData(location: DataLocation, storage: ContainerStorage |
   const fateOn = (disruption: Disruption) => findDataFate(location, storage, disruption);
   return {
     fates: { stop: fateOn('stop'), restart: fateOn('restart'), recreate: fateOn('recreate'), remove: fateOn('remove') },
+    places: location.directories?.map((directory) => ({
+      directory,
+      mount: findStorageArea(storage?.areas ?? [], directory)?.path ?? '/',
+    })),
     isSavedPeriodically: location.saves === 'periodically',
     isCache: location.saves === 'never',
   };

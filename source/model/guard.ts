@@ -1,6 +1,6 @@
 /** The inputs and the answer of the guard, which every drill and action asks before it touches a container. */
 import type { SystemName } from '../base/topology.ts';
-import type { Disruption } from '../platform/storage.ts';
+import type { Disruption, Remount } from '../platform/storage.ts';
 
 /** `why` is a clause such as `/data is in a tmpfs`. `keepsFiles`: only what the member held in memory is lost. */
 export type DataFate =
@@ -10,6 +10,8 @@ export type DataFate =
 
 export type MemberData = {
   readonly fates: Readonly<Record<Disruption, DataFate>>;
+  /** Each data directory, and the path of the mount that holds it; absent if the directories are unknown. */
+  readonly places?: readonly { readonly directory: string; readonly mount: string }[] | undefined;
   /** The member saves its data only now and then, so a crash loses what it has received since. */
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
@@ -34,6 +36,10 @@ export type ContainerChange = {
   readonly container: string;
   /** `suspend`: it keeps running but does not answer. `wipe`: its data is deleted on purpose, and then copied again. */
   readonly disruption: Disruption | 'suspend' | 'wipe';
+  /** Where its replacement mounts something else. */
+  readonly remounts?: readonly Remount[];
+  /** The variables that its replacement gets with other values. */
+  readonly changedVariables?: readonly string[];
   /** It gets no chance to shut down. */
   readonly isCrash?: boolean;
   /** It keeps running, but cannot reach its peers. */

@@ -29,7 +29,7 @@ export type ContainerStorage = {
 /** A path at which a container's replacement mounts something else. Both sides are descriptions, or null for no mount. */
 export type Remount = { readonly path: string; readonly from: string | null; readonly to: string | null };
 
-const isWithinFolder = (path: string, folder: string): boolean =>
+export const isWithinFolder = (path: string, folder: string): boolean =>
   path === folder || path.startsWith(folder.replace(/\/?$/, '/'));
 
 /** Returns the area that holds an absolute path: the deepest mount hides those above it. */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
-import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget } from '../../source/systems/kit/types.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
 import {
   container,
@@ -19,11 +19,7 @@ import { fakePatroni } from './fake-patroni.ts';
 
 const catalogue = await loadActionCatalogue();
 
-const file = parseComposeFile(
-  'services:\n  patroni1: {image: x, profiles: [minimal, full]}\n  patroni2: {image: x, profiles: [full]}\n',
-  {},
-);
-const compose = { project: { name: 'paws', file }, withProfiles: () => Promise.reject(new Error('not in a preview')) };
+const composeFile = parseComposeFile('services: { patroni1: { image: x }, patroni3: { image: x } }', {});
 
 const proxied = [
   ...['haproxy.drain', 'haproxy.maintenance', 'haproxy.ready', 'haproxy.rolling-restart'],
@@ -43,6 +39,7 @@ function withProxies(pool: Parameters<typeof pgbouncerMember>[1] = {}): Snapshot
 /** For each action id, a stack state in which the action is available. */
 const snapshotsByAction: Readonly<Record<string, Snapshot>> = {
   'container.start': withChanges(healthySnapshot(), stopped('patroni3')),
+  'container.up': withChanges(healthySnapshot(), stopped('patroni3')),
   'container.unpause': withChanges(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
   'patroni.restart-pending': withChanges(
     healthySnapshot(),
@@ -99,10 +96,14 @@ test('exactly the irreversible actions are marked as destructive', () => {
   ]);
 });
 
-/** These need a backup file or a database, and are tested in backup.test.ts and sessions.integration.test.ts. */
+/** These need a backup, a database or an edited project: see backup.test.ts, sessions.integration.test.ts and project/. */
 const testedElsewhere = new Set([
   'patroni.restore',
   'postgres.restore',
+  'container.rebuild',
+  'container.run-again',
+  'stack.apply',
+  'stack.reset-variables',
   'patroni.end-session',
   'postgres.end-session',
   'redis.end-session',
@@ -115,7 +116,7 @@ test.each(catalogue.filter(({ id }) => !testedElsewhere.has(id)).map((action) =>
     const snapshot = snapshotsByAction[id] ?? healthySnapshot();
     const { dependencies, calls, runContext } = fakeActionDependencies(snapshot, {
       access,
-      compose: compose as unknown as ComposeDependencies,
+      composeFile,
       containers: fullStack(),
     });
     const target = targetFor(action);

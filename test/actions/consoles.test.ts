@@ -120,7 +120,7 @@ describe('a console that cannot open reports why and what to do', () => {
     ['a cluster', {}, 'shell', cluster, 'precondition.no-container', /^redis /],
     ['stopped', { container: { state: 'exited' } }, 'shell', redis, 'not-running.console', /redis1.*stopped.* S /],
     ['paused', { container: { state: 'paused' } }, 'client', redis, 'not-running.console', /redis1.*paused.* S /],
-    ['missing', { container: { name: 'another' } }, 'shell', redis, 'not-running.console', /redis1.* P /],
+    ['missing', { container: { name: 'another' } }, 'shell', redis, 'not-running.console', /redis1.* S /],
     ['no database', { system: null }, 'client', redis, 'precondition.not-a-database', /redis1.* e /],
     ['no client', { programs: ['sh'] }, 'client', redis, 'precondition.no-client', /redis1.*redis-cli.* o /],
     ['no docker', { cli: 127 }, 'shell', redis, 'precondition.no-cli', /docker.*podman/],

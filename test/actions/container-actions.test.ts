@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { containerActions } from '../../source/actions/container-actions.ts';
-import { recreateActions } from '../../source/actions/container-recreate.ts';
+import { removeAction } from '../../source/actions/container-remove.ts';
+import { serviceActions } from '../../source/actions/project/actions.ts';
 import type { ContainerControl } from '../../source/platform/platform.ts';
 import { cancelledMessage } from '../../source/systems/kit/preview.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
@@ -8,7 +9,7 @@ import { healthySnapshot, missing, stopped, withChanges, withContainerFields } f
 import { errorWith } from '../platform/error-with.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-dependencies.ts';
 
-const all = [...containerActions, ...recreateActions];
+const all = [...containerActions, ...serviceActions, removeAction];
 const findAction = (id: string): Action => {
   const found = all.find((action) => action.id === id);
   if (found === undefined) throw new Error(`no ${id}`);

@@ -1,19 +1,17 @@
 import { StackError } from '../../source/base/errors.ts';
 import type { Reading } from '../../source/base/reading.ts';
+import type { RunSubprocess } from '../../source/base/run.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { StackState } from '../../source/model/view.ts';
+import type { ComposeFile } from '../../source/platform/compose/compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { describeEngineStorage } from '../../source/platform/docker/storage.ts';
 import type { ContainerControl, Platform } from '../../source/platform/platform.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type {
-  ActionDependencies,
-  ActionRunContext,
-  ActionTarget,
-  ComposeDependencies,
-} from '../../source/systems/kit/types.ts';
+import type { ActionDependencies, ActionRunContext, ActionTarget } from '../../source/systems/kit/types.ts';
+import { answerComposeQuestion, includedProjectWith } from '../helpers/fake-compose.ts';
 import { fakeControl } from '../helpers/fake-control.ts';
 
 export const stateFromSnapshot = (snapshot: Snapshot): StackState => ({ snapshot, report: assessSnapshot(snapshot) });
@@ -40,14 +38,14 @@ const fakeFileAccess = { readFile: async () => '', listeningPorts: async () => [
 type Parts = {
   readonly control?: Partial<ContainerControl>;
   readonly access?: readonly MemberAccess[];
-  readonly compose?: ComposeDependencies;
+  readonly composeFile?: ComposeFile | null;
   readonly containers?: readonly ContainerDetails[];
 };
 
 /** Fake action dependencies backed by a snapshot that refreshes constantly. `change` replaces it; calls are recorded. */
 export function fakeActionDependencies(
   snapshot: Snapshot,
-  { control: parts = {}, access = [], compose, containers = [] }: Parts = {},
+  { control: parts = {}, access = [], composeFile = null, containers = [] }: Parts = {},
 ) {
   let world = stateFromSnapshot(snapshot);
   const waiters = new Set<() => void>();
@@ -55,14 +53,38 @@ export function fakeActionDependencies(
   const refuse = async (): Promise<never> => {
     throw new StackError('precondition', 'this test has no Compose');
   };
+  const project = composeFile && includedProjectWith(composeFile);
+  // The engine agrees with the snapshot on the containers' states.
+  const list = async () =>
+    containers
+      .map((details) => {
+        const { state } =
+          world.snapshot.containers.find(({ name }) => name === details.container.name) ?? details.container;
+        return { ...details, container: { ...details.container, project: 'paws', state } };
+      })
+      .filter(({ container }) => container.state !== 'missing');
+  const platform = {
+    ...fakeFileAccess,
+    address: 'fake:',
+    control,
+    list,
+    storage,
+    machine: {},
+    skew: async () => ({ ms: 0 }),
+    pastEvents: async () => [],
+  } as unknown as Platform;
+  const cli: RunSubprocess = async (argv) => {
+    calls.push(`cli ${argv.join(' ')}`);
+    return { exitCode: 0, stdout: '', stderr: '' };
+  };
+  const run: RunSubprocess = async (argv) => {
+    const stdout = project && answerComposeQuestion(argv, project, await list());
+    return stdout === null ? cli(argv) : { exitCode: 0, stdout, stderr: '' };
+  };
+  const findCompose = async () => ({ command: ['compose'], version: '2.26.1' });
   const dependencies: ActionDependencies = {
-    platform: {
-      ...fakeFileAccess,
-      address: 'fake:',
-      control,
-      list: async () => containers,
-      storage,
-    } as unknown as Platform,
+    platform,
+    engine: { platform, env: {}, run, cli, compose: findCompose, mayFetch: false },
     env: {},
     project: 'paws',
     access: async () => access,
@@ -93,11 +115,8 @@ export function fakeActionDependencies(
         waiters.add(check);
         check();
       }),
-    compose: async () => compose ?? refuse(),
-    cli: async (argv) => {
-      calls.push(`cli ${argv.join(' ')}`);
-      return { exitCode: 0, stdout: '', stderr: '' };
-    },
+    compose: async () => (project === null ? refuse() : { project, containers: await list(), files: 'given' }),
+    cli,
     pendingChanges: async () => [],
     undoLeftovers: async () => {},
     journalUndo: async (what) => {

@@ -1,14 +1,13 @@
 import { expect, test } from 'vitest';
 import { guardAction } from '../../source/actions/guarded.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
+import { projectActions } from '../../source/actions/project/actions.ts';
 import { rollingRestartAction } from '../../source/actions/rolling-restart.ts';
 import { stackPauseActions } from '../../source/actions/stack-pause.ts';
-import { stackUpDownActions } from '../../source/actions/stack-up-down.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import { cancelledMessage } from '../../source/systems/kit/preview.ts';
-import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
-import { healthySnapshot, missing, noLeader, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
+import type { Action, ActionTarget } from '../../source/systems/kit/types.ts';
+import { healthySnapshot, noLeader, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { containerWith } from '../platform/containers.ts';
 import { errorWith } from '../platform/error-with.ts';
 import { primary, snapshotOf, standby } from '../systems/postgres/servers.ts';
@@ -17,22 +16,10 @@ import { clusterTarget, fakeActionDependencies, stateFromSnapshot } from './fake
 const rollingRestarts = (await loadSystemOperations()).map(rollingRestartAction);
 const stack: ActionTarget = { name: 'paws', system: null, member: null, container: null };
 const findAction = (id: string): Action => {
-  const found = [...stackPauseActions, ...stackUpDownActions, ...rollingRestarts].find((action) => action.id === id);
+  const found = [...stackPauseActions, ...projectActions, ...rollingRestarts].find((action) => action.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
-
-function compose(ran: string[]): ComposeDependencies {
-  const core = ['etcd1', 'etcd2', 'etcd3', 'patroni2', 'redis1'].map(
-    (name) => `  ${name}: {image: x, profiles: [minimal, full]}\n`,
-  );
-  const file = parseComposeFile(`services:\n${core.join('')}  sentinel3: {image: x, profiles: [full]}\n`, {});
-  const run = (profiles: readonly string[]) => async (args: readonly string[]) => {
-    ran.push(`compose ${profiles.join('+')}: ${args.join(' ')}`);
-    return { exitCode: 0, stdout: '', stderr: '' };
-  };
-  return { project: { name: 'paws', file }, withProfiles: run } as unknown as ComposeDependencies;
-}
 
 test('the stack is paused from the clients down to etcd, and resumed in reverse', async () => {
   const { calls, runContext } = fakeActionDependencies(healthySnapshot());
@@ -61,19 +48,13 @@ test('an aborted pause reports its progress and how to recover', async () => {
   );
 });
 
-test('stopped containers are started and missing ones are created by Compose', async () => {
-  const snapshot = withChanges(healthySnapshot(), stopped('redis2'), missing('sentinel3'));
-  const ran: string[] = [];
-  const fake = fakeActionDependencies(snapshot, { compose: compose(ran) });
+test('without Compose files, the stopped containers are started directly', async () => {
+  const fake = fakeActionDependencies(withChanges(healthySnapshot(), stopped('redis2')));
   const given = fake.runContext([stack], { log: () => fake.change(healthySnapshot()) });
   const { commands } = await findAction('stack.up').preview(given);
-  expect(await findAction('stack.up').run(given)).toContain('2 containers');
+  expect(await findAction('stack.up').run(given)).toContain('1 container');
   expect(fake.calls).toEqual(['start paws-redis2-1']);
-  expect(ran).toEqual(['compose minimal+full: up --detach --no-build --no-recreate sentinel3']);
-  expect(commands).toEqual([
-    'POST /containers/paws-redis2-1/start',
-    'docker compose up --detach --no-build --no-recreate sentinel3',
-  ]);
+  expect(commands).toEqual(['POST /containers/paws-redis2-1/start']);
 });
 
 test('a stack that does not become healthy times out with the reason', async () => {
@@ -84,34 +65,11 @@ test('a stack that does not become healthy times out with the reason', async () 
   );
 });
 
-test('taking the stack down proceeds even if leadership cannot be moved', async () => {
-  const ran: string[] = [];
-  const fake = fakeActionDependencies(withChanges(healthySnapshot(), noLeader), { compose: compose(ran) });
-  const given = fake.runContext([stack]);
-  const preview = await findAction('stack.down').preview(given);
-  expect(preview.effects[0]).toMatchSnapshot();
-  expect(await findAction('stack.down').run(given)).toContain('13 containers');
-  expect(ran).toEqual(['compose minimal+full: down --remove-orphans']);
-});
-
-test('taking the stack down stops non-core services first, so that none of them takes over', async () => {
-  const ran: string[] = [];
-  const containers = ['etcd1', 'sentinel3'].map((service) =>
-    containerWith({ container: { id: service, service, state: 'running' } }),
-  );
-  const stops = { stop: async (id: string) => void ran.push(`stop ${id}`) };
-  const fake = fakeActionDependencies(healthySnapshot(), { compose: compose(ran), containers, control: stops });
-  await expect(findAction('stack.down').run(fake.runContext([stack]))).rejects.toThrow(
-    errorWith('rejected.containers-remain'),
-  );
-  expect(ran).toEqual(['stop sentinel3', 'compose minimal+full: down --remove-orphans']);
-});
-
 test('taking the stack down warns of data loss without a volume and defaults to cancelling', async () => {
   const containers = ['etcd1', 'etcd2'].map((service) =>
     containerWith({ mounts: [], container: { id: service, name: `paws-${service}-1`, service, image: 'etcd' } }),
   );
-  const fake = fakeActionDependencies(healthySnapshot(), { compose: compose([]), containers });
+  const fake = fakeActionDependencies(healthySnapshot(), { containers });
   const down = guardAction(findAction('stack.down'));
   const { effects, choices } = await down.preview(fake.runContext([stack]));
   expect(effects).toMatchSnapshot();

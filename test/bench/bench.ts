@@ -14,6 +14,7 @@ const names = [
   'status',
   'record',
   'history',
+  'project',
   'timeline',
   'metrics',
   'sessions',

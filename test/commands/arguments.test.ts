@@ -124,7 +124,7 @@ test.each([
   [['--jsno'], 'unknown-flag', /--jsno.*--project/],
   [['up', '--json'], 'unknown-flag', /--json.*--install/],
   [['-x'], 'unknown-flag', / -x/],
-  [['up', 'full', 'now'], 'unexpected-argument', /"now".*up .*\[PROFILE\]/],
+  [['up', 'full', 'now'], 'unexpected-argument', /"now".*up .*PROFILE\]/],
   [['status', 'redis'], 'unexpected-argument', /"redis".*status/],
   [['--interval', '0'], 'invalid-value', /--interval .*100/],
   [['--interval', 'soon'], 'invalid-value', /--interval .*100/],

@@ -29,7 +29,9 @@ const fakeRun =
 function projectOf(text: string): ComposeProject {
   const file = parseComposeFile(text, {});
   if (file === null) throw new Error('not a compose file');
-  const files = { path: '/c/compose.yaml', overrides: [], folder: '/c', envFiles: [] };
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-facts-'));
+  const files = { path: join(folder, 'compose.yaml'), overrides: [], folder, envFiles: [] };
+  writeFileSync(files.path, text);
   return { name: 'theirs', ...files, isShipped: false, file, variables: {} };
 }
 
@@ -53,7 +55,8 @@ const composeContainer = (
 
 const outputs = {
   'compose version': '2.26.1-4\n',
-  '--dry-run create': ' DRY-RUN MODE -  Container theirs-redis1-1  Running\n',
+  '--hash': 'redis1 aaa\nredis2 bbb\n',
+  'config --no-consistency': JSON.stringify({ services: { redis1: { image: 'redis' }, redis2: { image: 'redis' } } }),
   'info --format': JSON.stringify({ CgroupVersion: '2', DockerRootDir: '/var/lib/docker' }),
   'network ls': 'one two\n',
   'network inspect': JSON.stringify([
@@ -123,16 +126,9 @@ test('the partial output of a command that timed out is ignored', async () => {
   expect(facts).toMatchObject({ compose: undefined, drifted: [], staleImages: [] });
 });
 
-/** Dry-run output as printed by Compose 2.26. */
-const dryRun = ` DRY-RUN MODE -  Container theirs-redis2-1  Running
- DRY-RUN MODE -  Container theirs-redis1-1  Recreate
- DRY-RUN MODE -  Container theirs-redis1-1  Recreated
-`;
-
 test('a container that Compose would recreate has drifted, but one that is not in the file has not', async () => {
   const all = [composeContainer('redis1', 'zzz'), composeContainer('redis2', 'bbb'), composeContainer('stray', 'ccc')];
-  const run = fakeRun({ ...outputs, '--dry-run create': dryRun });
-  const { engine } = await readFactsWith({ all, containers: all, run });
+  const { engine } = await readFactsWith({ all, containers: all });
   expect(engine.drifted).toEqual([{ container: 'theirs-redis1-1', service: 'redis1' }]);
 });
 
@@ -148,6 +144,8 @@ test('drift of the included stack is not checked without its original passwords'
   const compose = { command: ['docker', 'compose'], version: '2.26.1' };
   const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-no-secrets-')) };
   const drift = findDriftedContainers({
+    platform: await engineOf(),
+    cli: fakeRun(outputs),
     run: fakeRun(outputs),
     env,
     compose,

@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { createActionController } from '../../source/actions/actions.ts';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
-import { profileActions } from '../../source/actions/profile/actions.ts';
-import { planProfileChange } from '../../source/actions/profile/plan.ts';
+import { profileActions } from '../../source/actions/project/profile/actions.ts';
 import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { runDrills } from '../../source/commands/drill/drill.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
@@ -29,9 +28,10 @@ import { parseComposeFile } from '../../source/platform/compose/parse-compose-fi
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
 import type { JournalEntry } from '../../source/systems/kit/drills/types.ts';
-import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget } from '../../source/systems/kit/types.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions/fake-dependencies.ts';
 import { fakePatroni } from '../actions/fake-patroni.ts';
+import { planProfile } from '../actions/profile/plan-profile.ts';
 import { healthyMachine, machineProblemCases } from '../doctor/machine-cases.ts';
 import { stackCases } from '../doctor/stack-cases.ts';
 import { fullStack } from '../platform/containers.ts';
@@ -129,7 +129,7 @@ const composeFile = parseComposeFile(`services:\n${services.map(serviceLine).joi
 export const profilePlansOn = (snapshot: Snapshot): string =>
   ['minimal', 'full']
     .map((wanted) => {
-      const plan = planProfileChange(
+      const plan = planProfile(
         {
           systems,
           project: { name: 'paws', file: composeFile, isShipped: true },
@@ -153,7 +153,7 @@ export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promi
   const actions = createActionController({
     builtInActions: () => catalogue,
     open: async () => ({ dependencies: fakeActionDependencies(snapshot).dependencies, close: async () => {} }),
-    loadProfileActions: async () => profileActions(composeFile),
+    loadProfileActions: async () => profileActions({ file: composeFile, isShipped: true }),
     findBlocker: async () => null,
     logEvent: () => {},
     now: () => snapshot.at,
@@ -194,14 +194,13 @@ export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promi
  */
 export async function previewsOn(snapshots: readonly Snapshot[]): Promise<string> {
   const { access } = await fakePatroni({ config: { ttl: 20, postgresql: { parameters: {} } } });
-  const compose = { project: { name: 'paws', file: composeFile } } as ComposeDependencies;
   const mounts = ['/var/lib/etcd', '/var/lib/postgresql', '/data'].map((destination) => ({
     destination,
     type: 'volume',
     name: 'data',
   }));
   const containers = fullStack().map((details) => ({ ...details, mounts }));
-  const stacks = snapshots.map((snapshot) => fakeActionDependencies(snapshot, { access, compose, containers }));
+  const stacks = snapshots.map((snapshot) => fakeActionDependencies(snapshot, { access, composeFile, containers }));
   const entries = new Map<string, string>();
   for (const action of catalogue) {
     for (const target of targetsOf(action)) {

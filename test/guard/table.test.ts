@@ -1,12 +1,14 @@
 /** Every drill and every action against every kind of storage. The expected results are written out, not derived. */
+
 import { describe, expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import { applicableDrills } from '../../source/drills/plan/choose.ts';
 import { planDrill } from '../../source/drills/plan/plan.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
+import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { selectFaultOffer } from '../../source/platform/kubernetes/faults/kinds.ts';
-import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget } from '../../source/systems/kit/types.ts';
 import { clusterTarget, fakeActionDependencies } from '../actions/fake-dependencies.ts';
 import { facts, stackStateOf } from '../drills/stack-state.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
@@ -122,7 +124,6 @@ describe('drills', () => {
 
 describe('actions', async () => {
   const catalogue = await loadActionCatalogue();
-  const compose = { project: { file: { services: [] } } } as unknown as ComposeDependencies;
 
   /** Each system is told its directory in the way that its official image allows. */
   const launches: Readonly<Record<string, Partial<ContainerDetails>>> = {
@@ -146,7 +147,11 @@ describe('actions', async () => {
     const containers = snapshot.containers.map(({ name, service, role }) =>
       containerWith({ ...launches[role ?? ''], container: { id: name, name, service } }),
     );
-    const fake = fakeActionDependencies(snapshot, { containers, compose });
+    const composeFile = parseComposeFile(
+      `services: { ${snapshot.containers.map(({ service }) => `${service}: {}`).join(', ')} }`,
+      {},
+    );
+    const fake = fakeActionDependencies(snapshot, { containers, composeFile });
     const storage = ({ container }: ContainerDetails) => storageOf(container.name, layout);
     const dependencies = { ...fake.dependencies, platform: { ...fake.dependencies.platform, storage } };
 
@@ -212,7 +217,15 @@ describe('actions', async () => {
     const guarded = catalogue.filter(({ changes }) => changes !== undefined).map(({ id }) => id);
     const withoutData = ['sentinel', 'haproxy', 'pgbouncer'].map((system) => `${system}.rolling-restart`);
     const wiping = ['etcd.rejoin', 'patroni.reinitialise'];
-    expect(guarded.sort()).toEqual([...Object.keys(whenLost), ...withoutData, ...wiping].sort());
+    // These describe their plan to the guard as Recreate does, and are tested with real projects in actions/project/.
+    const planned = [
+      'container.up',
+      'container.rebuild',
+      'container.run-again',
+      'stack.apply',
+      'stack.reset-variables',
+    ];
+    expect(guarded.sort()).toEqual([...Object.keys(whenLost), ...planned, ...withoutData, ...wiping].sort());
 
     // These replace or end what the user names, by their purpose.
     const destructive = catalogue.filter(({ danger, changes }) => danger === 'destroys' && changes === undefined);

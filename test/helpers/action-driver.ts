@@ -20,6 +20,7 @@ export type ActionDriver = {
   readonly stackState: () => StackState;
   /** Resolves when the stack state satisfies the condition. */
   readonly until: (fulfilled: (state: StackState) => boolean, what: string) => Promise<StackState>;
+  readonly preview: (id: string, on?: string) => Promise<ActionPreview>;
   /** Runs an action with the given choice, or else the first one, as a user would. Resolves with the outcome. */
   readonly act: (id: string, how?: ActionOptions) => Promise<ActionRunResult>;
 };
@@ -46,9 +47,13 @@ export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, 
       timelineMessages,
       stackState,
       until: (fulfilled, what) => dependencies.waitUntil(fulfilled, { timeoutMs: 60_000, what }),
+      async preview(id, on) {
+        await dependencies.refresh();
+        const action = findAction(id);
+        return actions.preview(action, [targetOf(action, on ?? null, stackState())], '', stackState());
+      },
       async act(id, { on, input = '', choice } = {}) {
-        const action = actions.list().find((candidate) => candidate.id === id);
-        if (action === undefined) throw new Error(`unknown action "${id}"`);
+        const action = findAction(id);
         const targets = [targetOf(action, on ?? null, stackState())];
         // Retry, because one late response from a member can briefly block some actions.
         const preview = await eventually(async () => {
@@ -61,6 +66,12 @@ export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, 
       },
     });
   }, project);
+}
+
+function findAction(id: string): Action {
+  const action = catalogue.find((candidate) => candidate.id === id);
+  if (action === undefined) throw new Error(`unknown action "${id}"`);
+  return action;
 }
 
 function targetOf({ scope, system }: Action, on: string | null, { snapshot }: StackState): ActionTarget {

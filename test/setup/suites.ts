@@ -86,6 +86,8 @@ const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts'];
 /** The gate has every integration and end-to-end file except these, which run with their suites. */
 export const filesOutsideGate = [
   'actions/lifecycle.e2e.test.ts',
+  'actions/project/commands.integration.test.ts',
+  'actions/project/side-effects.integration.test.ts',
   'alerts/alerts.e2e.test.ts',
   'commands/advice/commands.integration.test.ts',
   'commands/completion.integration.test.ts',

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { moveLeadership } from '../../source/actions/profile/move-leadership.ts';
-import type { ProfilePlan } from '../../source/actions/profile/plan.ts';
+import { moveLeadership } from '../../source/actions/project/profile/move-leadership.ts';
+import type { ProfilePlan } from '../../source/actions/project/profile/plan.ts';
 import type { StackState } from '../../source/model/view.ts';
 import type { ProfileChangeStep } from '../../source/systems/kit/actions/scale-down.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';

@@ -1,3 +1,4 @@
+import type { ProgressOutput } from '../../actions/project/progress.ts';
 import { clip } from '../../base/format.ts';
 import type { AppProbe } from '../../drills/app/probe.ts';
 import type { MeasuredClient } from '../../drills/measure/client.ts';
@@ -6,7 +7,6 @@ import type { DrillProgress } from '../../systems/kit/drills/types.ts';
 import { type TextOptions, toAsciiText } from '../../text/plain-table.ts';
 import { createProgressPrinter } from '../drill/drill.ts';
 import { formatLaneBand } from '../drill/write-timeline.ts';
-import type { ProgressOutput } from '../stack/progress.ts';
 
 const sliceMs = 250;
 const labelWidth = 18;

@@ -1,3 +1,4 @@
+import { formatStepDuration } from '../../actions/project/progress.ts';
 import { StackError } from '../../base/errors.ts';
 import { clip, formatBytes } from '../../base/format.ts';
 import { keepHeapSmall } from '../../base/low-memory.ts';
@@ -5,7 +6,6 @@ import { whenAborted } from '../../base/wait.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { validateNewRecordingName } from '../recording-path.ts';
-import { formatStepDuration } from '../stack/progress.ts';
 import { createDrillReportWatcher } from './recording-drills.ts';
 
 const progressIntervalMs = 1_000;

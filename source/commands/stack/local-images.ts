@@ -18,7 +18,6 @@ export function createLocalImageBuilder(options: Options): WithBuiltImages {
       host: null,
       env,
       project,
-      profile: null,
       install: false,
       progress,
       signal,
@@ -34,7 +33,7 @@ export function createLocalImageBuilder(options: Options): WithBuiltImages {
       const profiles = listComposeProfiles(project.file);
       const build = await setup.planImageBuild(project, services);
       await build?.run(createComposeRunner(setup.run, { command: setup.compose.command, project, env, profiles }));
-      await setup.ensureFaultImage();
+      await setup.ensureFaultImage(project.name);
       if (build !== null) await setup.pruneReplacedImages();
 
       await use(setup.run);

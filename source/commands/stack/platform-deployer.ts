@@ -3,6 +3,8 @@
 import { openSync } from 'node:fs';
 import process from 'node:process';
 import { WriteStream } from 'node:tty';
+import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
+import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { isInBackground } from '../../base/process/background.ts';
@@ -14,9 +16,8 @@ import type { Platform } from '../../platform/platform.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { invalidValueError } from '../flags.ts';
 import type { DownOptions } from './down.ts';
-import { assertRemovalIsSafe } from './guard-removal.ts';
 import { createLocalImageBuilder } from './local-images.ts';
-import { createProgressReporter, type ProgressReporter } from './progress.ts';
+import { createProgressReporter } from './progress.ts';
 import type { UpOptions } from './up.ts';
 
 type Options = Pick<UpOptions, 'host' | 'env' | 'stderr' | 'color' | 'signal' | 'project'>;
@@ -59,7 +60,7 @@ export async function up(options: UpOptions): Promise<number> {
     let reasons: readonly string[] = [];
 
     async function isReady(): Promise<boolean> {
-      const { done = true, lines = [] } = (await options.ready?.()) ?? {};
+      const { done = true, lines = [] } = (await options.ready?.(options.project ?? '')) ?? {};
       reasons = lines;
       progress.detail(lines[0] ?? '');
       return done;

@@ -1,18 +1,16 @@
-import process from 'node:process';
-import type { ProfilePlan } from '../../actions/profile/plan.ts';
-import { runProfileChange } from '../../actions/profile/run.ts';
+import { guardProfilePlan } from '../../actions/project/guard.ts';
+import type { ProfilePlan } from '../../actions/project/profile/plan.ts';
+import { waitForUnblockedProfilePlan } from '../../actions/project/profile/ready.ts';
+import { runProfileChange } from '../../actions/project/profile/run.ts';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
-import { requireProfile } from '../../platform/compose/active-profile.ts';
-import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
 import type { ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { createTerminalPrompt, type TerminalPrompt } from '../drill/drill-confirm.ts';
 import { runUntilAborted } from '../until-aborted.ts';
-import { guardProfilePlan } from './guard-removal.ts';
-import { waitForUnblockedProfilePlan } from './profile-ready.ts';
+import { askToConfirm } from './confirm.ts';
+import { parseProfileRequest, preferFolderProject } from './profile-request.ts';
 import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
 
@@ -24,25 +22,19 @@ const readyTimeoutMs = 10_000;
  * Exits 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
 export async function profileCommand(context: CommandDependencies): Promise<number> {
-  const { flags, args, stdout } = context;
+  const { flags, stdout } = context;
   // A dry run changes nothing, so --read-only allows it.
   const signal = flags.dryRun ? new AbortController().signal : context.createMutationSignal();
   let close: () => unknown = () => {};
 
   try {
-    const opened = await runUntilAborted(signal, () => openProjectDependencies(context, 'largest'));
+    const opened = await runUntilAborted(signal, async () =>
+      openProjectDependencies(await preferFolderProject(context)),
+    );
     close = opened.close;
     const { dependencies } = opened;
     const compose = await dependencies.compose();
-    const { file } = compose.project;
-    const [profile] = args;
-    if (profile === undefined)
-      throw new StackError(
-        'usage.missing-argument',
-        `profile requires a NAME: ${listComposeProfiles(file).join(', ')}`,
-      );
-
-    requireProfile(file, profile);
+    const profile = parseProfileRequest(context, compose.project);
     const print = (text: string) => void context.stderr.write(`${text}\n`);
 
     const makePlan = () =>
@@ -60,8 +52,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
       return plan.missing.length === 0 ? 0 : 1;
     }
 
-    const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
-    return await applyProfileChange({ ...context, confirm, dependencies, plan, makePlan, signal });
+    return await applyProfileChange({ ...context, dependencies, plan, makePlan, signal });
   } catch (error) {
     if (!signal.aborted) throw error;
     context.stderr.write('interrupted; nothing was changed\n');
@@ -75,7 +66,6 @@ type ProfileChangeContext = CommandDependencies & {
   readonly dependencies: ActionDependencies;
   readonly plan: ProfilePlan;
   readonly makePlan: () => Promise<ProfilePlan>;
-  readonly confirm: TerminalPrompt;
   readonly signal: AbortSignal;
 };
 type StepTiming = Pick<ProfileChangeStep, 'kind' | 'names' | 'text'> & { readonly ms: number };
@@ -101,10 +91,9 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   const failBlocked = ({ missing, missingCodes }: ProfilePlan) =>
     fail(missingCodes[0] ?? 'precondition', missing.join('\n'));
   if (plan.missing.length > 0) return failBlocked(plan);
-  if (plan.steps.length === 0) return succeed();
 
-  if (!flags.yes) {
-    if (!(await confirmChange(context)))
+  if (!flags.yes && plan.steps.length > 0) {
+    if (!(await askToConfirm('Apply this plan?', signal)))
       return fail(
         'precondition.not-confirmed',
         'cancelled; nothing was changed',
@@ -145,7 +134,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     return await succeed();
   } catch (error) {
     progress.close('failed');
-    const hint = `run \`paws-top profile ${plan.to}\` again to continue`;
+    const hint = `run \`${formatCommandLine(context)}\` again to continue`;
     if (signal.aborted)
       return await fail('precondition.interrupted', `interrupted; ${hint}`, shellExitCodes.interrupted);
     if (!(error instanceof StackError) || error.kind === 'no-engine') throw error;
@@ -153,22 +142,25 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   }
 }
 
-/** Asks the user to confirm the change. @throws StackError `usage` if there is no terminal to prompt on */
-async function confirmChange({ plan, confirm }: ProfileChangeContext): Promise<boolean> {
-  if (confirm === null)
-    throw new StackError('usage.confirmation-required', 'changing the profile without a terminal requires --yes');
-  const answer = await confirm(`Change the profile to ${plan.to}? [y/N] `);
-  return /^y(es)?$/i.test(answer.trim());
+function formatCommandLine({ args, flags }: CommandDependencies): string {
+  const added = flags.add.map((name) => `--add ${name}`);
+  const removed = flags.remove.map((name) => `--remove ${name}`);
+  return ['paws-top profile', ...args, ...added, ...removed].join(' ');
 }
 
 /** Formats a profile change: its effects, then each step with its exact request or command. Ends with a newline. */
 export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): string {
   const width = Math.max(40, options.width);
-  const from = plan.from === null ? '' : `${plan.from} → `;
-  const isAlreadyActive = plan.from === plan.to && plan.steps.length === 0;
-  const heading = isAlreadyActive ? `profile ${plan.to} is already active: nothing to do` : `${from}${plan.to}`;
+  const formatProfiles = (names: readonly string[]): string => names.toSorted().join(', ') || 'no profile';
+  const before = formatProfiles(plan.profiles.before);
+  const after = formatProfiles(plan.profiles.after);
+  const isAlreadyActive = before === after && plan.steps.length === 0;
+  const unchanged = plan.to === '' ? 'no profile is active' : `profile ${plan.to} is already active`;
+  const heading = isAlreadyActive ? `${unchanged}: nothing to do` : `${before} → ${after}`;
   const bullet = (text: string) => wrapWithHangingIndent('  - ', text, width);
-  const effects = [...plan.effects, formatMemory(plan.memory), ...plan.unknown].filter((text) => text !== '');
+  const effects = [...plan.effects, formatMemory(plan.memory), ...(plan.changesMembers ? plan.unknown : [])].filter(
+    (text) => text !== '',
+  );
   const lines = [heading, ...effects.flatMap(bullet)];
 
   const steps: string[] = [];

@@ -1,5 +1,6 @@
+import { formatStepDuration, type ProgressReporter, type ProgressRow } from '../../actions/project/progress.ts';
 import { isUtf8Locale } from '../../base/locale.ts';
-import { formatStepDuration, type ProgressOptions, type ProgressReporter, type ProgressRow } from './progress-plain.ts';
+import type { ProgressOptions } from './progress-plain.ts';
 
 const nameWidth = 8;
 const frameIntervalMs = 120;

@@ -1,21 +1,5 @@
-import type { BackgroundProgress, StepProgress } from '../../platform/deployment.ts';
-
-export type ProgressOutput = {
-  write(text: string): unknown;
-  readonly isTTY?: boolean | undefined;
-  readonly columns?: number | undefined;
-};
-
-/** The status of one of several items that a step waits for. */
-export type ProgressRow = { readonly name: string; readonly state: string; readonly tone: 'good' | 'busy' | 'bad' };
-
-/** Shows the progress of a long-running command. */
-export type ProgressReporter = StepProgress & {
-  /** Shows the items that the step waits for. Without a terminal, prints one line per change. */
-  rows(rows: readonly ProgressRow[]): void;
-  /** Ends any open step with the given outcome, and stops drawing. */
-  close(outcome: 'done' | 'failed'): void;
-};
+import { formatStepDuration, type ProgressOutput, type ProgressReporter } from '../../actions/project/progress.ts';
+import type { BackgroundProgress } from '../../platform/deployment.ts';
 
 export type ProgressOptions = {
   readonly output: ProgressOutput;
@@ -71,10 +55,4 @@ export function createPlainProgress({ output, now = () => performance.now() }: P
     startBackgroundTask: startTask,
     close: (outcome) => endStep(outcome === 'failed' ? 'failed' : ''),
   };
-}
-
-export function formatStepDuration(ms: number): string {
-  if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`;
-  const seconds = Math.round(ms / 1000);
-  return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
 }

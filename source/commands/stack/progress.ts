@@ -1,7 +1,6 @@
+import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { createLiveProgress } from './progress-live.ts';
-import { createPlainProgress, type ProgressOptions, type ProgressReporter } from './progress-plain.ts';
-
-export { formatStepDuration, type ProgressOutput, type ProgressReporter, type ProgressRow } from './progress-plain.ts';
+import { createPlainProgress, type ProgressOptions } from './progress-plain.ts';
 
 /** Redraws in place on a terminal. Prints plain lines in CI, in a pipe, and on terminals that cannot move the cursor. */
 export function createProgressReporter(options: ProgressOptions): ProgressReporter {

@@ -1,5 +1,8 @@
 /** `up --swarm` and `down --swarm`. */
 
+import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
+import type { ProgressReporter } from '../../actions/project/progress.ts';
+import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import type { RunSubprocess } from '../../base/run.ts';
 import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
@@ -12,10 +15,8 @@ import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import type { DownOptions } from './down.ts';
-import { assertRemovalIsSafe } from './guard-removal.ts';
-import { createProgressReporter, type ProgressReporter } from './progress.ts';
+import { createProgressReporter } from './progress.ts';
 import type { UpOptions } from './up.ts';
-import { waitForHealthyServices } from './up-wait.ts';
 
 type Options = Pick<UpOptions, 'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'>;
 type Context = {

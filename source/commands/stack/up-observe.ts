@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import type { UpContext } from '../../actions/project/up/context.ts';
+import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
@@ -20,8 +22,6 @@ import { requireCapability } from '../../platform/platform.ts';
 import { observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { metricsPort, startMetricsProcess } from '../metrics/metrics-process.ts';
 import { copyGrafanaFiles } from './grafana-files.ts';
-import type { UpContext } from './up-context.ts';
-import { waitForHealthyServices } from './up-wait.ts';
 
 const pullTimeoutMs = 300_000;
 

@@ -1,47 +1,56 @@
-import { findDeparting } from '../../actions/profile/remove-services.ts';
-import { StackError } from '../../base/errors.ts';
-import { formatList, plural } from '../../base/format.ts';
-import { displayName } from '../../base/replicas.ts';
-import type { RunSubprocess } from '../../base/run.ts';
-import { retryOnce } from '../../base/wait.ts';
-import { requireProfile } from '../../platform/compose/active-profile.ts';
-import {
-  type ComposeProject,
-  createComposeRunner,
-  findContainersToRecreate,
-  loadComposeProject,
-  type RunCompose,
-  requireZeroExitCode,
-  startComposeContainers,
-} from '../../platform/compose/compose.ts';
-import { type ComposeService, listComposeProfiles, servicesInProfile } from '../../platform/compose/compose-file.ts';
-import type { ComposeEngine, EngineInstaller, ImageBuild } from '../../platform/compose/engine.ts';
-import { connectPlatform } from '../../platform/connect.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
-import { openEngineInstaller } from '../../platform/providers.ts';
-import { assignReplicaNames } from '../../platform/replicas.ts';
-import { recogniseContainerRole } from '../../systems/find/recognise.ts';
-import { conflictingFlagsError } from '../flags.ts';
-import { announceProject } from '../target/announce.ts';
-import { runStackCommand } from '../until-aborted.ts';
-import { assertRemovalIsSafe } from './guard-removal.ts';
+import { assertUnblocked, changeContainers, makeImages } from '../../actions/project/apply.ts';
+import { formatCalls, summariseChanges } from '../../actions/project/describe.ts';
+import { assertChangeIsSafe } from '../../actions/project/guard.ts';
 import {
   type ActionDependenciesOpener,
   createLeadershipMover,
   type LeadershipMover,
-  listMovableSystems,
-} from './leadership-mover.ts';
-import { createProgressReporter, type ProgressOutput, type ProgressReporter } from './progress.ts';
-import type { UpContext } from './up-context.ts';
-import { createExtraServiceFinder } from './up-extra-services.ts';
-import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-remove.ts';
-import { filterProjectContainers, type ReadinessCheck, waitForHealthyServices } from './up-wait.ts';
+} from '../../actions/project/leadership-mover.ts';
+import {
+  describeInterruptions,
+  listStartedMembers,
+  moveLeadersAway,
+  waitForMembers,
+} from '../../actions/project/members.ts';
+import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
+import type { ProgressOutput } from '../../actions/project/progress.ts';
+import { waitForContainers } from '../../actions/project/readiness.ts';
+import type { ProjectRequest } from '../../actions/project/types.ts';
+import {
+  bringUp,
+  checkStart,
+  countContainers,
+  requestProfile,
+  toProjectEngine,
+} from '../../actions/project/up/bring-up.ts';
+import type { UpContext } from '../../actions/project/up/context.ts';
+import { defaultIncludedProfile } from '../../actions/project/up/included.ts';
+import { findContainersOutsideProfile } from '../../actions/project/up/remove.ts';
+import { type ReadinessCheck, waitForHealthyServices } from '../../actions/project/up/wait.ts';
+import { StackError } from '../../base/errors.ts';
+import { formatFullList } from '../../base/format.ts';
+import type { RunSubprocess } from '../../base/run.ts';
+import { retryOnce } from '../../base/wait.ts';
+import { requireProfile } from '../../platform/compose/active-profile.ts';
+import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
+import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
+import type { ComposeEngine } from '../../platform/compose/engine.ts';
+import { findComposeProject } from '../../platform/compose/project/find.ts';
+import { connectPlatform } from '../../platform/connect.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { openEngineInstaller } from '../../platform/providers.ts';
+import { lockStack } from '../action-journal.ts';
+import { conflictingFlagsError } from '../flags.ts';
+import { announceProject } from '../target/announce.ts';
+import { runStackCommand } from '../until-aborted.ts';
+import { printPlan, requireConsent } from './confirm.ts';
+import { createProgressReporter } from './progress.ts';
+import { meansIncludedStack, type ProjectSelection, selectProjectName, suggestFolder } from './select-project.ts';
 
-export type StackCommandOptions = {
-  readonly project: string | null;
-  readonly composeFile: string | null;
+export type StackCommandOptions = ProjectSelection & {
   readonly host: string | null;
-  readonly env: NodeJS.ProcessEnv;
+  /** Receives the plan of a dry run. Everything else goes to `stderr`. */
+  readonly stdout: ProgressOutput;
   readonly stderr: ProgressOutput;
   readonly color: boolean;
   /** Aborted by Ctrl+C. The command then ends within a second, and the next run resumes the work. */
@@ -50,221 +59,219 @@ export type StackCommandOptions = {
   readonly openDependencies: ActionDependenciesOpener;
   /** Containers may be removed although their data is lost with them. */
   readonly allowDataLoss?: boolean;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly services?: readonly string[];
   /** Overrides for tests. */
   readonly connect?: typeof connectPlatform;
   readonly run?: RunSubprocess;
 };
 
 export type UpOptions = StackCommandOptions & {
-  /** Null means `full` for the included stack, and no profile for a custom Compose file. */
+  /** Null means `full` for the included stack, and the active profiles for any other project. */
   readonly profile: string | null;
   /** Whether packages may be installed. */
   readonly install: boolean;
   /** Also start Prometheus. */
   readonly observe?: boolean;
+  readonly build?: boolean;
+  readonly resetVariables?: boolean;
   /** Decides when the stack is ready. Default: when every container is healthy. */
   readonly ready?: ReadinessCheck | undefined;
   readonly timeoutMs?: number | undefined;
 };
 
+type Context = Omit<UpOptions, 'project'> &
+  UpContext & { readonly mover: LeadershipMover; readonly containers: readonly ContainerDetails[] };
+
 /**
- * Starts the stack (engine, secrets, preflight checks, images, containers) and waits until it is healthy. Idempotent.
+ * Starts the engine and the project, and waits until the project is healthy. Idempotent.
  * Returns 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`, `not-permitted`
  */
 export async function up(options: UpOptions): Promise<number> {
-  const project = await loadComposeProject(options);
-  const profile = options.profile ?? (project.isShipped ? 'full' : null);
-  if (profile !== null) requireProfile(project.file, profile);
-  const conflict = '--observe works only with the included stack; for your own stack, use `paws-top metrics`';
-  if (options.observe && !project.isShipped) throw conflictingFlagsError(conflict);
+  const { stderr, env, folder = null } = options;
+  // Only the engine can tell whether a name or a folder has a project of its own.
+  const presumed = folder === null ? await loadComposeProject({ ...options, mayFetch: true }) : null;
+  const known = meansIncludedStack(options) || options.composeFile !== null ? presumed : null;
+  if (known !== null) checkFlags(known, options);
+  if (presumed !== null) announceProject(stderr, presumed.name);
+  stderr.write(await suggestFolder('up', options));
 
-  announceProject(options.stderr, project.name);
-  const progress = createProgressReporter({ output: options.stderr, env: options.env, color: options.color });
+  const progress = createProgressReporter({ output: stderr, env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
   let setup: ComposeEngine | null = null;
   const connect = options.connect ?? connectPlatform;
-  const installer = await openEngineInstaller({ ...options, project, profile, progress, connect });
-  const interruptHint = 'any containers already started will keep running; run `paws-top up` again to continue';
+  const installer = await openEngineInstaller({ ...options, project: presumed, progress, connect });
+  const interruptHint = `any containers already started will keep running; run ${folder === null ? '`paws-top up`' : 'the command'} again to continue`;
 
   return runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
-    setup = await setUpEngine(installer, progress);
-    const checked = await checkStart({ ...options, project, profile, progress, setup });
-    if (checked === null) return 1;
+    // A dry run neither installs nor starts an engine.
+    if (options.dryRun) (await connect(options)).close();
+    progress.step('engine');
+    setup = await installer.ensureEngine();
+    progress.done(`${await setup.platform.version()}, Compose ${setup.compose.version}`);
 
-    const context = { ...options, project: checked.project, profile, progress, mover, setup };
-    const code = await bringUp(context, checked.imageBuild);
-    if (code !== 0 || !options.observe) return code;
+    const containers = await retryOnce(setup.platform.list);
+    const name = await selectProjectName(options, containers);
+    if (presumed === null) announceProject(stderr, name);
+    // On a Docker engine, only Swarm tasks are replaceable.
+    if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))
+      throw new StackError('precondition.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
 
-    const { startObservability } = await import('./up-observe.ts');
-    const isObserving = await startObservability(context);
-    return isObserving ? 0 : 1;
+    const found = known ?? (await findComposeProject({ project: name, folder, containers, env, mayFetch: true }));
+    const project = found.isShipped ? (presumed ?? found) : found;
+    checkFlags(project, options);
+    const profile = options.profile ?? (project.isShipped ? defaultIncludedProfile : null);
+    const context = { ...options, project, profile, progress, mover, setup, containers };
+    const isUp = profile === null ? await startProject(context) : await startProfile(context, profile);
+    return isUp ? 0 : 1;
   }).finally(async () => {
     if (!options.signal?.aborted) await installer.cleanUp(); // after an interrupt, the next run deletes the root filesystem
     setup?.platform.close();
   });
 }
 
-async function setUpEngine(installer: EngineInstaller, progress: ProgressReporter): Promise<ComposeEngine> {
-  progress.step('engine');
-  const setup = await installer.ensureEngine();
-  progress.done(`${await setup.platform.version()}, Compose ${setup.compose.version}`);
-  return setup;
+function checkFlags({ file, isShipped }: ComposeProject, { profile, observe, build, services = [] }: UpOptions): void {
+  if (profile !== null) requireProfile(file, profile);
+  if (observe && !isShipped)
+    throw conflictingFlagsError(
+      '--observe works only with the included stack; for your own stack, use `paws-top metrics`',
+    );
+  if (isShipped && (build || services.length > 0))
+    throw conflictingFlagsError(
+      '--build and --service are for your own project; name its folder, as in `paws-top up . --build`',
+    );
+  if (profile !== null && services.length > 0)
+    throw conflictingFlagsError('give either a profile or --service, not both');
 }
 
-type BringUpContext = UpContext &
-  Pick<UpOptions, 'ready' | 'timeoutMs' | 'allowDataLoss' | 'openDependencies'> & { readonly mover: LeadershipMover };
+function readRequestFlags({
+  build = false,
+  resetVariables,
+  composeFile,
+  folder,
+}: Context): Pick<ProjectRequest, 'builds' | 'values' | 'files'> {
+  const withoutFile = folder ? 'folder' : 'labels';
+  return {
+    builds: build,
+    values: resetVariables ? 'reset' : 'update',
+    files: composeFile === null ? withoutFile : 'given',
+  };
+}
 
-/** Returns the project with its final addresses, and the images to build. If it cannot start, prints why and returns null. */
-async function checkStart(
-  context: UpContext,
-): Promise<{ project: ComposeProject; imageBuild: ImageBuild | null } | null> {
-  const { project, profile, progress, setup } = context;
-  const services = servicesInProfile(project.file, profile);
-  progress.step('check');
+/** Scripts run `up --compose-file` and the included stack's `up` without `--yes`, so those never ask. */
+const mayAsk = ({ yes, composeFile, project }: Context): boolean => !yes && composeFile === null && !project.isShipped;
 
-  // `isShipped` marks the stack that is included with paws-top. Null means that there is no image for us to build.
-  const imageBuild = project.isShipped ? await setup.planImageBuild(project, services) : null;
-  const { project: prepared, problems } = await setup.prepareStart(services, imageBuild !== null);
-  if (problems.length > 0) {
-    progress.close('failed');
-    for (const { message } of problems) context.stderr.write(`${message}\n`);
-    return null;
+/** Prints the plan, and has it checked and confirmed. One that only starts services needs no answer. @throws StackError */
+async function review(context: Context, change: PreparedChange, removed: readonly string[] = []): Promise<void> {
+  const { plan } = change;
+  const effects = [...plan.effects, ...(await describeInterruptions(change))];
+  if (removed.length > 0)
+    effects.push(`Stops and removes ${formatFullList(removed)}, which the profile does not have.`);
+  else if (plan.changes.length === 0) effects.unshift('Changes nothing: the services run as their files define them.');
+
+  if (context.dryRun) printPlan(context.stdout, effects, formatCalls(plan));
+  else printPlan(context.stderr, effects);
+  assertUnblocked(plan);
+  await assertChangeIsSafe(change, context);
+
+  const isHarmless =
+    !plan.hasWarnings &&
+    removed.length === 0 &&
+    plan.changes.every(({ kind, outcome }) => kind === 'create' || (kind === 'start' && outcome === 'runs'));
+  if (!context.dryRun && !isHarmless && mayAsk(context)) await requireConsent('Apply this plan?', context.signal);
+}
+
+async function startProfile(context: Context, profile: string): Promise<boolean> {
+  const { project, containers } = context;
+  const profileContext = { ...context, profile, request: readRequestFlags(context) };
+  if (context.dryRun || mayAsk(context)) {
+    const request = requestProfile(profileContext);
+    const leaving = findContainersOutsideProfile(
+      project,
+      servicesInAnyProfile(project.file, request.profiles),
+      containers,
+    );
+    await review(
+      context,
+      await prepareChange(toProjectEngine(context), project, request, containers),
+      leaving.map(({ name }) => name),
+    );
+    if (context.dryRun) return true;
   }
-  progress.done('no problems found');
-  return { project: prepared, imageBuild };
+
+  const started = await bringUp(profileContext);
+  if (started === null || !context.observe) return started !== null;
+  const { startObservability } = await import('./up-observe.ts');
+  return startObservability({ ...context, project: started });
 }
 
-async function bringUp(context: BringUpContext, imageBuild: ImageBuild | null): Promise<number> {
-  const { project, profile, setup } = context;
-  const services = servicesInProfile(project.file, profile);
+async function startProject(context: Context): Promise<boolean> {
+  const { project, progress, setup, services = [], signal } = context;
+  const named = services.length > 0 ? services : null;
+  const request = {
+    ...readRequestFlags(context),
+    services: named,
+    starts: 'all',
+    replaces: 'changed',
+    repeatsJobs: named !== null,
+  } as const;
+  const change = await prepareChange(toProjectEngine(context), project, request, context.containers);
+  await review(context, change);
+  if (context.dryRun) return true;
 
-  // The Compose runner refers to the secrets file, so it is created after `prepareStart`, which writes that file.
-  const { command } = setup.compose;
-  const composeWith = (profiles: readonly string[]) =>
-    createComposeRunner(setup.run, { command, project, env: context.env, profiles });
-  const compose = composeWith(profile === null ? [] : [profile]);
-  await imageBuild?.run(compose);
-
-  await startProfile(context, services, compose, composeWith);
-
-  const waitOptions = { ...context, platform: setup.platform, cli: setup.cli, services };
-  // Containers outside the profile, including the temporary ones, are removed once the profile's own are healthy.
-  const leaving = findContainersOutsideProfile(project, services, await retryOnce(setup.platform.list));
-  if (leaving.length > 0) {
-    // Skip `ready` here. It checks all containers, so an unhealthy one outside the profile could prevent its own removal.
-    if (!(await waitForHealthyServices({ ...waitOptions, ready: undefined }))) return 1;
-    const select = (containers: readonly ContainerDetails[]) => findDeparting(project.file, profile, containers);
-    await assertRemovalIsSafe({ platform: setup.platform, project: project.name, select }, context);
-    await removeContainersOutsideProfile({ ...context, leaving });
-  }
-  if (!(await waitForHealthyServices(waitOptions))) return 1;
-
-  if (imageBuild !== null) await setup.pruneReplacedImages();
-  const names = services.map(({ name }) => name);
-  const amount = await countContainers(context, names);
-  const title = profile === null ? project.name : `${project.name} (${profile})`;
-  context.stderr.write(`${title} is up: ${amount}\n`);
-  return 0;
-}
-
-/**
- * The profile's members may be unable to elect a leader without members of an earlier profile, which are then started
- * temporarily. `before` finds those from the data in the volumes, and `after` by asking the started members.
- */
-async function startProfile(
-  context: BringUpContext,
-  services: readonly ComposeService[],
-  compose: RunCompose,
-  composeWith: (profiles: readonly string[]) => RunCompose,
-): Promise<void> {
-  const extraServiceFinder = await createExtraServiceFinder(context, services);
-  const composeAllProfiles = composeWith(listComposeProfiles(context.project.file));
-  const temporaryServices = (await extraServiceFinder?.before()) ?? [];
-  if (temporaryServices.length === 0) await startServices(context, compose, services, []);
-  else await startServices(context, composeAllProfiles, services, temporaryServices);
-
-  const laterServices = (await extraServiceFinder?.after()) ?? [];
-  if (laterServices.length > 0)
-    await startServices(context, composeAllProfiles, services, [...temporaryServices, ...laterServices]);
-}
-
-async function startServices(
-  context: BringUpContext,
-  compose: RunCompose,
-  services: readonly ComposeService[],
-  temporaryServices: readonly string[],
-): Promise<void> {
-  const { project, progress, setup, signal } = context;
-  progress.step('start');
-  const names = [...new Set([...services.map(({ name }) => name), ...temporaryServices])];
-  const containers = assignReplicaNames(await retryOnce(setup.platform.list));
-  // Also resume paused containers that will be removed, because they may be leaders.
-  const paused = containers.filter(
-    ({ container }) => container.project === project.name && container.state === 'paused',
+  const { changes } = change.plan;
+  const added = project.file.services.filter(({ name }) =>
+    changes.some(({ kind, service }) => kind === 'create' && service === name),
   );
-  if (paused.length > 0) {
-    progress.note(`resuming paused containers: ${paused.map(({ container }) => displayName(container)).join(', ')}`);
-    const ids = paused.map(({ container }) => container.id);
-    requireZeroExitCode(await setup.cli(['unpause', ...ids], { signal }), 'unpause');
-  }
+  if (added.length > 0) await checkStart(context, added, false);
 
-  await moveLeadersBeforeRecreate(context, compose, names);
-  // The included stack's images are already built. For a custom stack, Compose builds any missing images.
-  const shippedStackFlags = project.isShipped ? ['--no-build', '--remove-orphans'] : [];
-  // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.
-  const named = temporaryServices.length === 0 ? [] : names;
-  const startOptions = { project: project.name, timeoutMs: startTimeoutMs, signal, onDetail: progress.detail };
-  await startComposeContainers(compose, ['up', '--detach', ...shippedStackFlags, ...named], startOptions);
-  progress.done(await countContainers(context, names));
+  progress.step('start');
+  const changeProgress = { note: progress.note, detail: progress.detail, signal };
+  await makeImages(change, changeProgress);
+  await moveLeadersAway(change, context.mover, changeProgress);
+  // `up --compose-file` is also used to repair a stack while a fault is held.
+  const lock = context.composeFile === null && changes.length > 0 ? await lockStack(context.env, project.name) : null;
+  const started = await changeContainers(change, changeProgress).finally(() => lock?.release());
+  if (context.composeFile !== null && named === null) return waitForVerdict(context, change);
+
+  await waitForContainers(setup.platform, [...started, ...listUnchangedTargets(change)], changeProgress);
+  if (listStartedMembers(change).length > 0) {
+    const { dependencies, close } = await context.openDependencies(project.name);
+    await waitForMembers(change, { dependencies, signal: signal ?? new AbortController().signal }).finally(close);
+  }
+  progress.done(summariseChanges(changes));
+  await printResult(context, change);
+  return true;
 }
 
-/** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */
-async function countContainers({ project, setup }: BringUpContext, services: readonly string[]): Promise<string> {
-  const containers = filterProjectContainers(await retryOnce(setup.platform.list), project.name);
-  return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
+/** "Is up" also speaks for the containers that were running already. */
+function listUnchangedTargets({ launch, plan, request }: PreparedChange) {
+  const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
+  const all = targets.flatMap(({ containers, isJob }) =>
+    containers.map(({ container }) => ({ ...container, mustComplete: isJob })),
+  );
+  return all.filter(
+    ({ name, state }) =>
+      ['running', 'restarting'].includes(state) && !plan.changes.some(({ container }) => container === name),
+  );
 }
 
-/** The timeout for `compose up`. It is long because a custom Compose file may have images to pull or build first. */
-const startTimeoutMs = 3_600_000;
+/** With `--compose-file`, `up` promises a healthy verdict and an acknowledged test write. */
+async function waitForVerdict(context: Context, change: PreparedChange): Promise<boolean> {
+  const { project, setup, progress } = context;
+  progress.done('');
+  const services = servicesInAnyProfile(project.file, change.facts.profiles);
+  const isHealthy = await waitForHealthyServices({ ...context, platform: setup.platform, cli: setup.cli, services });
+  if (isHealthy) await printResult(context, change);
+  return isHealthy;
+}
 
-/**
- * Prints which running containers Compose will recreate, and moves leadership to unaffected members first. If none can
- * take over, prints a note and continues, because `up` is also used to repair an unhealthy stack.
- */
-export async function moveLeadersBeforeRecreate(
-  { setup, project, progress, mover }: UpContext & { readonly mover: LeadershipMover },
-  compose: RunCompose,
-  starting: readonly string[],
-): Promise<void> {
-  const running = [];
-  for (const details of await retryOnce(setup.platform.list)) {
-    const { name, service, state, project: owner } = details.container;
-    const isOurs = owner === project.name && state === 'running' && service !== null && starting.includes(service);
-    if (isOurs) running.push({ name, service, role: recogniseContainerRole(details) });
-  }
-
-  const services = [...new Set(running.map(({ service }) => service))];
-  const names = await findContainersToRecreate(compose, services).catch((error: unknown): readonly string[] => {
-    if (error instanceof StackError) return []; // older Compose versions cannot report this
-    throw error;
-  });
-  const recreated = running.filter(({ name }) => names.includes(name));
-  if (recreated.length === 0) return;
-
-  const serviceList = formatList(recreated.map(({ service }) => service));
-  progress.note(`recreating ${serviceList}: the compose file or the image has changed`);
-  const staying = running.filter((container) => !recreated.includes(container));
-  // A container's `role` is the system that it runs, such as `redis`. Movable systems can hand leadership over.
-  const movableSystems = await listMovableSystems();
-  const affectedSystems = movableSystems.filter((system) => recreated.some(({ role }) => role === system));
-  const hasCandidate = (system: string): boolean => staying.some(({ role }) => role === system);
-  const systemsWithoutCandidate = affectedSystems.filter((system) => !hasCandidate(system));
-  if (systemsWithoutCandidate.length > 0)
-    progress.note(`expect downtime for ${formatList(systemsWithoutCandidate)}: no member keeps running to take over`);
-  if (!affectedSystems.some(hasCandidate)) return;
-
-  await mover.move(project.name, new Set(staying.map(({ service }) => service))).catch((error: unknown) => {
-    if (!(error instanceof StackError)) throw error;
-    progress.note(`continuing without a switchover: ${error.message}`);
-  });
+async function printResult(context: Context, { facts, request }: PreparedChange): Promise<void> {
+  if (request.services !== null) return;
+  const amount = await countContainers(
+    context,
+    facts.services.map(({ name }) => name),
+  );
+  context.stderr.write(`${context.project.name} is up: ${amount}\n`);
 }

@@ -5,12 +5,10 @@ import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import { chooseStack } from '../../systems/find/choose-stack.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { openActionDependencies } from '../action-dependencies.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { announceProject } from '../target/announce.ts';
-import { listEngine } from '../target/engine-stacks.ts';
 import { warnIfOtherProject } from '../target/other-project.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 
@@ -53,17 +51,11 @@ export async function runBackupOrRestore(
   }
 }
 
-/** The stack to use if none is named: the one that `status` shows, or the one with the most members in any folder. */
-type Fallback = 'monitored' | 'largest';
-
 /** Opens the selected project's action dependencies, after polling its members once. @throws StackError `no-engine` */
-export async function openProjectDependencies(
-  context: CommandDependencies,
-  fallback: Fallback = 'monitored',
-): ReturnType<typeof openActionDependencies> {
+export async function openProjectDependencies(context: CommandDependencies): ReturnType<typeof openActionDependencies> {
   const { flags, env, program } = context;
   const { host = null, cluster = null, composeFile = null } = flags;
-  const project = await resolveProjectName(context, fallback);
+  const project = await resolveProjectName(context);
   announceProject(context.stderr, project);
   await warnIfOtherProject(context, project);
 
@@ -76,11 +68,8 @@ export async function openProjectDependencies(
   return openActionDependencies({ host, env, project, cluster, composeFile, program, openDrillMonitor });
 }
 
-/** Returns the project named by flags or environment, or else the fallback. */
-async function resolveProjectName(
-  { flags, env, openDrillMonitor }: CommandDependencies,
-  fallback: Fallback,
-): Promise<string> {
+/** Returns the project named by flags or environment, or else the one that `status` shows. */
+async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDependencies): Promise<string> {
   if (flags.project !== undefined) return flags.project;
   if (flags.composeFile !== undefined) {
     const project = await loadComposeProject({ project: null, composeFile: flags.composeFile, env });
@@ -88,12 +77,6 @@ async function resolveProjectName(
   }
   // PAWS_PROJECT names a Compose project, so it does not apply if the user gave a database server's address.
   if (env.PAWS_PROJECT && !flags.host?.startsWith(startAddressPrefix)) return env.PAWS_PROJECT;
-
-  if (fallback === 'largest') {
-    const { all } = await listEngine({ flags, env });
-    const { name } = chooseStack(all, null);
-    if (name !== '') return name;
-  }
 
   const monitor = await openDrillMonitor();
   await monitor.refresh();

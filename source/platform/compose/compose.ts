@@ -252,10 +252,7 @@ const maxAttempts = 5;
 const retryDelayMs = 1_000;
 const transientErrorPattern = /conflict|already in use|is not running|no such container/i;
 
-/**
- * Starts containers with Compose. Retries on transient conflicts: a container that was just killed may still hold its
- * address, or an interrupted run may have left Compose running. @throws StackError `rejected`
- */
+/** Starts containers with Compose, and retries on transient conflicts. @throws StackError `rejected` */
 export async function startComposeContainers(
   compose: RunCompose,
   argv: readonly string[],
@@ -269,47 +266,18 @@ export async function startComposeContainers(
 ): Promise<void> {
   const { project, timeoutMs = 300_000, signal, onDetail = () => {} } = options;
   const onLine = (line: string) => onDetail(parseComposeProgressLine(line, project) ?? '');
+  const result = await retryOnConflict(() => compose(argv, { signal, timeoutMs, onLine }), signal);
+  requireZeroExitCode(result, 'starting the containers');
+}
+
+/** A container that was just killed may still hold its address, or an interrupted run may have left Compose running. */
+export async function retryOnConflict(
+  run: () => Promise<SubprocessResult>,
+  signal: AbortSignal | undefined,
+): Promise<SubprocessResult> {
   for (let attempt = 1; ; attempt++) {
-    const result = await compose(argv, { signal, timeoutMs, onLine });
-    if (result.exitCode === 0) return;
-    if (attempt === maxAttempts || !transientErrorPattern.test(result.stderr)) {
-      // The exit code is not zero here, so this throws.
-      requireZeroExitCode(result, 'starting the containers');
-    }
+    const result = await run();
+    if (result.exitCode === 0 || attempt === maxAttempts || !transientErrorPattern.test(result.stderr)) return result;
     await sleep(retryDelayMs, undefined, signal === undefined ? {} : { signal });
   }
-}
-
-/**
- * Returns the containers of these services that the next `up` would recreate, using a Compose dry run. `config --hash`
- * is unreliable for services with `env_file` or another service's network. @throws StackError `rejected`
- */
-export async function findContainersToRecreate(
-  compose: RunCompose,
-  services: readonly string[],
-): Promise<readonly string[]> {
-  if (services.length === 0) return [];
-  const steps = await dryRun(compose, ['create', '--no-build', '--pull', 'never', ...services]);
-  return steps.filter(({ step }) => step === 'Recreate').map(({ container }) => container);
-}
-
-/** Whether the command would also start or recreate other containers, such as this container's dependencies. */
-export async function affectsOtherContainers(
-  compose: RunCompose,
-  args: readonly string[],
-  container: string,
-): Promise<boolean> {
-  const steps = await dryRun(compose, args);
-  // While a container is being recreated, it has a temporary name that ends with its real name.
-  return steps.some(
-    (change) => ['Recreate', 'Creating', 'Starting'].includes(change.step) && !change.container.endsWith(container),
-  );
-}
-
-async function dryRun(compose: RunCompose, args: readonly string[]): Promise<{ container: string; step: string }[]> {
-  const result = await compose(['--dry-run', ...args]);
-  if (result.exitCode !== 0)
-    throw new StackError('rejected.command-failed', `the Compose dry run failed: ${lastOutputLines(result, 1)}`);
-  const lines = [...`${result.stdout}\n${result.stderr}`.matchAll(/Container (\S+)\s+(\w+)\s*$/gm)];
-  return lines.map(([, container = '', step = '']) => ({ container, step }));
 }

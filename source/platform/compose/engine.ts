@@ -1,7 +1,6 @@
 /** What a Compose project needs from the engine that runs it, beyond `Platform` and Compose itself. */
 
 import type { RunSubprocess } from '../../base/run.ts';
-import type { ContainerDetails } from '../container.ts';
 import type { StepProgress } from '../deployment.ts';
 import type { EngineWithTools } from '../engine-cli.ts';
 import type { Platform } from '../platform.ts';
@@ -12,8 +11,8 @@ import type { PreflightProblem } from './preflight.ts';
 export type EngineInstallerOptions = {
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
-  readonly project: ComposeProject;
-  readonly profile: string | null;
+  /** The project to be started, if that is known before there is an engine. */
+  readonly project: ComposeProject | null;
   /** Whether packages may be installed. An engine that is already installed is started regardless. */
   readonly install: boolean;
   readonly progress: StepProgress;
@@ -31,11 +30,15 @@ export type EngineInstaller = {
 
 export type ComposeEngine = EngineWithTools & {
   /** Ensures that the secrets exist, replaces the addresses that are taken, and checks that these services can start. */
-  prepareStart(services: readonly ComposeService[], willBuild: boolean): Promise<PreparedStart>;
+  prepareStart(
+    stack: { readonly project: ComposeProject; readonly profile: string | null },
+    services: readonly ComposeService[],
+    willBuild: boolean,
+  ): Promise<PreparedStart>;
   /** Returns the build of the images that these services need and that are missing or stale; null if there are none. */
   planImageBuild(project: ComposeProject, services: readonly ComposeService[]): Promise<ImageBuild | null>;
   /** Builds the image that network faults use, unless it is up to date. */
-  ensureFaultImage(): Promise<void>;
+  ensureFaultImage(project: string): Promise<void>;
   /** Removes the images that a build replaced. A failure only wastes disk space and is not reported. */
   pruneReplacedImages(): Promise<void>;
 };
@@ -48,12 +51,6 @@ export type ImageBuild = { run(compose: RunCompose): Promise<void> };
 export type EngineInventory = {
   /** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */
   listVolumes(project: string): Promise<ReadonlyMap<string, string>>;
-  /** Returns the containers whose image's name now stands for another image. `ids` has each name's current id. */
-  filterReplaced(
-    containers: readonly ContainerDetails[],
-    ids: ReadonlyMap<string, string>,
-  ): Promise<readonly ContainerDetails[]>;
-  findMissingImages(names: readonly string[]): Promise<readonly string[]>;
 };
 
 export type ProjectResources = Readonly<Record<'containers' | 'networks' | 'volumes', readonly string[]>>;

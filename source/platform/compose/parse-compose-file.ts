@@ -202,7 +202,7 @@ export function toStringMap(value: unknown): Record<string, string> {
   return Object.fromEntries(assignments.map(([key = '', ...rest]) => [key, rest.join('=')]));
 }
 
-export const toArgv = (value: unknown): string[] =>
+const toArgv = (value: unknown): string[] =>
   typeof value === 'string' ? value.split(/\s+/).filter(Boolean) : toList(value).map(String);
 
 export const toList = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);

@@ -53,7 +53,9 @@ export async function readEngineFacts(
 
   const compose = findCompose((argv) => run(argv));
   const findDrift = async () =>
-    project === null ? [] : findDriftedContainers({ run, env, compose: await compose, project, containers });
+    project === null
+      ? []
+      : findDriftedContainers({ platform: engine, cli, run, env, compose: await compose, project, containers });
   const [version, info, skew, networks, portsHeld, staleImages, drifted, foundCompose] = await Promise.all([
     readOrDefault('the engine’s version', engine.version(), ''),
     readOrDefault('the engine’s system information', readEngineInfo(cli), { cgroup: null, dataFolder: null }),

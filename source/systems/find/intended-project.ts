@@ -81,7 +81,7 @@ async function findDeclared(all: Containers, env: NodeJS.ProcessEnv, folder: str
   if (live === undefined && included !== undefined)
     return { project: included.name, source: `${source}, whose own project is down,` };
 
-  const { findLastUsedName } = await import('./project/folder.ts');
+  const { findLastUsedName } = await import('../../platform/compose/project/find.ts');
   const existing = live ?? named[0] ?? startedHere[0];
   return { project: existing?.container.project ?? findLastUsedName(declared.name, declared.folder, env), source };
 }

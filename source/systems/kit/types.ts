@@ -3,7 +3,9 @@ import type { SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { StackChange } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
-import type { ComposeProject, RunCompose } from '../../platform/compose/compose.ts';
+import type { ComposeProject } from '../../platform/compose/compose.ts';
+import type { ProjectEngine } from '../../platform/compose/project/config.ts';
+import type { FileChoice } from '../../platform/compose/project/launch.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { CommandUndo, ContainerUndo } from '../../platform/faults/undo-steps.ts';
 import type { Platform, UserCapability } from '../../platform/platform.ts';
@@ -77,6 +79,8 @@ export type ActionRunContext = ActionContext & {
   readonly choice: string;
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
   readonly log: (text: string) => void;
+  /** Shows a line of a program's output, such as a build's. Only the last few stay, and none reaches the timeline. */
+  readonly showOutput?: (line: string) => void;
   /** Fires when the user cancels. The action must stop at the next safe point and report what it did not finish. */
   readonly signal: AbortSignal;
 };
@@ -140,7 +144,8 @@ export type ActionDependencies = {
     condition: (state: StackState) => boolean,
     waitOptions: { readonly timeoutMs: number; readonly what: string; readonly signal?: AbortSignal },
   ) => Promise<StackState>;
-  /** Returns the containers' compose project and a Compose runner. @throws StackError `precondition` if there is no file */
+  readonly engine: ProjectEngine;
+  /** Finds the Compose project, whether or not it runs. @throws StackError `precondition` if there is no file */
   readonly compose: () => Promise<ComposeDependencies>;
   /** Runs `docker` or `podman` against the selected engine. */
   readonly cli: RunSubprocess;
@@ -167,8 +172,9 @@ export type ActionDependencies = {
 
 export type ComposeDependencies = {
   readonly project: ComposeProject;
-  /** Returns a Compose runner with these profiles enabled. */
-  readonly withProfiles: (profiles: readonly string[]) => RunCompose;
+  /** All containers of the engine when the project was looked up. */
+  readonly containers: readonly ContainerDetails[];
+  readonly files: FileChoice;
 };
 
 /** A running or finished action. */
@@ -178,6 +184,8 @@ export type ActionProgress = {
   readonly commands: readonly string[];
   readonly startedAt: number;
   readonly steps: readonly { readonly at: number; readonly text: string }[];
+  /** The last lines of the current step's program, or of the one that failed. */
+  readonly output?: readonly string[];
   readonly stage: 'running' | 'stopping' | 'done' | 'failed';
   /** The end time in epoch ms; null while the action is running. */
   readonly endedAt: number | null;

@@ -10,6 +10,7 @@ import { sentinelTiltMessage } from './sentinel/event-builders.ts';
 import type { RedisRow } from './types.ts';
 
 export const redisScaleDownRules: ScaleDownRules = {
+  switchedOverBy: 'sentinel',
   planSwitchover,
   effects: (_state, sizes) => redundancyWarnings('Redis', sizes),
 };

@@ -1,6 +1,7 @@
 import type { SystemName } from '../../base/topology.ts';
 import type { StackState } from '../../model/view.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
+import { relatedSystemNames } from '../../systems/by-system.ts';
 import type { Action, ActionScope, ActionTarget } from '../../systems/kit/types.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { searchByWords } from '../../text/filter.ts';
@@ -47,6 +48,12 @@ export const engineUnavailableReason = ({ report }: Pick<StackState, 'report'>):
 /** Whether the action neither changes nor queries any cluster. */
 const isClusterIndependent = ({ scope, danger }: Action): boolean => scope === 'container' && danger === 'safe';
 
+/** An action on the whole stack may move a leader. Single servers, such as a cache beside a queue, have none to move. */
+const listReplicatedSystems = ({ report }: StackState): readonly SystemName[] =>
+  relatedSystemNames.filter((name) =>
+    report.clusters?.some(({ system, members }) => system === name && members.length > 1),
+  );
+
 /** Builds the menu entry for an action on these subjects. Returns null if the action does not apply to them. */
 export function toActionMenuItem(
   action: Action,
@@ -61,8 +68,9 @@ export function toActionMenuItem(
   const involvedSystems = targets
     .map(({ system }) => system)
     .filter((system) => action.scope === 'cluster' || !systemByName(system ?? '')?.mayBeUnrelated);
-  // `undefined` checks all related systems, because these actions affect the whole stack.
-  const changedSystems = ['stack', 'profile'].includes(action.scope) ? undefined : involvedSystems;
+  const changedSystems = ['stack', 'profile'].includes(action.scope)
+    ? listReplicatedSystems(stackState)
+    : involvedSystems;
   const blockReason =
     engineUnavailableReason(stackState) ??
     (isClusterIndependent(action) ? null : ambiguousClusterMessage(stackState.report, changedSystems));

@@ -150,7 +150,7 @@ function drawBadge(item: ActionMenuItem, model: ScreenModel): Spans {
 }
 
 const isRunningProfile = ({ action }: ActionMenuItem, { view }: ScreenModel): boolean =>
-  action.id === `profile.${view?.report.profile}`;
+  [view?.report.profile, ...(view?.report.project?.profiles ?? [])].some((name) => action.id === `profile.${name}`);
 
 /** Strips the scope from the start of the label, because the group name already shows it. */
 const shortenLabel = ({ label, scope }: ActionMenuItem['action']): string =>

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { profileActions } from '../../../source/actions/profile/actions.ts';
+import { profileActions } from '../../../source/actions/project/profile/actions.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { stateFromSnapshot } from '../fake-dependencies.ts';
 
 const file = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
-const actions = file === null ? [] : profileActions(file);
+const actions = file === null ? [] : profileActions({ file, isShipped: true });
 const stack = { name: 'paws', system: null, member: null, container: null };
 const reasonFor = (id: string, state: ReturnType<typeof stateFromSnapshot>) =>
   actions.find((action) => action.id === id)?.unavailable(stack, state);

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import { moveLeadership } from '../../../source/actions/profile/move-leadership.ts';
-import { removeServiceContainers, sortInRemovalOrder } from '../../../source/actions/profile/remove-services.ts';
+import { moveLeadership } from '../../../source/actions/project/profile/move-leadership.ts';
+import {
+  removeServiceContainers,
+  sortInRemovalOrder,
+} from '../../../source/actions/project/profile/remove-services.ts';
 import type { RunSubprocess } from '../../../source/base/run.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { errorWith } from '../../platform/error-with.ts';

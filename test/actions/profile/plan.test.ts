@@ -2,17 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadSystemOperations } from '../../../source/actions/operable-systems.ts';
-import { planProfileChange } from '../../../source/actions/profile/plan.ts';
-import {
-  createProfileBlocker,
-  isChangeStillSettling,
-  type ProfilePlanInput,
-} from '../../../source/actions/profile/plan-input.ts';
+import { createProfileBlocker, isChangeStillSettling } from '../../../source/actions/project/profile/plan-input.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { ComposeFile } from '../../../source/platform/compose/compose-file.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { stackStateOf } from '../../drills/stack-state.ts';
 import * as h from '../../helpers/snapshots.ts';
+import { planProfile, type StackFacts } from './plan-profile.ts';
 
 const read = (text: string): ComposeFile => {
   const file = parseComposeFile(text, {});
@@ -24,7 +20,7 @@ const MiB = 2 ** 20;
 const systems = await loadSystemOperations();
 
 /** Builds the planner's input from a snapshot. */
-function factsOf(snapshot: Snapshot, more: Partial<ProfilePlanInput> = {}): ProfilePlanInput {
+function factsOf(snapshot: Snapshot, more: Partial<StackFacts> = {}): StackFacts {
   return {
     systems,
     project: { name: 'paws', file: shipped, isShipped: true },
@@ -41,13 +37,13 @@ function factsOf(snapshot: Snapshot, more: Partial<ProfilePlanInput> = {}): Prof
 }
 const full = (shape: Parameters<typeof h.healthySnapshot>[1] = {}) => h.healthySnapshot({}, shape);
 const leadersOnThirdNode = { patroniLeader: 'patroni3', syncStandbys: ['patroni2'], redisMaster: 'redis3' };
-const stepsOf = (facts: ProfilePlanInput, wanted: string) =>
-  planProfileChange(facts, wanted).steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim());
+const stepsOf = (facts: StackFacts, wanted: string) =>
+  planProfile(facts, wanted).steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim());
 
 const clients = ['remove backend', 'remove sentinel3', 'remove sentinel2', 'remove sentinel1'];
 
 test('scaling down moves both leaders before anything stops, and stops the former leader before the sync standby', () => {
-  const plan = planProfileChange(factsOf(full(leadersOnThirdNode)), 'minimal');
+  const plan = planProfile(factsOf(full(leadersOnThirdNode)), 'minimal');
   expect(plan.steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim())).toEqual([
     'patroni-sync patroni1',
     'patroni-switchover patroni1 patroni3',
@@ -67,7 +63,7 @@ test('scaling down moves both leaders before anything stops, and stops the forme
 });
 
 test('each step shows its request or command, and a temporary setting shows the value it is restored to', () => {
-  const plan = planProfileChange(
+  const plan = planProfile(
     factsOf(full(leadersOnThirdNode), { settings: { patroni: { synchronous_node_count: 1 } } }),
     'minimal',
   );
@@ -115,17 +111,17 @@ test('if the leaders remain, the plan only removes services, with the sync stand
 });
 
 test('scaling up starts the missing services and leaves running ones untouched', () => {
-  const plan = planProfileChange(factsOf(h.healthySnapshot({ profile: 'minimal' })), 'full');
+  const plan = planProfile(factsOf(h.healthySnapshot({ profile: 'minimal' })), 'full');
   expect(plan.steps.map(({ kind }) => kind)).toEqual(['start', 'await']);
-  expect(plan.steps[0]?.literal).toBe(
-    'docker compose --project-name paws --profile full up --detach --no-build --no-recreate patroni2 patroni3 redis2 redis3 sentinel1 sentinel2 sentinel3 backend',
+  expect(plan.steps[0]?.literal).toMatch(
+    /^docker compose -p paws .*--no-recreate --no-deps patroni2 patroni3 redis2 redis3 sentinel1 sentinel2 sentinel3 backend$/,
   );
   expect(plan.moves).toEqual([]);
   expect(plan.effects).toContainEqual(expect.stringContaining('no downtime'));
 });
 
 test('the plan for the active profile is empty', () => {
-  expect(planProfileChange(factsOf(full()), 'full')).toMatchObject({ from: 'full', steps: [], missing: [] });
+  expect(planProfile(factsOf(full()), 'full')).toMatchObject({ from: 'full', steps: [], missing: [] });
 });
 
 test('a change interrupted after the switchovers plans only the remaining steps', () => {
@@ -175,27 +171,26 @@ test('the stack counts as settling while it has more sync standbys than configur
 test('memory needs come from measurements or else limits, and removed services free their current usage', () => {
   const up = factsOf(h.healthySnapshot({ profile: 'backend' }));
   const coming = ['patroni2', 'patroni3', 'redis2', 'redis3', 'sentinel1', 'sentinel2', 'sentinel3'];
-  expect(planProfileChange(up, 'full').memory).toMatchObject({
+  expect(planProfile(up, 'full').memory).toMatchObject({
     needsBytes: (2 * 384 + 2 * 128 + 3 * 64) * MiB,
     measured: false,
   });
   const savedMemoryUsage = Object.fromEntries(coming.map((name) => [name, 30 * MiB]));
-  expect(planProfileChange({ ...up, savedMemoryUsage }, 'full').memory).toEqual({
+  expect(planProfile({ ...up, savedMemoryUsage }, 'full').memory).toEqual({
     needsBytes: 7 * 30 * MiB,
     freesBytes: 0,
     measured: true,
     availableBytes: 4_096 * MiB,
   });
-  const tight = planProfileChange({ ...up, savedMemoryUsage, availableBytes: 100 * MiB }, 'full');
+  const tight = planProfile({ ...up, savedMemoryUsage, availableBytes: 100 * MiB }, 'full');
   expect(tight.effects).toContainEqual(expect.stringMatching(/210M.*100M/));
   const backend = full().containers.find(({ service }) => service === 'backend')?.usage.value?.memoryBytes;
-  const down = planProfileChange(factsOf(h.healthySnapshot({ profile: 'backend' })), 'minimal').memory;
+  const down = planProfile(factsOf(h.healthySnapshot({ profile: 'backend' })), 'minimal').memory;
   expect(down).toMatchObject({ needsBytes: 0, freesBytes: backend, measured: true });
 });
 
 test('scaling down gives no memory warning, even when no memory is available', () => {
-  const effectsWith = (availableBytes: number) =>
-    planProfileChange(factsOf(full(), { availableBytes }), 'minimal').effects;
+  const effectsWith = (availableBytes: number) => planProfile(factsOf(full(), { availableBytes }), 'minimal').effects;
   expect(effectsWith(0)).toEqual(effectsWith(4_096 * MiB));
 });
 
@@ -219,14 +214,14 @@ test.each([
     /redis3.*no Sentinel/,
   ],
 ] as const)('%s blocks a change to a smaller profile', (_, snapshot, more, code, values) => {
-  const { missing, missingCodes } = planProfileChange(factsOf(snapshot, more), 'minimal');
+  const { missing, missingCodes } = planProfile(factsOf(snapshot, more), 'minimal');
   const blockers = missing.map((message, index) => [missingCodes[index], message]);
   expect(blockers).toContainEqual([`precondition.${code}`, expect.stringMatching(values)]);
 });
 
 test('if the core is not running, the plan advises running up', () => {
   const blockers = [createProfileBlocker('precondition.port-in-use', 'a port is in use')];
-  expect(planProfileChange(factsOf(full(), { stackState: null, containers: [], blockers }), 'minimal')).toMatchObject({
+  expect(planProfile(factsOf(full(), { stackState: null, containers: [], blockers }), 'minimal')).toMatchObject({
     missingCodes: ['precondition.stack-not-running'],
     missing: [expect.stringContaining('paws-top up minimal')],
   });
@@ -247,7 +242,7 @@ test('with a third-party compose file, the Compose steps are planned and unknown
     state: 'running' as const,
   }));
   const project = { name: 'x', file: foreign, isShipped: false };
-  const plan = planProfileChange(factsOf(full(), { project, containers, stackState: null }), 'debug');
+  const plan = planProfile(factsOf(full(), { project, containers, stackState: null }), 'debug');
   expect(plan.steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim())).toEqual([
     'start shell',
     'remove worker',
@@ -258,16 +253,14 @@ test('with a third-party compose file, the Compose steps are planned and unknown
     expect.stringContaining('etcd, Patroni, Redis or PostgreSQL'),
     expect.stringMatching(/^worker /),
   ]);
-  const fresh = planProfileChange(factsOf(full(), { project, containers: [], stackState: null }), 'work');
+  const fresh = planProfile(factsOf(full(), { project, containers: [], stackState: null }), 'work');
   expect(fresh).toMatchObject({ from: null, missing: [], steps: [{ kind: 'start', names: ['web', 'worker'] }, {}] });
 });
 
 test('in strict synchronous mode, a plan that leaves only one member is refused', () => {
   const strict = factsOf(full(), { settings: { patroni: { synchronous_mode_strict: true } } });
-  expect(planProfileChange(strict, 'minimal').missing).toEqual([
-    expect.stringMatching(/patroni1.*synchronous_mode_strict/),
-  ]);
-  expect(planProfileChange(strict, 'full').missing).toEqual([]);
+  expect(planProfile(strict, 'minimal').missing).toEqual([expect.stringMatching(/patroni1.*synchronous_mode_strict/)]);
+  expect(planProfile(strict, 'full').missing).toEqual([]);
 });
 
 test('a plan that would cost etcd its quorum is refused, since stopped members still count', () => {
@@ -277,10 +270,7 @@ test('a plan that would cost etcd its quorum is refused, since stopped members s
       '$&\n    profiles: [full]',
     ),
   );
-  const plan = planProfileChange(
-    factsOf(full(), { project: { name: 'paws', file: smaller, isShipped: true } }),
-    'minimal',
-  );
+  const plan = planProfile(factsOf(full(), { project: { name: 'paws', file: smaller, isShipped: true } }), 'minimal');
   expect(plan.missing).toEqual([expect.stringMatching(/2 of its 3 .*etcd1.*etcdctl member remove/)]);
 });
 
@@ -302,6 +292,6 @@ test('remaining Sentinels are reset after Redis nodes are removed', () => {
 
 test.each([-1, '0'])('a member with failover_priority %j does not take over', (priority) => {
   const tag = h.withMemberStatus('patroni', 'patroni1', () => ({ tags: { failover_priority: priority } }));
-  const plan = planProfileChange(factsOf(tag(full(leadersOnThirdNode))), 'minimal');
+  const plan = planProfile(factsOf(tag(full(leadersOnThirdNode))), 'minimal');
   expect(plan.missing).toContainEqual(expect.stringContaining('no remaining member can take over'));
 });

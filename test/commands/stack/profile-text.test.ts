@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest';
-import type { ProfilePlan } from '../../../source/actions/profile/plan.ts';
+import type { ProfilePlan } from '../../../source/actions/project/profile/plan.ts';
 import { formatProfilePlan } from '../../../source/commands/stack/profile.ts';
 
 const plain = { color: false, ascii: false, width: 60 };
 const plan: ProfilePlan = {
   from: 'full',
   to: 'minimal',
+  profiles: { before: ['full'], after: ['minimal'], configuredButOff: [] },
+  services: [],
+  starts: [],
+  changesMembers: true,
   steps: [
     {
       kind: 'patroni-switchover',
@@ -33,7 +37,10 @@ test('unmet preconditions are listed last', () => {
 });
 
 test('an empty plan prints that there is nothing to do', () => {
-  const text = formatProfilePlan({ ...plan, from: 'minimal', steps: [], effects: [] }, plain);
+  const text = formatProfilePlan(
+    { ...plan, profiles: { ...plan.profiles, before: ['minimal'] }, steps: [], effects: [] },
+    plain,
+  );
   expect(text.split('\n')[0]).toMatchSnapshot();
 });
 

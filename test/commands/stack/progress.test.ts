@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { createProgressReporter, formatStepDuration } from '../../../source/commands/stack/progress.ts';
+import { formatStepDuration } from '../../../source/actions/project/progress.ts';
+import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
 import { createTerminalEmulator } from '../../helpers/emulator.ts';
 
 function plain(env: NodeJS.ProcessEnv = {}, isTTY = false) {

@@ -2,20 +2,22 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { findContainersOutsideProfile } from '../../../source/actions/project/up/remove.ts';
+import { serviceProgressRow, waitForHealthyServices } from '../../../source/actions/project/up/wait.ts';
 import { StackError } from '../../../source/base/errors.ts';
 import type { RunSubprocess } from '../../../source/base/run.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
-import { findContainersOutsideProfile } from '../../../source/commands/stack/up-remove.ts';
-import { serviceProgressRow, waitForHealthyServices } from '../../../source/commands/stack/up-wait.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
+import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import type { ActionDependencies } from '../../../source/systems/kit/types.ts';
+import { answerComposeQuestion } from '../../helpers/fake-compose.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { containerWith, labelled } from '../../platform/containers.ts';
 
@@ -41,7 +43,10 @@ afterEach(() => rmSync(folder, { recursive: true }));
 type State = Partial<ContainerDetails['container']>;
 const member = (service: string, state: State = {}) =>
   containerWith({
-    labels: { 'com.docker.compose.project.config_files': join(folder, 'compose.yaml') },
+    labels: {
+      'com.docker.compose.project.config_files': join(folder, 'compose.yaml'),
+      'com.docker.compose.config-hash': 'same',
+    },
     container: {
       id: `id-${service}`,
       name: `theirs-${service}-1`,
@@ -64,15 +69,23 @@ function fakeDocker(
     options?.signal?.throwIfAborted();
     const line = argv.join(' ').replace(/^(\S+ compose) .*--file \S+ /, '$1 ');
     ran.push(line);
-    if (/^docker compose.* up /.test(line)) for (const each of after) engine.put(each);
+    if (line.includes('paws-top.observe')) return { exitCode: 0, stdout: '', stderr: '' };
+    const known = argv[1] === 'compose' ? answerComposeQuestion(argv, { name: 'theirs', file }, before) : null;
+    if (known !== null)
+      return { exitCode: 0, stdout: argv.includes('--hash') ? String(answers.hashes ?? known) : known, stderr: '' };
+    if (/^docker (compose.* down |rm --force)/.test(line) && answers.stuck === undefined)
+      for (const { container } of before) engine.remove(container.id);
+    if (/--force-recreate/.test(line)) engine.remove('id-db');
+    if (/^docker compose.* (up|unpause) /.test(line)) for (const each of after) engine.put(each);
     if (/^docker rm /.test(line))
       for (const name of argv.slice(2)) engine.remove(name.replace(/^theirs-(.*)-1$/, 'id-$1'));
     const answer = Object.entries(answers).find(([start]) => line.startsWith(start))?.[1] ?? '';
     if (line.endsWith('version --short')) return { exitCode: 0, stdout: '2.26.1', stderr: '' };
     const failed = typeof answer === 'number';
+    if (failed) options?.onLine?.('it went wrong');
     return { exitCode: failed ? answer : 0, stdout: failed ? '' : answer, stderr: failed ? 'it went wrong' : '' };
   };
-  const changed = () => ran.filter((line) => !/version|inspect|--dry-run| ls | info | ps /.test(line));
+  const changed = () => ran.filter((line) => !/version|inspect|config|--dry-run| ls | info | ps /.test(line));
   return { engine, run, changed };
 }
 
@@ -87,6 +100,7 @@ const base = ({ engine, run }: FakeDocker) => ({
       stderr += text;
     },
   },
+  stdout: process.stdout,
   color: false,
   connect: engine.connect,
   run,
@@ -99,34 +113,35 @@ const upWith = (fake: FakeDocker, change: Partial<UpOptions> = {}) =>
 const downWith = (fake: FakeDocker, change: Partial<DownOptions> = {}) =>
   down({ ...base(fake), volumes: false, ...change });
 
+const create = (flag: string) => `docker compose --profile small up --no-start --no-build --pull never ${flag} db`;
+const start = 'docker compose --profile small up --detach --no-build --pull never --no-recreate --no-deps db';
+
 test('up starts missing containers and waits until they are healthy', async () => {
   const fake = fakeDocker([], [member('db')]);
   expect(await upWith(fake)).toBe(0);
-  expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
+  expect(fake.changed()).toEqual([create('--no-recreate'), start]);
   expect(stderr).toContain('db: healthy\n');
   expect(stderr).toMatch(/theirs \(small\) is up: 1 container\n$/);
 });
 
 test('up reports the containers that it recreates', async () => {
-  const fake = fakeDocker([member('db')], undefined, {
-    'docker compose --profile small --dry-run create': ' DRY-RUN MODE -  Container theirs-db-1  Recreate\n',
-  });
+  const fake = fakeDocker([member('db')], [member('db', { id: 'new' })], { hashes: 'db other' });
   expect(await upWith(fake)).toBe(0);
-  expect(stderr).toContain('recreating db:');
-  expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
+  expect(stderr).toMatch(/Replaces theirs-db-1/);
+  expect(fake.changed()).toEqual([create('--force-recreate'), start]);
 });
 
 test('paused members are resumed before Compose runs, and this is reported', async () => {
   const fake = fakeDocker([member('db', { state: 'paused' })], [member('db')]);
   expect(await upWith(fake)).toBe(0);
-  expect(fake.changed()[0]).toBe('docker unpause id-db');
-  expect(stderr).toMatch(/resuming .*: db\n/);
+  expect(fake.changed()[0]).toBe('docker compose --profile small unpause db');
+  expect(stderr).toMatch(/resuming db\n/);
 });
 
 test('members outside the profile are removed one at a time once the others are healthy, and their volumes are kept', async () => {
   const fake = fakeDocker([member('db'), member('db2'), member('web'), member('stranger')]);
   expect(await upWith(fake)).toBe(0);
-  expect(fake.changed().slice(1)).toEqual([
+  expect(fake.changed()).toEqual([
     'docker stop theirs-web-1',
     'docker rm theirs-web-1',
     'docker stop theirs-db2-1',
@@ -172,6 +187,7 @@ function noSwitchoverDependencies(fake: FakeDocker) {
     const { env } = base(fake);
     const dependencies: ActionDependencies = {
       platform: engine,
+      engine: openProjectEngine(engine, { env, run: fake.run, mayFetch: false }),
       env,
       project,
       cli: (argv, options) => fake.run(['docker', ...argv], options),
@@ -185,7 +201,8 @@ function noSwitchoverDependencies(fake: FakeDocker) {
       },
       compose: async () => ({
         project: await loadComposeProject({ project, composeFile, env }),
-        withProfiles: () => async () => ({ exitCode: 0, stdout: '', stderr: '' }),
+        containers: await engine.list(),
+        files: 'given',
       }),
       pendingChanges: async () => [],
       undoLeftovers: async () => {},
@@ -201,13 +218,13 @@ test('removing members that could be leaders runs as a profile change', async ()
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
   expect(await upWith(fake, { openDependencies })).toBe(0);
   expect(openedProjects).toEqual(['theirs']);
-  expect(fake.changed().slice(1)).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
+  expect(fake.changed()).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
 });
 
 test('if the switchover fails, no member is removed and the reason is reported', async () => {
   const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')]);
   expect(await upWith(fake)).toBe(1);
-  expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
+  expect(fake.changed()).toEqual([]);
   expect(stderr).toContain('no failover candidate');
 });
 
@@ -268,7 +285,7 @@ test('an unknown profile is a usage error before anything is done', async () => 
 test('a Compose failure exits with 1 and shows the Compose error', async () => {
   const fake = fakeDocker([], [], { 'docker compose --profile small up': 1 });
   expect(await upWith(fake)).toBe(1);
-  expect(stderr).toMatch(/containers.*: it went wrong/);
+  expect(stderr).toMatch(/db failed\n {2}it went wrong/);
 });
 
 test('a stack that is not healthy in time exits with 1 and shows the last log lines of the unhealthy containers', async () => {
@@ -331,6 +348,11 @@ test('if Compose fails, down removes resources by their labels', async () => {
     'docker volume rm v',
   ]);
   expect(stderr).toContain('2 containers, 1 network, 1 volume ');
+});
+
+test('down fails if a container remains', async () => {
+  expect(await downWith(fakeDocker([member('db')], [], { 'docker ps': 'id', stuck: '' }))).toBe(1);
+  expect(stderr).toMatch(/remove theirs-db-1/);
 });
 
 test('down with no containers reports that and succeeds', async () => {

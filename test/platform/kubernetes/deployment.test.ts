@@ -47,7 +47,16 @@ async function setUp(name: string, { programs = allPrograms, entry, env: more, h
   let output = '';
   const stderr = { write: (text: string) => (output += text) };
   const openDependencies = () => Promise.reject(new Error('up moves no leader on a cluster'));
-  const options = { host, env, stderr, openDependencies, project: 'default', composeFile: null, color: false };
+  const options = {
+    host,
+    env,
+    stderr,
+    stdout: process.stdout,
+    openDependencies,
+    project: 'default',
+    composeFile: null,
+    color: false,
+  };
   const run = () => up({ ...options, profile: null, install: false });
   return { ...cluster, home, run, calls, loads, output: () => output };
 }

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { recreateActions } from '../../../source/actions/container-recreate.ts';
+import { serviceActions } from '../../../source/actions/project/actions.ts';
 import { resolveDrillTargets } from '../../../source/drills/plan/targets.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
+import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { eventsBetween } from '../../../source/stack/differences.ts';
 import { discoverTopology } from '../../../source/systems/find/discovery.ts';
@@ -38,10 +39,19 @@ test('renaming the master does not count as a failover', () => {
 });
 
 test('recreating one replica names the others that Compose recreates with it, and Enter cancels', async () => {
-  const { dependencies, runContext } = fakeActionDependencies(scaled());
+  const containers = ['1', '2', '3'].map((number) =>
+    containerWith({
+      ...labelled({ 'com.docker.compose.container-number': number }),
+      container: { name: `paws-redis${number}-1`, service: 'cache' },
+    }),
+  );
+  const composeFile = parseComposeFile('services: { cache: { image: redis } }', {});
+  const { dependencies, runContext } = fakeActionDependencies(scaled(), { containers, composeFile });
   const target = { ...serviceTarget('redis2'), name: 'cache-2', member: 'paws-redis2-1' };
-  const preview = await recreateActions[0]?.preview({ ...runContext([target]), dependencies });
-  expect(preview?.effects.join()).toMatch(/cache-1 and cache-3 will be recreated/);
+  const preview = await serviceActions
+    .find(({ id }) => id === 'container.recreate')
+    ?.preview({ ...runContext([target]), dependencies });
+  expect(preview?.effects.join()).toMatch(/paws-redis1-1, paws-redis2-1 and paws-redis3-1/);
   expect(preview?.choices[0]?.id).toBe('leave');
 });
 

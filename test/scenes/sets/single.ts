@@ -42,6 +42,17 @@ async function withServices({ run }: Shell, services: string, scene: () => Promi
 export const single = defineSet(start, {
   'own-stack': async ({ run }) => formatConsole(await run('paws-top status')),
 
+  async 'own-project'({ run }) {
+    await run("echo 'services: { web: { environment: { LOG_LEVEL: debug } } }' > compose.override.yaml");
+    try {
+      return formatConsole(
+        excerpt(await run('paws-top up . --build --service web --yes'), /^plan\n.*\n.*/m, /^.*web replaced.*/m),
+      );
+    } finally {
+      await run('rm compose.override.yaml && docker compose up --detach && paws-top status --wait');
+    }
+  },
+
   'log-view': (shell) =>
     takePicture(shell, {
       name: 'log-view',

@@ -1,8 +1,8 @@
 /** Compares each service's containers with its files. The plan of a change and the mark on the screen both come from here. */
 import type { ContainerDetails } from '../../container.ts';
 import type { ImageDetails } from '../../platform.ts';
-import { openEngineInventory } from '../../providers.ts';
 import { listComposePaths, readComposeFileLabels } from '../compose-files.ts';
+import { filterReplaced } from '../replaced-images.ts';
 import {
   type ComposeInput,
   type ProjectEngine,
@@ -178,9 +178,7 @@ async function findOutdatedImages(
       suspects.push(details);
     }
   }
-  if (suspects.length === 0) return [];
-  const inventory = await openEngineInventory(cli);
-  return inventory.filterReplaced(suspects, ids);
+  return filterReplaced(cli, suspects, ids);
 }
 
 /** Whether the service's files are others than, or were modified after, those that its container was created from. */

@@ -1,4 +1,5 @@
 /** Asks Compose what a project's files mean. `config` changes nothing, and runs no program that the project names. */
+import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
@@ -7,7 +8,6 @@ import { isRecord } from '../../../config/yaml.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';
 import type { Platform } from '../../platform.ts';
 import { type ComposeProject, createComposeRunner, findCompose, offlineEnv, type RunCompose } from '../compose.ts';
-import { usesAdvancedComposeSyntax } from '../compose-file.ts';
 import { readComposeFiles } from '../compose-files.ts';
 import type { ComposeVariables } from '../compose-variables.ts';
 import { mergeComposeTexts } from '../parse-compose-file.ts';
@@ -146,13 +146,19 @@ export type Templates = {
 };
 
 export async function readTemplates(engine: ProjectEngine, project: ComposeProject): Promise<Templates> {
-  // The included stack's values are saved with its addresses and passwords.
-  if (project.isShipped) return { services: {}, defaults: {} };
+  // The next command of Compose reports a file that has gone.
+  if (!existsSync(project.path)) return { services: {}, defaults: {} };
 
-  const ordinary = { HOME: engine.env.HOME, PWD: project.folder, COMPOSE_PROJECT_NAME: project.name };
+  const ordinary = {
+    HOME: engine.env.HOME,
+    PWD: project.folder,
+    COMPOSE_PROJECT_NAME: project.name,
+    PAWS_PROJECT: project.name,
+    ...project.addresses?.saved,
+  };
   const { texts, defaults } = await readComposeFiles(project, ordinary);
   let merged = mergeComposeTexts(texts);
-  if (merged === null || texts.some(usesAdvancedComposeSyntax)) {
+  if (merged === null || project.hasHiddenFiles) {
     const compose = createInputRunner(engine, { project, values: {} }, ['*']);
     const result = await compose([...configArgs, '--no-interpolate', '--format', 'json'], { timeoutMs });
     // Some versions cannot parse a port that is a variable. The main files still show most variables.

@@ -1,7 +1,9 @@
 /** Which files define a project? It exists whether or not it runs. */
-import { existsSync, realpathSync } from 'node:fs';
-import { basename } from 'node:path';
+
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { readTextOrNull } from '../../address.ts';
 import type { ContainerDetails } from '../../container.ts';
 import { type ComposeProject, loadComposeProject, normalizeName } from '../compose.ts';
 import {
@@ -38,6 +40,11 @@ export async function findComposeProject(query: ProjectQuery): Promise<ComposePr
   if (composeFile !== null) return loadComposeProject({ project, env, mayFetch, composeFile });
 
   const files = await findProjectFiles(query);
+  if (files === null && query.folder)
+    throw new StackError(
+      'usage.no-compose-file',
+      `there is no Compose file in ${query.folder} or its parents; name one with --compose-file`,
+    );
   return loadComposeProject({ project, env, mayFetch, composeFile: files }).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
     throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });
@@ -48,6 +55,47 @@ export async function findComposeProject(query: ProjectQuery): Promise<ComposePr
 export async function findProjectFiles(query: ProjectQuery): Promise<ComposeFilePaths | null> {
   const containers = listServiceContainers(query.containers, query.project);
   return containers.length > 0 ? readLabelledFiles(query, containers) : findFilesWithoutContainers(query);
+}
+
+/**
+ * Returns the name of a folder's project, and the folder of its files; null if it has none. A project that was started
+ * there with `-p` or `-f` counts, unless the one that Compose would choose has containers too. @throws StackError `usage`
+ */
+export async function findFolderProjectName(
+  start: string,
+  all: readonly ContainerDetails[],
+  env: NodeJS.ProcessEnv,
+): Promise<{ readonly name: string; readonly folder: string } | null> {
+  const files = await findComposeFiles(start, env);
+  const listStartedIn = (path: string): readonly string[] => {
+    const containers = all.filter(({ origin }) => !origin.isOneOff && isSameFolder(origin.folder, path));
+    return [...new Set(containers.map(({ container }) => container.project ?? ''))];
+  };
+  const folder = files === null || listStartedIn(start).length > 0 ? start : files.folder;
+  const started = listStartedIn(folder);
+  const declared = env.COMPOSE_PROJECT_NAME || (files && (await readProjectName(files, env)));
+  if (declared && (started.includes(declared) || isNamedByVariable(folder, env))) return { name: declared, folder };
+  if (declared && started.length === 0) return { name: findLastUsedName(declared, folder, env), folder };
+  if (started.length > 1)
+    throw new StackError(
+      'usage.missing-argument',
+      `several projects run from ${folder}: ${started.toSorted().join(', ')}; name one with --project`,
+    );
+
+  const name = started[0] ?? findLastStartedIn(env, folder);
+  return name === null ? null : { name, folder };
+}
+
+function isNamedByVariable(folder: string, env: NodeJS.ProcessEnv): boolean {
+  const envFile = join(folder, '.env');
+  const text = statSync(envFile, { throwIfNoEntry: false })?.isFile() ? readTextOrNull(envFile) : null;
+  return Boolean(env.COMPOSE_PROJECT_NAME) || /^\s*(export\s+)?COMPOSE_PROJECT_NAME\b/m.test(text ?? '');
+}
+
+/** A project that was only ever started with `-p` keeps that name while it is down, because its volumes have it. */
+export function findLastUsedName(name: string, folder: string, env: NodeJS.ProcessEnv): string {
+  const isUsed = isNamedByVariable(folder, env) || isSameFolder(readLastStart(env, name)?.files.folder, folder);
+  return isUsed ? name : (findLastStartedIn(env, folder) ?? name);
 }
 
 /** Leaves out other projects, and the containers of `docker compose run`. */

@@ -8,7 +8,7 @@ const longestJobMs = 600_000;
 /** A stop sends SIGTERM, or the image's own signal, and then SIGKILL. A process that dies of it exits with 128 + n. */
 const signalExitCodes = [130, 131, 137, 143];
 
-export const isAwaitedJob = ({ services }: ComposeFile, name: string): boolean =>
+export const isAwaitedJob = ({ services }: Pick<ComposeFile, 'services'>, name: string): boolean =>
   services.some(({ dependsOn }) =>
     dependsOn.some(({ service, condition }) => service === name && condition === 'completed'),
   );

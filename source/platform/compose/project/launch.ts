@@ -1,4 +1,5 @@
 /** How was this project started? Its containers, their labels and the remembered last start each tell a part. */
+
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
@@ -8,6 +9,7 @@ import { type ComposeProject, loadComposeProject } from '../compose.ts';
 import type { ComposeService } from '../compose-file.ts';
 import { type ComposeFilePaths, findComposeFiles, listComposePaths, readComposeFileLabels } from '../compose-files.ts';
 import { listVariableNames } from '../compose-variables.ts';
+import { toEnvironmentMap } from '../parse-compose-file.ts';
 import { type ProjectEngine, readTemplates, type Templates } from './config.ts';
 import { listServiceContainers, omitDeletedFiles } from './find.ts';
 import { findExitCause, isJob } from './jobs.ts';
@@ -26,6 +28,9 @@ export type LaunchedService = {
   readonly isJob: boolean;
   /** The values that the shell gave its container. They may be secrets. */
   readonly shellValues: Readonly<Record<string, string>>;
+  /** The variables that its definition refers to, and those among them that its build does. */
+  readonly usedVariables: readonly string[];
+  readonly buildVariables: readonly string[];
   /** The variables whose values show in its container, and those that do not and that no file sets. */
   readonly visibleVariables: readonly string[];
   readonly hiddenVariables: readonly string[];
@@ -175,8 +180,12 @@ function describeService(
   const template = services[declared.name] ?? {};
   const { visible = [], deviating = [] } = newest === undefined ? {} : observeVariables(template, newest, defaults);
 
+  // The included stack's passwords come from its secrets file.
+  const stored = project.isShipped ? project.file.requiredVariables : [];
+
   /** A value also deviates after its file was edited. If that cannot be told apart, the value is kept. */
   function isFromShell({ name, fallbacks }: DeviatingVariable): boolean {
+    if (stored.includes(name)) return false;
     if (remembered !== undefined && remembered.createdAt === newest?.createdAt)
       return remembered.shellVariables.includes(name);
     const isInEnvFile = [name, ...fallbacks].some((variable) => defaults[variable] !== undefined);
@@ -184,7 +193,8 @@ function describeService(
   }
 
   const exit = newest === undefined ? null : findExit(newest, events, remembered);
-  const unset = listVariableNames(JSON.stringify(template)).filter((name) => project.variables[name] === undefined);
+  const usedVariables = listVariableNames(JSON.stringify([template, toEnvironmentMap(template.environment)]));
+  const unset = usedVariables.filter((name) => project.variables[name] === undefined && !project.isShipped);
   return {
     ...known,
     project,
@@ -196,6 +206,8 @@ function describeService(
       exit?.cause,
     ),
     shellValues: Object.fromEntries(deviating.filter(isFromShell).map(({ name, value }) => [name, value])),
+    usedVariables,
+    buildVariables: listVariableNames(JSON.stringify(template.build ?? '')),
     visibleVariables: visible,
     hiddenVariables: unset.filter((name) => !visible.includes(name)),
   };

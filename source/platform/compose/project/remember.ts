@@ -2,7 +2,7 @@ import { isAnonymousVolume } from './differences.ts';
 import { type LastStart, type RememberedService, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
 
-export type ProfileChoice = Pick<LastStart, 'profiles' | 'profilesOff'>;
+export type ProfileChoice = Pick<LastStart, 'profiles'> & Partial<Pick<LastStart, 'profilesOff'>>;
 
 /** Saves how the project runs now. `choice` is what the user has just selected. @throws StackError `precondition` */
 export async function rememberLaunch(

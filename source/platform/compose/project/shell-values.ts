@@ -104,7 +104,7 @@ function listSettings(
     { template: service.image, actual: details.container.image },
     { template: service.container_name, actual: details.container.name },
     { template: service.user, actual: details.user || undefined },
-    ...pairCommand(service.command, details.argv),
+    ...pairCommand([service.entrypoint, service.command].flatMap(splitWords), details.argv),
     ...toList(service.ports).flatMap((port) => pairPort(port, details, defaults)),
     ...toList(service.volumes).flatMap((volume) => pairBindMount(volume, details, defaults)),
   ];
@@ -114,16 +114,16 @@ function listSettings(
   );
 }
 
-/** The command ends the container's arguments. If a value had spaces or was empty, the words do not line up. */
-function pairCommand(command: unknown, argv: readonly string[]): readonly Candidate[] {
-  const words = typeof command === 'string' ? splitWords(command) : toList(command).map(String);
+/** The entry point and the command end the container's arguments. If a value had spaces or was empty, the words do not line up. */
+function pairCommand(words: readonly string[], argv: readonly string[]): readonly Candidate[] {
   const pairs = words.map((template, index) => ({ template, actual: argv.at(index - words.length) }));
   const literals = pairs.filter(({ template }) => !template.includes('$'));
   const isAligned = literals.length > 0 && literals.every(({ template, actual }) => template === actual);
   return isAligned ? pairs : [];
 }
 
-function splitWords(command: string): readonly string[] {
+function splitWords(command: unknown): readonly string[] {
+  if (typeof command !== 'string') return toList(command).map(String);
   const words = command.match(/"[^"]*"|'[^']*'|\S+/g) ?? [];
   return words.map((word) => word.replace(/^(["'])(.*)\1$/s, '$2'));
 }

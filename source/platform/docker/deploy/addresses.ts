@@ -15,7 +15,8 @@ import type { EngineWithTools } from '../../engine-cli.ts';
 import { readLocalRoutes } from '../../networks.ts';
 import { listProjectVolumes } from '../cli-queries.ts';
 
-type Context = Pick<EngineInstallerOptions, 'env' | 'project' | 'progress' | 'signal'> & {
+type Context = Pick<EngineInstallerOptions, 'env' | 'progress' | 'signal'> & {
+  readonly project: ComposeProject;
   readonly setup: EngineWithTools;
 };
 

@@ -1,11 +1,15 @@
 /** Finds images and containers that no longer match the files that define them. */
+
 import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import type { RunSubprocess } from '../../../base/run.ts';
-import { type ComposeProject, createComposeRunner, findContainersToRecreate } from '../../compose/compose.ts';
-import { listComposeProfiles } from '../../compose/compose-file.ts';
+import type { ComposeProject } from '../../compose/compose.ts';
+import { findChangedServices } from '../../compose/project/compare.ts';
+import { readLaunch } from '../../compose/project/launch.ts';
+import { filterReplaced, isSameId } from '../../compose/replaced-images.ts';
 import { secretsFilePath } from '../../compose/secrets.ts';
 import type { ContainerDetails } from '../../container.ts';
+import type { Platform } from '../../platform.ts';
 import { checkImageFreshness } from './images.ts';
 
 /** Finds images that were built from outdated files, or were replaced after a container was created from them. */
@@ -44,51 +48,6 @@ function describeReplacedImage(users: readonly ContainerDetails[]): string {
   return `the image has changed since ${names} ${verb} created from it`;
 }
 
-type ImagePlatform = { readonly os?: string; readonly architecture?: string; readonly variant?: string };
-type InspectedContainer = {
-  readonly Id?: string;
-  readonly Image?: string;
-  readonly ImageManifestDescriptor?: { readonly digest?: string; readonly platform?: ImagePlatform };
-};
-
-/**
- * Returns the suspects whose image really was replaced, by asking the engine which image each was created from.
- * Compose's image label is not enough: since Compose 5.4 it is one platform's manifest digest (pkg/compose/images.go),
- * while the containerd store uses the index digest as the image id (moby daemon/containerd/image_inspect.go).
- */
-export async function filterReplaced(
-  cli: RunSubprocess,
-  suspects: readonly ContainerDetails[],
-  ids: ReadonlyMap<string, string>,
-): Promise<readonly ContainerDetails[]> {
-  if (suspects.length === 0) return [];
-
-  const { stdout } = await cli(['container', 'inspect', ...suspects.map(({ container }) => container.id)]);
-  const inspected: readonly InspectedContainer[] = JSON.parse(stdout || '[]');
-  const isCurrent = await Promise.all(
-    suspects.map(async ({ container: { id, image } }) => {
-      const { Image = '', ImageManifestDescriptor: manifest } = inspected.find(({ Id }) => Id === id) ?? {};
-      if (isSameId(Image, ids.get(image) ?? '')) return true;
-      // A new attestation or a rebuild for another platform changes the index, but not this platform's image.
-      if (manifest?.platform === undefined) return false;
-      return (await readManifestDigest(cli, image, manifest.platform)) === manifest.digest;
-    }),
-  );
-  return suspects.filter((_, index) => !isCurrent[index]);
-}
-
-/** Returns the image's manifest digest for one platform. Null before Docker 28.1, which added `inspect --platform`. */
-async function readManifestDigest(cli: RunSubprocess, image: string, target: ImagePlatform): Promise<string | null> {
-  const platform = [target.os, target.architecture, target.variant].filter(Boolean).join('/');
-  const { stdout } = await cli(['image', 'inspect', '--platform', platform, image]);
-  const [inspectedImage]: readonly { readonly Descriptor?: { readonly digest?: string } }[] = JSON.parse(
-    stdout || '[]',
-  );
-  return inspectedImage?.Descriptor?.digest ?? null;
-}
-
-const isSameId = (a: string, b: string): boolean => a.replace(/^sha256:/, '') === b.replace(/^sha256:/, '');
-
 const isDigestOrId = (name: string): boolean => name.includes('@') || /^(sha256:)?[0-9a-f]{12,64}$/.test(name);
 
 /** Maps each requested image name to its id, omitting images that do not exist. */
@@ -112,15 +71,17 @@ async function readImageIds(cli: RunSubprocess, names: readonly string[]): Promi
   return idsByName;
 }
 
-/** Returns the containers that the next `up` would recreate. @throws StackError `precondition` if this cannot be determined */
+/** Returns the containers that differ from their files. @throws StackError `precondition` if this cannot be determined */
 export async function findDriftedContainers(dependencies: {
+  readonly platform: Platform;
+  readonly cli: RunSubprocess;
   readonly run: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
   readonly compose: { readonly command: readonly string[]; readonly version: string } | null;
   readonly project: ComposeProject;
   readonly containers: readonly ContainerDetails[];
 }): Promise<readonly { readonly container: string; readonly service: string }[]> {
-  const { run, env, compose, project, containers } = dependencies;
+  const { env, compose, project, containers } = dependencies;
   const composeContainers = containers.filter(({ labels }) => labels[hashLabel] !== undefined);
   if (compose === null || composeContainers.length === 0) return [];
 
@@ -139,18 +100,13 @@ export async function findDriftedContainers(dependencies: {
     throw new StackError('precondition.secrets-missing', 'the stack’s generated passwords are not on this machine');
   }
 
-  const profiles = listComposeProfiles(project.file);
-  const runCompose = createComposeRunner(run, { ...compose, project, env, profiles });
-  const definedServices = new Set(project.file.services.map(({ name }) => name));
-  const candidates: { container: string; service: string }[] = [];
-  for (const { container } of composeContainers) {
-    const { name, service } = container;
-    if (service !== null && definedServices.has(service)) candidates.push({ container: name, service });
-  }
-
-  const services = [...new Set(candidates.map(({ service }) => service))];
-  const recreated = new Set(await findContainersToRecreate(runCompose, services));
-  return candidates.filter(({ container }) => recreated.has(container));
+  const engine = { ...dependencies, compose: async () => compose, mayFetch: false };
+  const launch = await readLaunch(engine, project, composeContainers);
+  const names = await findChangedServices(engine, launch);
+  const changed = launch.services.filter(({ declared }) => names.includes(declared.name));
+  return changed.flatMap((service) =>
+    service.containers.map(({ container }) => ({ container: container.name, service: service.declared.name })),
+  );
 }
 
 const hashLabel = 'com.docker.compose.config-hash';

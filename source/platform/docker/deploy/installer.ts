@@ -6,8 +6,8 @@ import { checkImageFreshness, pruneReplacedImages } from './images.ts';
 import { buildStackImages, type PrepareContext, planRootfsBuildDuringInstall, runUpPreflight } from './prepare.ts';
 
 export function createEngineInstaller(options: EngineInstallerOptions): EngineInstaller {
-  const { progress } = options;
-  const earlyBuild = planRootfsBuildDuringInstall(options) ?? undefined;
+  const { progress, project } = options;
+  const earlyBuild = (project && planRootfsBuildDuringInstall({ ...options, project })) ?? undefined;
   return {
     async ensureEngine() {
       const setup = await ensureEngine({
@@ -22,11 +22,15 @@ export function createEngineInstaller(options: EngineInstallerOptions): EngineIn
   };
 }
 
-function createComposeEngine(context: PrepareContext, rootfsBuild: RootfsBuild | null): ComposeEngine {
+function createComposeEngine(
+  context: EngineInstallerOptions & Pick<PrepareContext, 'setup'>,
+  rootfsBuild: RootfsBuild | null,
+): ComposeEngine {
   const { setup, signal, env, progress } = context;
   return {
     ...setup,
-    prepareStart: (services, willBuild) => runUpPreflight(context, services, willBuild),
+    prepareStart: ({ project, profile }, services, willBuild) =>
+      runUpPreflight({ ...context, project, profile }, services, willBuild),
     async planImageBuild(project, services) {
       const images = await checkImageFreshness({ project, services, cli: setup.cli });
       const outdated = images.filter(({ state }) => state !== 'current');
@@ -34,11 +38,13 @@ function createComposeEngine(context: PrepareContext, rootfsBuild: RootfsBuild |
 
       // The stack's build deletes the root filesystem, so a later project cannot use it.
       const rootfs = project === context.project ? rootfsBuild : null;
-      return { run: (compose) => buildStackImages(context, compose, outdated, rootfs) };
+      return {
+        run: (compose) =>
+          buildStackImages({ ...context, project: context.project ?? project }, compose, outdated, rootfs),
+      };
     },
-    async ensureFaultImage() {
+    async ensureFaultImage(project) {
       const { ensureNettoolsImage } = await import('../faults/nettools.ts');
-      const project = context.project.name;
       progress.step('tools');
       await ensureNettoolsImage({
         platform: setup.platform,

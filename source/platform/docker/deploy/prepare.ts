@@ -1,5 +1,4 @@
 /** The steps of `up` before any container starts: secrets, preflight checks and image builds. */
-import { StackError } from '../../../base/errors.ts';
 import { plural } from '../../../base/format.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../../base/run.ts';
 import { retryOnce } from '../../../base/wait.ts';
@@ -45,11 +44,6 @@ export async function runUpPreflight(
 ): Promise<PreparedStart> {
   const { project, progress, setup } = context;
   const containers = await retryOnce(setup.platform.list);
-  // On a Docker engine, only Swarm tasks are replaceable.
-  if (containers.some(({ container, origin }) => container.project === project.name && origin.isReplaceable)) {
-    throw new StackError('precondition.swarm-stack', `"${project.name}" is a Swarm stack: add --swarm`);
-  }
-
   if (project.isShipped) {
     const outcome = await ensureSecrets({
       file: project.file,
@@ -134,7 +128,7 @@ export function planRootfsBuildDuringInstall(
 
 /** Builds the base image, then the images that are missing or stale. */
 export async function buildStackImages(
-  context: PrepareContext,
+  context: Omit<PrepareContext, 'profile'>,
   compose: RunCompose,
   images: readonly ImageFreshness[],
   rootfsBuild: RootfsBuild | null,

@@ -5,18 +5,10 @@ import type { EngineInventory, ProjectResources, RemovalOptions, ResourceRemover
 import type { Platform } from '../../platform.ts';
 import { listProjectVolumes, projectLabelFilter, stackResourceListArgs } from '../cli-queries.ts';
 import { swarmNodeOf } from '../docker.ts';
-import { filterReplaced } from './drift.ts';
-import { inspectImageLabels } from './images.ts';
 
 export function createEngineInventory(cli: RunSubprocess): EngineInventory {
   return {
     listVolumes: (project) => listProjectVolumes(cli, project),
-    filterReplaced: (containers, ids) => filterReplaced(cli, containers, ids),
-    async findMissingImages(names) {
-      if (names.length === 0) return [];
-      const present = await inspectImageLabels(cli, names);
-      return names.filter((name) => !present.has(name));
-    },
   };
 }
 

@@ -70,7 +70,7 @@ async function ensureImages(context: SwarmContext): Promise<Images> {
   if (outdated.length > 0) {
     const setup = await ensureEngine({ ...context, log: progress.note, connect: async () => manager.platform });
     const compose = createComposeRunner(setup.run, { ...setup.compose, project, env, profiles: [profile] });
-    await buildStackImages({ ...context, profile, setup }, compose, outdated, null);
+    await buildStackImages({ ...context, setup }, compose, outdated, null);
   }
 
   const ids = await manager.docker(...imageIdQuery, ...images.map(({ name }) => name));

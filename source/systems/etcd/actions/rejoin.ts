@@ -213,7 +213,11 @@ export const etcdRejoinAction: Action = {
     const viaMember = respondingMemberNames('etcd', stackState).find((name) => name !== context.targets[0]?.member);
     if (viaMember === undefined) return refusedPreview('no other etcd member is responding');
 
-    const [config] = await Promise.all([loadJoinConfig(context), dependencies.compose()]);
+    const [config] = await Promise.all([
+      loadJoinConfig(context),
+      dependencies.compose(),
+      dependencies.engine.compose(),
+    ]);
     const { service, container, peerUrls } = config;
     return createActionPreview({
       effects: [

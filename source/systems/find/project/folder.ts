@@ -1,17 +1,10 @@
 import { basename } from 'node:path';
 import { normalizeName } from '../../../platform/compose/compose.ts';
 import type { ComposeFilePaths } from '../../../platform/compose/compose-files.ts';
-import { isSameFolder } from '../../../platform/compose/project/find.ts';
-import { findLastStartedIn, readLastStart } from '../../../platform/compose/project/last-start.ts';
+import { findLastStartedIn } from '../../../platform/compose/project/last-start.ts';
 import { recogniseComposeService } from '../recognise.ts';
 import { loadDefinition } from './definition.ts';
 import { isMemberRole } from './services.ts';
-
-/** A project that was only ever started with `-p` keeps that name while it is down, because its volumes have it. */
-export function findLastUsedName(name: string, folder: string, env: NodeJS.ProcessEnv): string {
-  const isUsed = Boolean(env.COMPOSE_PROJECT_NAME) || isSameFolder(readLastStart(env, name)?.files.folder, folder);
-  return isUsed ? name : (findLastStartedIn(env, folder) ?? name);
-}
 
 /** Returns the name that Compose would give the project of these files. A broken file may hide a database. */
 export async function readFolderProject(

@@ -1,6 +1,6 @@
-import { fallbackOnStackError } from '../../../base/errors.ts';
-import { affectsOtherContainers, requireZeroExitCode } from '../../../platform/compose/compose.ts';
+import { requireZeroExitCode } from '../../../platform/compose/compose.ts';
 import { listComposeProfiles } from '../../../platform/compose/compose-file.ts';
+import { createInputRunner } from '../../../platform/compose/project/config.ts';
 import type { ActionDependencies } from '../types.ts';
 
 const composeTimeoutMs = 180_000;
@@ -14,20 +14,9 @@ export async function runComposeCommand(
   args: readonly string[],
   { what, ...options }: CommandOptions,
 ): Promise<void> {
-  const compose = await dependencies.compose();
-  const run = compose.withProfiles(listComposeProfiles(compose.project.file));
+  const { project } = await dependencies.compose();
+  const run = createInputRunner(dependencies.engine, { project, values: {} }, listComposeProfiles(project.file));
   requireZeroExitCode(await run(args, { timeoutMs: composeTimeoutMs, ...options }), what);
-}
-
-/** Whether this Compose command for one container would also start or recreate others; true if that cannot be checked. */
-export async function wouldAffectOtherContainers(
-  dependencies: ActionDependencies,
-  args: readonly string[],
-  container: string,
-): Promise<boolean> {
-  const compose = await dependencies.compose();
-  const run = compose.withProfiles(listComposeProfiles(compose.project.file));
-  return affectsOtherContainers(run, args, container).catch(fallbackOnStackError(true));
 }
 
 /** Runs the engine's CLI (`docker` or `podman`). @throws StackError `rejected`, with the CLI's output */

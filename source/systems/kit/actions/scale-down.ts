@@ -27,6 +27,8 @@ export type ProfileChangeStep = {
 
 /** A system's checks and steps for removing members permanently, as in a profile change. */
 export type ScaleDownRules = {
+  /** The system that carries a switchover out, if it is not this one. */
+  readonly switchedOverBy?: SystemName;
   /** Reads the live settings that a plan depends on. @throws StackError if no member responds */
   readonly settings?: (access: readonly MemberAccess[]) => Promise<UnknownRecord>;
   /** Whether an earlier change is still taking effect, so that the plan may soon be different. */

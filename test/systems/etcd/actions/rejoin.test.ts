@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../../source/base/errors.ts';
 import type { MemberAccess } from '../../../../source/model/access.ts';
-import type { ComposeFile } from '../../../../source/platform/compose/compose-file.ts';
+import { parseComposeFile } from '../../../../source/platform/compose/parse-compose-file.ts';
 import { etcdRejoinAction } from '../../../../source/systems/etcd/actions/rejoin.ts';
-import type { ComposeDependencies } from '../../../../source/systems/kit/types.ts';
 import { fakeActionDependencies, serviceTarget } from '../../../actions/fake-dependencies.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
@@ -31,17 +30,15 @@ async function cluster({ listed = true, destination = '/data', control = {} }) {
     });
     access.push({ ...accessTo(port, 'etcd'), member });
   }
-  const compose = {
-    project: { file: { services: [] } as unknown as ComposeFile },
-    withProfiles: () => async (args: readonly string[]) => {
-      ran.push(args.join(' '));
-      if (args.includes('--detach')) {
-        members = members.map((member) => (member.name === '' ? { ...member, name: 'etcd3' } : member));
-        fake.change(healthySnapshot());
-      }
-      return { exitCode: 0, stdout: '', stderr: '' };
-    },
-  } as unknown as ComposeDependencies;
+  const run = async (argv: readonly string[]) => {
+    const args = argv.slice(argv.indexOf('run'));
+    ran.push(args.join(' '));
+    if (args.includes('--detach')) {
+      members = members.map((member) => (member.name === '' ? { ...member, name: 'etcd3' } : member));
+      fake.change(healthySnapshot());
+    }
+    return { exitCode: 0, stdout: '', stderr: '' };
+  };
   const container = containerWith({
     argv: ['etcd', ...flags, ...first],
     mounts: [{ type: 'volume', name: 'paws_etcd3', destination }],
@@ -50,9 +47,10 @@ async function cluster({ listed = true, destination = '/data', control = {} }) {
   const fake = fakeActionDependencies(withChanges(healthySnapshot(), stopped('etcd3')), {
     access,
     control,
-    compose,
+    composeFile: parseComposeFile('services: {}', {}),
     containers: [container],
   });
+  Object.assign(fake.dependencies.engine, { run });
   return { fake, ran };
 }
 

@@ -1,0 +1,130 @@
+/** The screen's actions on a Compose project. Their work is imported on first use, because this table loads at the start. */
+import { describeRemoval } from '../../guard/removal.ts';
+import type { ContainerRow } from '../../model/report.ts';
+import type { StackState } from '../../model/view.ts';
+import { containerRowOfTarget } from '../../systems/kit/actions/targets.ts';
+import type { Action, ActionTarget } from '../../systems/kit/types.ts';
+import type { ProjectRequest } from './types.ts';
+
+const load = () => import('./run-action.ts');
+const loadReplacement = () => import('./replace-action.ts');
+
+type Request = Omit<ProjectRequest, 'services'>;
+type Work = Pick<Action, 'changes' | 'preview' | 'run'>;
+
+const change = (label: string, request: Request): Work => ({
+  changes: async (context) => (await load()).listStackChanges(context, request),
+  preview: async (context) => (await load()).previewChange(context, request, label),
+  run: async (running) => (await load()).runChange(running, request),
+});
+
+const replace = (builds: boolean): Work => ({
+  changes: async (context, choice) => (await loadReplacement()).listReplacements(context, builds, choice),
+  preview: async (context) => (await loadReplacement()).previewReplacement(context, builds),
+  run: async (running) => (await loadReplacement()).runReplacement(running, builds),
+});
+
+/** Builds an availability check for a row that belongs to a Compose service. */
+const checkService =
+  (check: (row: ContainerRow) => string | null = () => null) =>
+  (target: ActionTarget, state: StackState): string | null => {
+    // At confirmation, a project that is down has no rows. The plan then checks the service's name.
+    if (state.report.containers.length === 0) return null;
+    const row = containerRowOfTarget(target, state);
+    return row?.service == null ? 'not a Compose container' : check(row);
+  };
+
+const isStopped = ({ state }: ContainerRow): boolean => ['exited', 'created', 'dead', 'missing'].includes(state);
+const requireContainers = (_: ActionTarget, { report }: StackState): string | null =>
+  report.containers.some(({ state }) => state !== 'missing') ? null : 'the stack has no containers';
+
+const onService = { scope: 'container', system: null, acceptsMultiple: true, prompt: null } as const;
+
+export const serviceActions: readonly Action[] = [
+  {
+    ...onService,
+    id: 'container.up',
+    label: 'Start service',
+    description: 'Starts the service after those that it depends on. A missing image is pulled or built.',
+    danger: 'safe',
+    unavailable: checkService((row) => (isStopped(row) ? null : `the container is ${row.state}`)),
+    ...change('start', { starts: 'all', replaces: 'none', repeatsJobs: true }),
+  },
+  {
+    ...onService,
+    id: 'container.rebuild',
+    label: 'Rebuild',
+    description:
+      "Builds the service's image, and replaces its container. If the build fails, the old container keeps running.",
+    danger: 'disrupts',
+    unavailable: checkService(),
+    ...replace(true),
+  },
+  {
+    ...onService,
+    id: 'container.recreate',
+    label: 'Recreate',
+    description: 'Replaces the container with one from its Compose files, and waits until it is healthy.',
+    danger: 'disrupts',
+    unavailable: checkService(),
+    ...replace(false),
+  },
+  {
+    ...onService,
+    id: 'container.run-again',
+    label: 'Run again',
+    description: 'Runs a job that has ended once more, as its files now define it, and waits for its result.',
+    danger: 'disrupts',
+    unavailable: checkService(({ state, role, isJob }) =>
+      state === 'exited' && (isJob || role === null) ? null : 'not a job that has ended',
+    ),
+    ...change('run again', { starts: 'all', replaces: 'changed', repeatsJobs: true }),
+  },
+];
+
+const onStack = { scope: 'stack', system: null, acceptsMultiple: false, prompt: null } as const;
+
+export const projectActions: readonly Action[] = [
+  {
+    ...onStack,
+    id: 'stack.up',
+    label: 'Start stopped',
+    description:
+      'Starts the services that do not run, in the order of their dependencies. Finished jobs do not run again.',
+    danger: 'safe',
+    unavailable: (_, { report }) =>
+      report.containers.length === 0 || report.containers.some(isStopped) ? null : 'no stopped containers',
+    preview: async (context) => (await import('./start-action.ts')).previewStart(context),
+    run: async (running) => (await import('./start-action.ts')).runStart(running),
+  },
+  {
+    ...onStack,
+    id: 'stack.apply',
+    label: 'Apply changes',
+    description:
+      'Replaces the containers that differ from their Compose files, and starts the services that were added.',
+    danger: 'disrupts',
+    unavailable: requireContainers,
+    ...change('apply', { starts: 'new', replaces: 'changed' }),
+  },
+  {
+    ...onStack,
+    id: 'stack.reset-variables',
+    label: 'Reset variables',
+    description: 'Applies the changes, and also drops the values that came from the shell that started the project.',
+    danger: 'disrupts',
+    unavailable: requireContainers,
+    ...change('apply', { starts: 'new', replaces: 'changed', values: 'reset' }),
+  },
+  {
+    ...onStack,
+    id: 'stack.down',
+    label: 'Take down',
+    description: 'Stops and removes every container of the stack. Named volumes are kept.',
+    danger: 'destroys',
+    unavailable: requireContainers,
+    changes: async ({ dependencies }) => [describeRemoval(await dependencies.containers())],
+    preview: async (context) => (await load()).previewTakeDown(context),
+    run: async (running) => (await load()).runTakeDown(running),
+  },
+];

@@ -1,0 +1,146 @@
+/** Checks with the guard, before a command removes or replaces containers, whether that would destroy data. */
+
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { findDetachedData } from '../../guard/fate.ts';
+import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
+import { describeRemoval } from '../../guard/removal.ts';
+import { readStackStorage } from '../../guard/storage.ts';
+import type { ContainerChange, GuardAnswer, StackChange } from '../../model/guard.ts';
+import type { StackState } from '../../model/view.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
+import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import type { ActionDependencies } from '../../systems/kit/types.ts';
+import type { ActionDependenciesOpener } from './leadership-mover.ts';
+import type { PreparedChange } from './prepare.ts';
+import type { ProfilePlan } from './profile/plan.ts';
+import { findDeparting } from './profile/remove-services.ts';
+import type { ProgressReporter } from './progress.ts';
+
+export type Removal = {
+  readonly platform: Platform;
+  readonly project: string;
+  /** Picks the containers to remove from those of the project. */
+  select(containers: readonly ContainerDetails[]): readonly ContainerDetails[];
+};
+
+const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' } as const;
+
+/** Tells the guard what a plan does. All of it may happen at once. */
+export function describeToGuard({ plan }: Pick<PreparedChange, 'plan'>): StackChange {
+  const containers: ContainerChange[] = [];
+  for (const { container, kind, differences } of plan.changes) {
+    if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
+    const remounts = differences.filter((difference) => difference.kind === 'mount');
+    const changedVariables = differences.filter((difference) => difference.kind === 'variable').map(({ name }) => name);
+    containers.push({ container, disruption: disruptions[kind], remounts, changedVariables });
+  }
+  return { containers };
+}
+
+type Question = Pick<Removal, 'platform' | 'project'> & {
+  describe(containers: readonly ContainerDetails[]): StackChange;
+};
+
+const toQuestion = (removal: Removal): Question => ({
+  ...removal,
+  describe: (containers) => describeRemoval(removal.select(containers)),
+});
+
+/** The members are polled for their roles only if one of them would lose its data. */
+async function askGuard(
+  { platform, project, describe }: Question,
+  readState: () => Promise<StackState | null>,
+): Promise<GuardAnswer> {
+  const all = await platform.list();
+  const containers = all.filter(({ container }) => container.project === project);
+  const change = describe(containers);
+  const changed = containers.filter(({ container }) =>
+    change.containers.some((other) => other.container === container.name),
+  );
+  if (changed.length === 0) return { dangers: [], warnings: [] };
+
+  // An invalid project file must not keep a stack from being changed; the containers' own settings then decide.
+  const { access } = await runStackDiscovery(platform, all, { project }).catch(fallbackOnStackError({ access: [] }));
+  const isMember = (details: ContainerDetails): boolean =>
+    recogniseContainerRole(details) !== null ||
+    access.some(({ member }) => member.container === details.container.name);
+  const storage = await readStackStorage(platform, changed.some(isMember) ? containers : changed, access);
+  const isAnyLost = change.containers.some((planned) =>
+    Object.values(storage[planned.container]?.data ?? {}).some(
+      (data) => data.fates.remove.outcome === 'lost' || findDetachedData(planned, data) !== null,
+    ),
+  );
+  const state = isAnyLost ? await readState().catch(fallbackOnStackError(null)) : null;
+  return guardChanges([change], state, storage);
+}
+
+const pollStack = ({ refresh, stackState }: ActionDependencies): Promise<StackState | null> =>
+  refresh().then(stackState);
+
+/**
+ * Adds the guard's answer to the plan of a profile change. A danger that is not allowed goes into `missing`, which
+ * lists the reasons why the plan cannot run.
+ */
+export async function guardProfilePlan(
+  plan: ProfilePlan,
+  dependencies: ActionDependencies,
+  isDataLossAllowed: boolean,
+): Promise<ProfilePlan> {
+  const { platform, project } = dependencies;
+  const select = (containers: readonly ContainerDetails[]) => findDeparting(plan, containers);
+  const { dangers, warnings } = await askGuard(toQuestion({ platform, project, select }), () =>
+    pollStack(dependencies),
+  );
+
+  const accepted = isDataLossAllowed ? dangers : [];
+  const refused = isDataLossAllowed ? [] : dangers;
+  return {
+    ...plan,
+    effects: [...plan.effects, ...accepted.map(({ text }) => text), ...warnings],
+    missing: [...plan.missing, ...refused.map(describeRefusal)],
+    missingCodes: [...plan.missingCodes, ...refused.map(({ harm }) => harmCodes[harm])],
+  };
+}
+
+export type GuardOptions = {
+  readonly allowDataLoss?: boolean;
+  readonly openDependencies: ActionDependenciesOpener;
+  readonly progress: Pick<ProgressReporter, 'note'>;
+};
+
+export function assertRemovalIsSafe(removal: Removal, options: GuardOptions): Promise<void> {
+  return assertIsSafe(toQuestion(removal), options, (dangers) => [
+    'nothing was removed:',
+    ...dangers.map(describeRefusal),
+  ]);
+}
+
+export async function assertChangeIsSafe(change: PreparedChange, options: GuardOptions): Promise<void> {
+  const stackChange = describeToGuard(change);
+  if (stackChange.containers.length === 0) return;
+
+  const question = { platform: change.engine.platform, project: change.plan.project, describe: () => stackChange };
+  const hint = 'undo the edit or back the data up; to go on regardless, pass --allow-data-loss';
+  await assertIsSafe(question, options, (dangers) => [
+    'nothing was changed:',
+    ...dangers.map(({ text }) => text),
+    hint,
+  ]);
+}
+
+/** Prints the guard's warnings. @throws StackError `precondition` if data would be lost, and that is not allowed */
+async function assertIsSafe(
+  question: Question,
+  options: GuardOptions,
+  explain: (dangers: GuardAnswer['dangers']) => readonly string[],
+): Promise<void> {
+  const { dangers, warnings } = await askGuard(question, async () => {
+    const { dependencies, close } = await options.openDependencies(question.project);
+    return pollStack(dependencies).finally(close);
+  });
+  if (dangers.length > 0 && !options.allowDataLoss)
+    throw new StackError(harmCodes['data-loss'], explain(dangers).join('\n'));
+  for (const text of [...dangers.map((danger) => danger.text), ...warnings]) options.progress.note(text);
+}

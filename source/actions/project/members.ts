@@ -1,0 +1,113 @@
+/** What a change of containers means for the databases in them. */
+
+import { StackError } from '../../base/errors.ts';
+import { formatList } from '../../base/format.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { StackState } from '../../model/view.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import { recogniseComposeService } from '../../systems/find/recognise.ts';
+import type { ActionRunContext } from '../../systems/kit/types.ts';
+import { systemByName } from '../../systems/systems.ts';
+import { listMovableSystems } from '../operable-systems.ts';
+import { waitForStackHealthy } from '../stack-healthy.ts';
+import type { PreparedChange } from './prepare.ts';
+import type { ChangeProgress } from './progress.ts';
+
+type MemberService = { readonly service: string; readonly system: SystemName; readonly isRunning: boolean };
+
+function listMemberServices({ launch }: PreparedChange): readonly MemberService[] {
+  const members: MemberService[] = [];
+  for (const { declared, containers } of launch.services.filter(({ isJob }) => !isJob)) {
+    const role = recogniseComposeService(declared);
+    const system = systemNames.find((name) => name === role);
+    const isRunning = containers.some(({ container }) => container.state === 'running');
+    if (system !== undefined) members.push({ service: declared.name, system, isRunning });
+  }
+  return members;
+}
+
+/** Splits the running members by whether the plan takes them down, and finds the systems whose leader can move. */
+async function findInterruptions(change: PreparedChange) {
+  const stopping = change.plan.changes.filter(({ kind }) => ['replace', 'restart', 'remove'].includes(kind));
+  const running = listMemberServices(change).filter(({ isRunning }) => isRunning);
+  const interrupted = running.filter((member) => stopping.some(({ service }) => service === member.service));
+  const staying = running.filter((member) => !interrupted.includes(member));
+  const movableSystems = interrupted.length === 0 ? [] : await listMovableSystems(running.map(({ system }) => system));
+  const movable = interrupted.filter(
+    ({ system }) => movableSystems.includes(system) && staying.some((other) => other.system === system),
+  );
+  return { staying, movable, unprotected: interrupted.filter((member) => !movable.includes(member)) };
+}
+
+export async function describeInterruptions(change: PreparedChange): Promise<readonly string[]> {
+  const { movable, unprotected } = await findInterruptions(change);
+  const formatNames = (members: readonly MemberService[]): string => formatList(members.map(({ service }) => service));
+  const sentences: string[] = [];
+  if (movable.length > 0)
+    sentences.push(`Leadership first moves away from ${formatNames(movable)}, if another member can take over.`);
+  if (unprotected.length > 0) sentences.push(`Expect downtime for the clients of ${formatNames(unprotected)}.`);
+  return sentences;
+}
+
+/**
+ * Moves leadership to the members that keep running. If none can take over, the change goes on, because it may be the
+ * repair of an unhealthy cluster. The guard therefore never counts on this move.
+ */
+export async function moveLeadersAway(
+  change: PreparedChange,
+  mover: { move(project: string, staying: ReadonlySet<string>): Promise<number> },
+  { note, signal }: ChangeProgress,
+): Promise<void> {
+  const { staying, movable } = await findInterruptions(change);
+  if (movable.length === 0) return;
+  await mover.move(change.plan.project, new Set(staying.map(({ service }) => service))).catch((error: unknown) => {
+    if (signal?.aborted || !(error instanceof StackError)) throw error;
+    note(`continuing without a switchover: ${error.message}`);
+  });
+}
+
+export const listStartedMembers = (change: PreparedChange): readonly MemberService[] =>
+  listMemberServices(change).filter((member) =>
+    change.plan.changes.some(({ service, outcome }) => service === member.service && outcome === 'runs'),
+  );
+
+const answerTimeoutMs = 60_000;
+
+/** Waits until the started servers answer, and until a cluster among them has recovered. @throws StackError `timeout` */
+export async function waitForMembers(
+  change: PreparedChange,
+  context: Pick<ActionRunContext, 'dependencies' | 'signal'>,
+): Promise<void> {
+  const started = listStartedMembers(change);
+  if (started.length === 0) return;
+
+  const since = Date.now();
+  const startsWholeProject = change.request.services === null && change.request.starts === 'all';
+  const members = [...started, ...listMemberServices(change).filter(({ isRunning }) => isRunning)];
+  const systems = members.map(({ system }) => system);
+  // Such as Patroni with its etcd, or Redis with its Sentinels.
+  const isHighlyAvailable = systems.some((system) =>
+    systemByName(system)?.dependsOn?.some((other) => systems.includes(other)),
+  );
+  if (startsWholeProject && isHighlyAvailable) return waitForStackHealthy(context, since);
+
+  const what = `there is an answer from ${formatList(started.map(({ service }) => service))}`;
+  const haveAnswered = (state: StackState): boolean =>
+    state.snapshot.at >= since && started.every((member) => hasAnswered(member, state));
+  await context.dependencies.refresh();
+  await context.dependencies.waitUntil(haveAnswered, { timeoutMs: answerTimeoutMs, what, signal: context.signal });
+}
+
+/** A rejected login is an answer too. A container in which no member was found is not waited for. */
+function hasAnswered({ service, system }: MemberService, { snapshot }: StackState): boolean {
+  const rows = snapshot.containers.filter((row) => row.service === service);
+  if (rows.length === 0 || rows.some(({ state }) => state === 'missing' || state === 'created')) return false;
+
+  const names = rows.filter(({ state }) => state === 'running').map(({ name }) => name);
+  const members = (snapshot[system] ?? []).filter(({ container }) => names.includes(container));
+  return members.every(
+    ({ reading }) =>
+      reading.status === 'ok' ||
+      !['timeout', 'refused', 'closed', 'not-running'].includes(reading.problem?.kind ?? 'timeout'),
+  );
+}

@@ -1,0 +1,149 @@
+import { StackError } from '../../../base/errors.ts';
+import { formatBytes, formatList, plural } from '../../../base/format.ts';
+import { describeRemoval } from '../../../guard/removal.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import { type ComposeFile, listComposeProfiles, servicesInProfile } from '../../../platform/compose/compose-file.ts';
+import { readLaunch } from '../../../platform/compose/project/launch.ts';
+import type { Action, ActionDependencies, ActionPreview } from '../../../systems/kit/types.ts';
+import { guardAction } from '../../guarded.ts';
+import { createPlanStore } from '../run-action.ts';
+import { type ProfilePlan, planProfileChange } from './plan.ts';
+import { readProfilePlanInput } from './plan-input.ts';
+import { findDeparting } from './remove-services.ts';
+import { runProfileChange } from './run.ts';
+import type { ProfileRequest } from './selection.ts';
+
+/** The included stack's profiles are sizes, so choosing one switches to it. A project's own are switched on and off. */
+export function profileActions({ file, isShipped }: Pick<ComposeProject, 'file' | 'isShipped'>): readonly Action[] {
+  const names = listComposeProfiles(file);
+  if (isShipped) return names.map((name) => guardAction(switchAction(file, name)));
+
+  // Profiles that share a service may be alternatives too.
+  const alternatives = names.filter((name) =>
+    file.services.some(({ profiles }) => profiles.length > 1 && profiles.includes(name)),
+  );
+  const switches = alternatives.map((name) => ({
+    ...switchAction(file, name),
+    id: `profile-only.${name}`,
+    label: `profile only ${name}`,
+  }));
+  return [...names.map((name) => toggleAction(file, name)), ...switches].map(guardAction);
+}
+
+function switchAction(file: ComposeFile, name: string): Action {
+  const services = servicesInProfile(file, name).map((service) => service.name);
+  return {
+    ...createProfileAction(name, async () => name),
+    description: `Switches to this profile (${plural(services.length, 'service')}) without data loss. Leadership moves before any member is removed.`,
+    services,
+    unavailable(_, { report }) {
+      const states = new Map(report.containers.map(({ service, state }) => [service, state]));
+      if (![...states.values()].includes('running')) return 'the stack is not running; start or resume it first';
+      const isComplete = services.every((service) => states.get(service) === 'running');
+      return report.profile === name && isComplete && states.size === services.length ? 'already active' : null;
+    },
+  };
+}
+
+function toggleAction(file: ComposeFile, name: string): Action {
+  const services = file.services.filter(({ profiles }) => profiles.includes(name)).map((service) => service.name);
+  async function toggle({ engine, compose }: ActionDependencies): Promise<ProfileRequest> {
+    const { project, containers, files } = await compose();
+    const { profiles } = await readLaunch(engine, project, containers, files);
+    return profiles.includes(name) ? { add: [], remove: [name] } : { add: [name], remove: [] };
+  }
+
+  return {
+    ...createProfileAction(name, toggle),
+    description: `Switches this profile on or off, and leaves the others as they are. It has ${formatList(services)}.`,
+    services,
+    unavailable: () => null,
+  };
+}
+
+function createProfileAction(
+  name: string,
+  findRequest: (dependencies: ActionDependencies) => Promise<ProfileRequest>,
+): Omit<Action, 'description' | 'unavailable'> {
+  // An action runs only if a new preview equals the confirmed one, so memory figures must not change with every poll.
+  const stabilize = createStabilizer();
+  const plans = createPlanStore(async ({ dependencies }, _: null) => {
+    const request = await findRequest(dependencies);
+    const plan = planProfileChange(await readProfilePlanInput(dependencies, request), request);
+    if (typeof request === 'string')
+      return { plan, label: 'change the profile', result: `switched to profile ${name}` };
+    const position = request.add.length > 0 ? 'on' : 'off';
+    return { plan, label: `switch ${name} ${position}`, result: `switched ${name} ${position}` };
+  });
+
+  return {
+    id: `profile.${name}`,
+    label: `profile ${name}`,
+    scope: 'profile',
+    system: null,
+    danger: 'disrupts',
+    acceptsMultiple: false,
+    prompt: null,
+    async changes(context) {
+      const { plan } = await plans.get(context, null);
+      return [describeRemoval(findDeparting(plan, await context.dependencies.containers()))];
+    },
+    async preview(context) {
+      const { plan, label } = await plans.renew(context, null);
+      return toPreview(plan, label, stabilize);
+    },
+    async run(running) {
+      const { dependencies, log, signal, showOutput = () => {} } = running;
+      const { plan, result } = await plans.get(running, null);
+      // `missing` lists the reasons why the plan cannot run.
+      if (plan.missing[0] !== undefined) throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing[0]);
+      await runProfileChange({
+        dependencies,
+        plan,
+        log,
+        signal,
+        onDetail: showOutput,
+        onStep: ({ text }) => log(text),
+      });
+      return result;
+    },
+  };
+}
+
+/** Returns a function that repeats its last result for a key until the value changes by more than 25 %. */
+function createStabilizer(): Stabilizer {
+  const reported = new Map<string, number>();
+  return (key, value) => {
+    const before = reported.get(key);
+    if (before !== undefined && Math.abs(value - before) <= before / 4) return before;
+    reported.set(key, value);
+    return value;
+  };
+}
+
+type Stabilizer = (key: string, value: number) => number;
+
+/** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
+function toPreview(
+  { steps, effects, unknown, missing, memory, changesMembers }: ProfilePlan,
+  label: string,
+  stabilize: Stabilizer,
+): ActionPreview {
+  const { needsBytes, freesBytes, measured, availableBytes } = memory;
+  const formatSize = (key: string, bytes: number) => formatBytes(stabilize(key, bytes));
+  const available =
+    availableBytes === null ? '' : `; this machine has ${formatSize('available', availableBytes)} available`;
+  const qualifier = measured ? '' : 'up to ';
+
+  const memoryEffects: string[] = [];
+  if (needsBytes > 0) memoryEffects.push(`needs ${qualifier}${formatSize('needs', needsBytes)} of memory${available}`);
+  if (freesBytes > 0) memoryEffects.push(`frees ${formatSize('frees', freesBytes)} of memory`);
+
+  return {
+    effects: [...effects, ...memoryEffects, ...(changesMembers ? unknown : [])],
+    commands: steps.map(({ literal }) => literal).filter((literal) => literal !== ''),
+    diff: [],
+    choices: [{ id: 'go', label }],
+    refused: missing[0] ?? null,
+  };
+}

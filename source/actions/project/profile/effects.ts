@@ -1,0 +1,94 @@
+import { formatBytes, formatFullList, formatList } from '../../../base/format.ts';
+import type { SystemName } from '../../../base/topology.ts';
+import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import { recogniseComposeService } from '../../../systems/find/recognise.ts';
+import type { MemberCountChange, PlannedSwitchover } from '../../../systems/kit/actions/scale-down.ts';
+import { sortDependentsFirst } from '../../operable-systems.ts';
+import type { ProfilePlanInput } from './plan-input.ts';
+import type { DepartingContainer } from './remove-services.ts';
+
+type Change = {
+  readonly input: ProfilePlanInput;
+  readonly starting: readonly string[];
+  readonly departing: readonly DepartingContainer[];
+  readonly moves: readonly PlannedSwitchover[];
+};
+
+/** Describes the affected members, the expected downtime and any loss of redundancy. Pure. */
+export function describeProfileEffects(change: Change): readonly string[] {
+  const { input, starting, departing, moves } = change;
+  if (starting.length === 0 && departing.length === 0) return ['no service has to start or stop'];
+  return [
+    ...moves.map(({ effect }) => effect),
+    ...(departing.length === 0 ? ['no downtime: running services are not affected'] : []),
+    ...(departing.length === 0 || input.project.isShipped
+      ? []
+      : [`Stops and removes ${formatFullList(departing.map(({ name }) => name))}.`]),
+    ...applicationOutages(change),
+    ...sortDependentsFirst(input.systems).flatMap(
+      ({ system, scaleDown }) => scaleDown?.effects?.(input.stackState, countMembers(system, change)) ?? [],
+    ),
+    ...memoryWarnings(change),
+  ];
+}
+
+/** Names the departing services that nothing stands in for: applications, and the last members of a database. */
+function applicationOutages({ input, departing }: Change): readonly string[] {
+  const remainingRoles = input.selection.staying.map((service) => recogniseComposeService(service));
+  const isLastCopy = ({ role }: DepartingContainer): boolean =>
+    input.systems.some(({ system, holdsData }) => system === role && holdsData) && !remainingRoles.includes(role);
+  const gone = departing.filter(
+    (container) => container.role === null || container.role === 'backend' || isLastCopy(container),
+  );
+  const names = [...new Set(gone.map(({ service }) => service))];
+  return names.length === 0 ? [] : [`${formatList(names)} will no longer be available`];
+}
+
+/** Returns whether the system gains or loses members, and how many remain, according to the compose file. */
+function countMembers(system: SystemName, { input, departing, starting }: Change): MemberCountChange {
+  const isMember = (service: ComposeService) => recogniseComposeService(service) === system;
+  return {
+    removesMembers: departing.some(({ role }) => role === system),
+    addsMembers: input.project.file.services.some((service) => starting.includes(service.name) && isMember(service)),
+    remaining: input.selection.staying.filter(isMember).length,
+  };
+}
+
+/** Warns if typical usage exceeds the available memory. An unmeasured service is assumed to use a quarter of its limit. */
+function memoryWarnings({ input, starting, departing }: Change): readonly string[] {
+  const { availableBytes, savedMemoryUsage, project, stackState } = input;
+  if (availableBytes === null) return [];
+
+  const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
+  const estimateBytes = (name: string): number => savedMemoryUsage[name] ?? (limits.get(name) ?? 0) / 4;
+  const neededBytes = starting.reduce((sum, name) => sum + estimateBytes(name), 0);
+  const usedBytes = (name: string) => stackState?.report.containers.find((row) => row.name === name)?.memoryBytes ?? 0;
+  const freedBytes = departing.reduce((sum, { name }) => sum + usedBytes(name), 0);
+  if (neededBytes <= availableBytes + freedBytes) return [];
+
+  const available = formatBytes(availableBytes);
+  return [
+    `the new services need ${formatBytes(neededBytes)} of memory, but this machine has only ${available} available`,
+  ];
+}
+
+/** Describes the effects that cannot be predicted because services were not recognised. Pure. */
+export function describeUnknownEffects(
+  { systems, stackState, containers }: ProfilePlanInput,
+  departing: readonly DepartingContainer[],
+): readonly string[] {
+  const unrecognised = departing.filter(({ role }) => role === null).map(({ service }) => service);
+  const dataStores = systems.filter(({ holdsData }) => holdsData);
+  const hasDataStore = dataStores.some(({ system }) => stackState?.snapshot[system]?.length);
+
+  const effects: string[] = [];
+  if (containers.length > 0 && !hasDataStore) {
+    const titles = formatList(dataStores.map(({ title }) => title)).replace(' and ', ' or ');
+    effects.push(`no ${titles} was recognised, so the leader and the risk of data loss are unknown`);
+  }
+  if (unrecognised.length > 0) {
+    const verb = unrecognised.length === 1 ? 'was' : 'were';
+    effects.push(`${formatList(unrecognised)} ${verb} not recognised and will be stopped without a switchover`);
+  }
+  return effects;
+}

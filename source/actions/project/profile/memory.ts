@@ -1,0 +1,38 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ignoreError } from '../../../base/debug.ts';
+import type { Report } from '../../../model/report.ts';
+import { projectStateDir, writePrivateFile } from '../../../platform/state-dir.ts';
+import { numberOrNull, recordOrEmpty } from '../../../systems/kit/fields.ts';
+
+/** The last measured memory usage of each service on this machine, in bytes. */
+export type SavedMemoryUsage = Readonly<Record<string, number>>;
+
+const memoryFilePath = (env: NodeJS.ProcessEnv, project: string): string =>
+  join(projectStateDir(env, project), 'memory.json');
+
+/** Returns an empty record if nothing has been measured yet. */
+export async function readSavedMemoryUsage(env: NodeJS.ProcessEnv, project: string): Promise<SavedMemoryUsage> {
+  const parsed = readFile(memoryFilePath(env, project), 'utf8').then(JSON.parse);
+  const saved = recordOrEmpty(await parsed.catch(ignoreError('read the remembered profile settings', null))); // missing, or partly written by another process
+  const sizes = Object.entries(saved).map(([name, value]) => [name, numberOrNull(value)]);
+  return Object.fromEntries(sizes.filter(([, bytes]) => bytes !== null));
+}
+
+/** Merges current memory usage into the saved values. Write errors are ignored: the values only feed estimates. */
+export async function saveMemoryUsage(
+  env: NodeJS.ProcessEnv,
+  project: string,
+  containers: Report['containers'],
+): Promise<void> {
+  const current: [string, number][] = [];
+  for (const { service, state, memoryBytes } of containers) {
+    if (service !== null && state === 'running' && memoryBytes !== null) current.push([service, memoryBytes]);
+  }
+
+  const saved = await readSavedMemoryUsage(env, project);
+  const merged = { ...saved, ...Object.fromEntries(current) };
+  await writePrivateFile(memoryFilePath(env, project), `${JSON.stringify(merged, null, 2)}\n`).catch(
+    ignoreError('save the profile settings'),
+  );
+}

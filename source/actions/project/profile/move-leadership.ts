@@ -1,0 +1,114 @@
+import { StackError } from '../../../base/errors.ts';
+import type { StackState } from '../../../model/view.ts';
+import { undoLeftoverChanges, withTemporaryChanges } from '../../../systems/kit/actions/rollback.ts';
+import type { PlannedSwitchover, PreparedSwitchover } from '../../../systems/kit/actions/scale-down.ts';
+import { takeoverTimeoutMs } from '../../../systems/kit/actions/switchover.ts';
+import type { ActionDependencies } from '../../../systems/kit/types.ts';
+import { loadSystemOperations } from '../../operable-systems.ts';
+import { type LeadershipMovePlan, planLeadershipMoves } from './plan-switchovers.ts';
+
+export type LeadershipMoveContext = {
+  readonly dependencies: ActionDependencies;
+  /** Names of the services that remain. */
+  readonly staying: ReadonlySet<string>;
+  readonly log: (text: string) => void;
+  readonly signal: AbortSignal;
+};
+
+const readyTimeoutMs = 60_000;
+const blockerTimeoutMs = 10_000;
+
+/**
+ * Switches over from departing leaders to members that remain. Temporary changes are journaled first and are undone even
+ * on failure. @throws StackError, or the signal's reason when aborted
+ */
+export async function moveLeadership({
+  onStep = () => {},
+  ...context
+}: LeadershipMoveContext & { readonly onStep?: (kind: string) => void }): Promise<readonly PlannedSwitchover[]> {
+  const { dependencies, signal } = context;
+  const { moves, blockers } = await planMovesWhenReady(context);
+  if (blockers[0] !== undefined) throw new StackError('precondition.cannot-remove-members', blockers[0]);
+  if (moves.length === 0) return [];
+
+  // `begin` changes nothing: it reads the settings that a switchover alters temporarily, so that they can be restored.
+  // Leftovers of an earlier action are undone first, or they would be saved as the original values.
+  await undoLeftoverChanges(dependencies);
+  const access = await dependencies.access();
+  const prepared = await Promise.all(moves.map(async (move) => ({ move, ...(await move.begin(access)) })));
+  signal.throwIfAborted();
+
+  const followUps: Promise<unknown>[] = [];
+  try {
+    await withTemporaryChanges(context, 'switchover to the remaining members', prepared, () =>
+      moveAll({ ...context, onStep }, prepared, followUps),
+    );
+  } finally {
+    await Promise.allSettled(followUps);
+  }
+  return moves;
+}
+
+/** Returns the moves once the leaders are known and the candidates are ready. Waits briefly for blockers to clear. */
+async function planMovesWhenReady({
+  dependencies,
+  staying,
+  signal,
+}: LeadershipMoveContext): Promise<LeadershipMovePlan> {
+  const systems = await loadSystemOperations();
+  const planMoves = (current: StackState): LeadershipMovePlan => planLeadershipMoves(systems, current, staying);
+  const isUnblocked = (current: StackState): boolean => planMoves(current).blockers.length === 0;
+  const state = await dependencies
+    .waitUntil(isUnblocked, { timeoutMs: blockerTimeoutMs, what: 'the leaders are known', signal })
+    .catch((error: unknown) => {
+      const last = dependencies.stackState();
+      if (!(error instanceof StackError) || error.kind !== 'timeout' || last === null) throw error;
+      // After a timeout, plan from the latest state, so that the caller can report the blocker itself.
+      return last;
+    });
+  if (!isUnblocked(state)) return planMoves(state);
+
+  const isReady = (current: StackState): boolean =>
+    isUnblocked(current) && planMoves(current).moves.every((move) => move.ready);
+  const what = 'the remaining members can take over';
+  return planMoves(await dependencies.waitUntil(isReady, { timeoutMs: readyTimeoutMs, what, signal }));
+}
+
+/**
+ * Runs the moves one by one; only steps that clients do not notice overlap. After a failure, no further move starts,
+ * and the promise rejects once the running ones end. `followUps` collects work that must finish before any member stops.
+ */
+async function moveAll(
+  context: LeadershipMoveContext & { readonly onStep: (kind: string) => void },
+  prepared: readonly (PreparedSwitchover & { readonly move: PlannedSwitchover })[],
+  followUps: Promise<unknown>[],
+): Promise<void> {
+  const { signal } = context;
+  let lastMove: Promise<void> = Promise.resolve();
+  // Every `run` starts at once, and awaits `waitForTurn` before its first step that affects clients.
+  const moving = prepared.map(({ move, run }) => {
+    const previousMove = lastMove;
+    const waitForTurn = () => previousMove.then(() => signal.throwIfAborted());
+    lastMove = run({ ...context, waitForTurn }).then(() => {
+      // Do not wait here: that would delay undoing the temporary changes, which put acknowledged writes at risk.
+      const followUp = waitForOldLeaderToFollow(context, move);
+      followUp.catch(() => {}); // awaited below
+      followUps.push(followUp);
+    });
+    return lastMove;
+  });
+  const results = await Promise.allSettled(moving);
+  const failed = results.find((result) => result.status === 'rejected');
+  if (failed !== undefined) throw failed.reason;
+  await Promise.all(followUps);
+}
+
+async function waitForOldLeaderToFollow(
+  { dependencies, log, signal }: LeadershipMoveContext,
+  { from, to, canStopOldLeader }: PlannedSwitchover,
+): Promise<void> {
+  if (canStopOldLeader === undefined) return;
+  const what = `${from} follows ${to}`;
+  await dependencies.waitUntil(canStopOldLeader, { timeoutMs: takeoverTimeoutMs, what, signal });
+  log(what);
+}

@@ -1,0 +1,158 @@
+import { ignoreError } from '../../../base/debug.ts';
+import type { ErrorCode } from '../../../base/errors.ts';
+import type { ContainerRole, ContainerState, SystemName } from '../../../base/topology.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import type { StackState } from '../../../model/view.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import { findPortConflicts, publishesOnThisMachine } from '../../../platform/compose/preflight.ts';
+import { listServiceContainers } from '../../../platform/compose/project/find.ts';
+import { readLaunch } from '../../../platform/compose/project/launch.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
+import type { UnknownRecord } from '../../../systems/kit/fields.ts';
+import type { ActionDependencies, ComposeDependencies } from '../../../systems/kit/types.ts';
+import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
+import { type PreparedChange, prepareChange } from '../prepare.ts';
+import type { Blocker, ProjectPlan } from '../types.ts';
+import { findUnpreparedStack } from '../up/included.ts';
+import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
+import { choosePortsOfNewServices } from './new-ports.ts';
+import { type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
+
+export const createProfileBlocker = (code: ErrorCode, message: string): Blocker => ({ code, message });
+
+export type ExistingContainer = {
+  readonly name: string;
+  readonly service: string;
+  readonly role: ContainerRole;
+  readonly state: ContainerState;
+};
+
+/** The parts of each system's live configuration that a plan depends on. */
+export type LiveSystemSettings = Readonly<Partial<Record<SystemName, UnknownRecord>>>;
+
+export type ProfilePlanInput = {
+  readonly systems: readonly SystemWithOperations[];
+  readonly project: Pick<ComposeProject, 'name' | 'file' | 'isShipped'>;
+  readonly activeProfiles: readonly string[];
+  readonly selection: ProfileSelection;
+  /** The plan that starts the wanted services; null if they all run. */
+  readonly start: ProjectPlan | null;
+  /** null if the monitor has not polled this project yet. */
+  readonly stackState: StackState | null;
+  readonly containers: readonly ExistingContainer[];
+  readonly settings: LiveSystemSettings;
+  readonly savedMemoryUsage: SavedMemoryUsage;
+  /** Available memory of this machine; null if the engine is remote. */
+  readonly availableBytes: number | null;
+  /** Blockers that the planner cannot detect itself. */
+  readonly blockers: readonly Blocker[];
+  /** Describes each port that is taken and will be replaced. */
+  readonly portChanges?: readonly string[];
+};
+
+/** Gathers the inputs of a plan without changing anything. The request's profiles must be defined. @throws StackError */
+export async function readProfilePlanInput(
+  dependencies: ActionDependencies,
+  request: ProfileRequest,
+): Promise<ProfilePlanInput> {
+  const { engine, platform } = dependencies;
+  const compose = await dependencies.compose();
+  const { containers } = compose;
+  const launch = await readLaunch(engine, compose.project, containers, compose.files);
+  const { project } = launch;
+  const selection = selectProfiles(launch, request);
+  const [access, systems] = await Promise.all([dependencies.access(), loadSystemOperations()]);
+  const [settings, savedMemoryUsage, pendingChanges] = await Promise.all([
+    readSettings(systems, access),
+    readSavedMemoryUsage(dependencies.env, project.name),
+    dependencies.pendingChanges(),
+  ]);
+  const existing = listServiceContainers(containers, project.name).map(toExistingContainer);
+  const services = servicesToStart(selection.wanted, existing);
+  const choices = await choosePortsOfNewServices(dependencies, project, services);
+  // A port that will be replaced blocks nothing.
+  const starting = services.map((service) => ({
+    ...service,
+    ports: service.ports.filter((port) => !choices.some(({ variable }) => variable === port.variable)),
+  }));
+  const names = services.map(({ name }) => name);
+  const start = names.length === 0 ? null : await prepareProfileStart(dependencies, compose, selection.profiles, names);
+  // The plan of the start checks the ports of any other project.
+  const adjustable = project.addresses === undefined ? [] : starting;
+  const portConflicts = await findPortConflicts({
+    project,
+    services: adjustable,
+    containers,
+    hasLocalPorts: publishesOnThisMachine(platform),
+  });
+  const state = dependencies.stackState();
+
+  return {
+    systems,
+    project,
+    activeProfiles: launch.profiles,
+    selection,
+    start: start?.plan ?? null,
+    stackState: state?.snapshot.stack === project.name ? state : null,
+    containers: existing,
+    settings,
+    savedMemoryUsage,
+    availableBytes: dependencies.platform.local ? process.availableMemory() : null,
+    portChanges: choices.map(({ note }) => note).filter((note) => note !== null),
+    blockers: [
+      ...pendingChanges.map((message) => createProfileBlocker('precondition.busy', message)),
+      ...selection.blockers,
+      ...(start === null ? [] : [...findUnpreparedStack(start), ...start.plan.blockers]),
+      ...portConflicts,
+    ],
+  };
+}
+
+/** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
+async function readSettings(
+  systems: readonly SystemWithOperations[],
+  access: readonly MemberAccess[],
+): Promise<LiveSystemSettings> {
+  const entries = systems.map(async ({ system, scaleDown }) => {
+    const settings = await scaleDown?.settings?.(access).catch(ignoreError("read a system's live settings"));
+    return [system, settings ?? {}];
+  });
+  return Object.fromEntries(await Promise.all(entries)) as LiveSystemSettings;
+}
+
+const toExistingContainer = (details: ContainerDetails): ExistingContainer => ({
+  name: details.container.name,
+  service: details.container.service ?? details.container.name,
+  role: recogniseContainerRole(details),
+  state: details.container.state,
+});
+
+/** Returns the wanted services that must be started: those without a running, restarting or paused container. */
+export function servicesToStart(
+  wanted: readonly ComposeService[],
+  containers: readonly ExistingContainer[],
+): readonly ComposeService[] {
+  const present = new Set(
+    containers.filter(({ state }) => ['running', 'restarting', 'paused'].includes(state)).map(({ service }) => service),
+  );
+  return wanted.filter(({ name }) => !present.has(name));
+}
+
+/** Whether an earlier change is still taking effect, so that a plan made now could soon be outdated. Pure. */
+export function isChangeStillSettling(input: Pick<ProfilePlanInput, 'systems' | 'stackState' | 'settings'>): boolean {
+  const { systems, stackState, settings } = input;
+  if (stackState === null) return false;
+  return systems.some(({ system, scaleDown }) => scaleDown?.isChangePending?.(stackState, settings[system] ?? {}));
+}
+
+/** Plans the start of a profile's services. Running containers stay as they are, even if their files have changed. */
+export function prepareProfileStart(
+  { engine }: ActionDependencies,
+  { project, containers, files }: ComposeDependencies,
+  profiles: readonly string[],
+  services: readonly string[],
+): Promise<PreparedChange> {
+  return prepareChange(engine, project, { services, profiles, files, starts: 'all', replaces: 'none' }, containers);
+}

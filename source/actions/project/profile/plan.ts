@@ -1,0 +1,253 @@
+import type { ErrorCode } from '../../../base/errors.ts';
+import { formatList } from '../../../base/format.ts';
+import type { SystemName } from '../../../base/topology.ts';
+import type { MemberRowBase } from '../../../model/report.ts';
+import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
+import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import { recogniseComposeService } from '../../../systems/find/recognise.ts';
+import type { PlannedSwitchover, ProfileChangeStep } from '../../../systems/kit/actions/scale-down.ts';
+import { containerRowOfTarget, memberOfTarget } from '../../../systems/kit/actions/targets.ts';
+import { formatCalls } from '../describe.ts';
+import type { Blocker, PlannedChange, ProjectPlan } from '../types.ts';
+import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
+import { createProfileBlocker, type ProfilePlanInput } from './plan-input.ts';
+import { planLeadershipMoves } from './plan-switchovers.ts';
+import { type DepartingContainer, formatRemoveCommands, sortInRemovalOrder } from './remove-services.ts';
+import type { ProfileRequest } from './selection.ts';
+
+/**
+ * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
+ * then remove the other services. After an interruption, a new plan therefore contains the remaining steps. Pure.
+ */
+export function planProfileChange(input: ProfilePlanInput, request: ProfileRequest): ProfilePlan {
+  const { systems, project, stackState, containers, settings, selection, start } = input;
+  const wanted = typeof request === 'string' ? request : selection.profiles.join(',');
+  const staying = new Set(selection.staying.map(({ name }) => name));
+  const starting = [...new Set(start?.changes.map(({ service }) => service))];
+  const changesMembers = involvesMembers(input, staying, starting);
+  const { moves, blockers: moveBlockers } =
+    stackState === null || !changesMembers
+      ? { moves: [], blockers: [] }
+      : planLeadershipMoves(systems, stackState, staying, settings);
+  const departing = containersToRemove(input, staying, moves);
+  const steps: readonly ProfileChangeStep[] = [
+    ...startStep(start, starting),
+    ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
+    ...departing.map(removeStep),
+    ...forgetSteps(input, staying, departing),
+  ];
+  const isAlreadyActive = steps.length === 0 && (!changesMembers || stackState?.report.verdict.level === 'ok');
+  const existing = containers.map(({ service }) => service);
+  const memberBlockers = [
+    ...pausedBlockers(input),
+    ...unresponsiveBlockers(input, staying),
+    ...moveBlockers.map((message) => createProfileBlocker('precondition.cannot-remove-members', message)),
+  ];
+  const blockers = changesMembers ? collectBlockers(input, wanted, memberBlockers) : input.blockers;
+
+  return {
+    from: inferActiveProfile(project.file, existing).profile,
+    to: wanted,
+    profiles: { before: input.activeProfiles, after: selection.profiles, configuredButOff: selection.profilesOff },
+    services: [...staying],
+    starts: start?.changes ?? [],
+    changesMembers,
+    steps: isAlreadyActive ? [] : [...steps, awaitStep(wanted)],
+    memory: estimateMemory(input, starting, departing),
+    moves: moves.map(({ system, from, to }) => ({ system, from, to })),
+    effects: [
+      ...(project.isShipped ? [] : (start?.effects ?? [])),
+      ...describeProfileEffects({ input, starting, departing, moves }),
+      ...selection.effects,
+      ...(input.portChanges ?? []),
+    ],
+    unknown: describeUnknownEffects(input, departing),
+    missing: blockers.map(({ message }) => message),
+    missingCodes: blockers.map(({ code }) => code),
+  };
+}
+
+/** Whether the change concerns a database or a proxy. Otherwise their health neither blocks it nor is waited for. */
+function involvesMembers(
+  { project, containers }: ProfilePlanInput,
+  staying: ReadonlySet<string>,
+  starting: readonly string[],
+): boolean {
+  const isRemoved = (name: string): boolean => !staying.has(name) && containers.some(({ service }) => service === name);
+  const changed = project.file.services.filter(({ name }) => starting.includes(name) || isRemoved(name));
+  const isMember = (service: ComposeService): boolean =>
+    recogniseComposeService(service) !== null ||
+    containers.some(({ role, service: name }) => name === service.name && role !== null);
+  return project.isShipped || changed.some(isMember);
+}
+
+/** Lists the containers to remove. The former leader precedes the synchronous replicas, so commits stall only once. */
+function containersToRemove(
+  { systems, project, stackState, containers }: ProfilePlanInput,
+  staying: ReadonlySet<string>,
+  moves: readonly PlannedSwitchover[],
+): readonly DepartingContainer[] {
+  const declared = new Set(project.file.services.map(({ name }) => name));
+  const isSynchronous = (container: string): boolean => {
+    if (stackState === null) return false;
+
+    const member = memberOfTarget({ container }, stackState);
+    const isSyncStandby = systems.find(({ system }) => system === member?.system)?.leadership?.isSyncStandby;
+    if (member === null || isSyncStandby === undefined) return false;
+
+    const move = moves.find(({ system }) => system === member.system);
+    // The roles after a switchover are not known yet, so every member but the former leader counts as synchronous.
+    return move === undefined ? isSyncStandby(member.name, stackState.report) : member.name !== move.from;
+  };
+  return sortInRemovalOrder(
+    containers
+      .filter(({ service }) => declared.has(service) && !staying.has(service))
+      .map(({ name, service, role }) => ({ name, service, role, isSynchronous: isSynchronous(name) })),
+  );
+}
+
+function startStep(start: ProjectPlan | null, starting: readonly string[]): readonly ProfileChangeStep[] {
+  if (start === null || starting.length === 0) return [];
+  return [
+    {
+      kind: 'start',
+      names: starting,
+      text: `start ${formatList(starting)}`,
+      literal: formatCalls(start).join('; '),
+    },
+  ];
+}
+
+const removeStep = (container: DepartingContainer): ProfileChangeStep => ({
+  kind: 'remove',
+  names: [container.service],
+  text: `stop and remove ${container.service}; its volumes are kept`,
+  literal: formatRemoveCommands(container),
+});
+
+/** Returns the steps that make the remaining members forget the permanently removed ones. */
+function forgetSteps(
+  { systems, stackState }: ProfilePlanInput,
+  staying: ReadonlySet<string>,
+  departing: readonly DepartingContainer[],
+): readonly ProfileChangeStep[] {
+  const removedRoles = new Set(departing.map(({ role }) => role));
+  return systems.flatMap(({ system, scaleDown }) => {
+    const members = stackState?.snapshot[system] ?? [];
+    const names: string[] = [];
+    for (const member of members) {
+      const row = stackState === null ? null : containerRowOfTarget(member, stackState);
+      if (row?.service && row.state === 'running' && staying.has(row.service)) names.push(row.service);
+    }
+    return scaleDown?.forget?.step(names, removedRoles, stackState) ?? [];
+  });
+}
+
+const awaitStep = (wanted: string): ProfileChangeStep => ({
+  kind: 'await',
+  names: [],
+  text:
+    wanted === '' ? 'wait until the change is complete' : `wait until all services of profile "${wanted}" are healthy`,
+  literal: '',
+});
+
+function estimateMemory(
+  { project, stackState, savedMemoryUsage, availableBytes }: ProfilePlanInput,
+  starting: readonly string[],
+  departing: readonly DepartingContainer[],
+): ProfilePlan['memory'] {
+  const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
+  const rows = stackState?.report.containers ?? [];
+  const usedBytes = (container: string) => rows.find(({ name }) => name === container)?.memoryBytes ?? 0;
+
+  return {
+    needsBytes: starting.reduce((sum, name) => sum + (savedMemoryUsage[name] ?? limits.get(name) ?? 0), 0),
+    freesBytes: departing.reduce((sum, { name }) => sum + usedBytes(name), 0),
+    measured: starting.every((name) => savedMemoryUsage[name] !== undefined),
+    availableBytes,
+  };
+}
+
+/** Returns the blockers. If the stack must first be started with `up`, that is the only one reported. */
+function collectBlockers(input: ProfilePlanInput, wanted: string, others: readonly Blocker[]): readonly Blocker[] {
+  const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
+  if (!isDataStoreDown(input)) return [...unique.values()];
+  const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${input.project.isShipped ? wanted : '.'} to start it safely`;
+  return [createProfileBlocker('precondition.stack-not-running', message)];
+}
+
+/** Whether all members of a data store are down. Only `up` can then choose a leader by comparing their data. */
+function isDataStoreDown({ systems, project, containers }: ProfilePlanInput): boolean {
+  const roles = project.file.services.map((service) => recogniseComposeService(service));
+  return systems.some(({ system, holdsData }) => {
+    const members = containers.filter((container) => container.role === system);
+    const isStopped = members.every(({ state }) => state === 'exited' || state === 'created' || state === 'dead');
+    // `isStopped` is also true if there are no members at all. That does not count in a user's own stack that has other
+    // containers.
+    const isExpected = members.length > 0 || project.isShipped || containers.length === 0;
+    const isCluster = members.length > 1 || roles.filter((role) => role === system).length > 1;
+    return holdsData && isCluster && isStopped && isExpected;
+  });
+}
+
+function pausedBlockers({ containers }: ProfilePlanInput): readonly Blocker[] {
+  const names = containers.filter(({ state }) => state === 'paused').map(({ service }) => service);
+  if (names.length === 0) return [];
+  const problem = names.length === 1 ? 'is paused; unpause it' : 'are paused; unpause them';
+  return [createProfileBlocker('precondition.paused', `${formatList(names)} ${problem} first`)];
+}
+
+/** Reports remaining members that do not respond: they must be healthy before any service is removed. */
+function unresponsiveBlockers(
+  { systems, project, stackState, containers }: ProfilePlanInput,
+  staying: ReadonlySet<string>,
+): readonly Blocker[] {
+  const removesService = containers.some(
+    ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),
+  );
+  if (!removesService || stackState === null) return [];
+
+  const rows = systems.flatMap(({ system }) => [...(stackState.report[system]?.members ?? [])] as MemberRowBase[]);
+  const blockers: Blocker[] = [];
+  for (const { name, container, reading } of rows) {
+    const row = stackState.report.containers.find((candidate) => candidate.name === container);
+    const keepsRunning = row?.state === 'running' && row.service !== null && staying.has(row.service);
+    if (reading === 'ok' || !keepsRunning) continue;
+
+    const message = `${name} is needed in the new profile but did not answer; wait for it to recover, or restart it`;
+    blockers.push(createProfileBlocker('precondition.member-unresponsive', message));
+  }
+  return blockers;
+}
+
+export type ProfilePlan = {
+  /** The current profile, inferred from the containers; null if there are none or no profile matches. */
+  readonly from: string | null;
+  /** The profile's name. After `--add` or `--remove`, the names of all active profiles, joined by commas. */
+  readonly to: string;
+  readonly profiles: Readonly<Record<'before' | 'after' | 'configuredButOff', readonly string[]>>;
+  /** The services that are not removed. */
+  readonly services: readonly string[];
+  /** The containers that the step `start` creates or starts. */
+  readonly starts: readonly PlannedChange[];
+  readonly changesMembers: boolean;
+  readonly steps: readonly ProfileChangeStep[];
+  readonly memory: {
+    /** Memory for the new services: their last measured usage, or else their limits (see `measured`). */
+    readonly needsBytes: number;
+    /** Memory currently used by the services that will be removed. */
+    readonly freesBytes: number;
+    readonly measured: boolean;
+    /** Available memory of this machine; null if the engine is remote. */
+    readonly availableBytes: number | null;
+  };
+  readonly moves: readonly { readonly system: SystemName; readonly from: string; readonly to: string }[];
+  /** Messages that describe what stays available, the expected downtime and any loss of redundancy. */
+  readonly effects: readonly string[];
+  /** Messages about effects that cannot be predicted because services were not recognised. */
+  readonly unknown: readonly string[];
+  /** Messages that explain why the plan cannot run now; empty if it can. */
+  readonly missing: readonly string[];
+  /** The code of each message in `missing`. */
+  readonly missingCodes: readonly ErrorCode[];
+};

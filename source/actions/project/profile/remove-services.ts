@@ -1,0 +1,64 @@
+import type { RunSubprocess } from '../../../base/run.ts';
+import type { ContainerRole } from '../../../base/topology.ts';
+import { requireZeroExitCode } from '../../../platform/compose/compose.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { systemNames } from '../../../systems/by-system.ts';
+import type { ProfileChangeStep } from '../../../systems/kit/actions/scale-down.ts';
+
+export type DepartingContainer = {
+  readonly name: string;
+  readonly service: string;
+  readonly role: ContainerRole;
+  /** Whether it is a synchronous replica. Other members are removed first, so that commits do not stall twice. */
+  readonly isSynchronous: boolean;
+};
+
+/** Returns the containers that a plan removes. */
+export function findDeparting(
+  { steps }: { readonly steps: readonly ProfileChangeStep[] },
+  containers: readonly ContainerDetails[],
+): readonly ContainerDetails[] {
+  const departing = steps.filter(({ kind }) => kind === 'remove').flatMap(({ names }) => names);
+  return containers.filter(({ container, origin }) => departing.includes(container.service ?? '') && !origin.isOneOff);
+}
+
+export function sortInRemovalOrder(containers: readonly DepartingContainer[]): readonly DepartingContainer[] {
+  return containers.toSorted(
+    (a, b) =>
+      order.indexOf(a.role) - order.indexOf(b.role) ||
+      Number(a.isSynchronous) - Number(b.isSynchronous) ||
+      collator.compare(b.name, a.name),
+  );
+}
+
+/** Removal order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd last. */
+const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toReversed()];
+const collator = new Intl.Collator('en', { numeric: true });
+
+/** Returns the removal commands as shown in a plan. */
+export const formatRemoveCommands = ({ name }: Pick<DepartingContainer, 'name'>): string =>
+  `docker stop ${name}; docker rm ${name}`;
+
+/**
+ * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored.
+ * @throws StackError, or the signal's reason when aborted, which may leave the current container stopped
+ */
+export async function removeServiceContainers(options: {
+  readonly cli: RunSubprocess;
+  readonly containers: readonly Pick<DepartingContainer, 'name' | 'service'>[];
+  readonly onRemove?: (service: string) => void;
+  readonly signal?: AbortSignal | undefined;
+}): Promise<void> {
+  const { cli, containers, onRemove = () => {}, signal } = options;
+  for (const { name, service } of containers) {
+    signal?.throwIfAborted();
+    onRemove(service);
+    for (const [verb, gerund] of Object.entries({ stop: 'stopping', rm: 'removing' })) {
+      const result = await cli([verb, name], { signal, timeoutMs: removeTimeoutMs });
+      if (!/no such container/i.test(result.stderr)) requireZeroExitCode(result, `${gerund} ${service}`);
+    }
+  }
+}
+
+/** Longer than any container's stop grace period. */
+const removeTimeoutMs = 120_000;

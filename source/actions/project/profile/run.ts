@@ -1,0 +1,190 @@
+import { StackError } from '../../../base/errors.ts';
+import { serverProblemsOf } from '../../../model/finding.ts';
+import type { StackState } from '../../../model/view.ts';
+import { applyAddressChoices } from '../../../platform/compose/choose-addresses.ts';
+import { systemNames } from '../../../systems/by-system.ts';
+import { undoLeftoverChanges } from '../../../systems/kit/actions/rollback.ts';
+import type { ProfileChangeStep } from '../../../systems/kit/actions/scale-down.ts';
+import type { ActionDependencies, ComposeDependencies } from '../../../systems/kit/types.ts';
+import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
+import { assertConfirmed, changeContainers, makeImages, remember } from '../apply.ts';
+import { waitForMembers } from '../members.ts';
+import type { PreparedChange } from '../prepare.ts';
+import { type AwaitedContainer, waitForContainers } from '../readiness.ts';
+import { saveMemoryUsage } from './memory.ts';
+import { moveLeadership } from './move-leadership.ts';
+import { choosePortsOfNewServices } from './new-ports.ts';
+import type { ProfilePlan } from './plan.ts';
+import { prepareProfileStart } from './plan-input.ts';
+import { findDeparting, removeServiceContainers } from './remove-services.ts';
+
+export type ProfileChangeOptions = {
+  readonly dependencies: ActionDependencies;
+  readonly plan: ProfilePlan;
+  readonly log: (text: string) => void;
+  readonly signal: AbortSignal;
+  readonly onStep?: (step: ProfileChangeStep) => void;
+  /** Receives transient progress text for the current step; it does not need to be logged. */
+  readonly onDetail?: (text: string) => void;
+};
+
+const healthyTimeoutMs = 120_000;
+/** Time allowed for the members to converge on their own, before they are made to forget removed peers. */
+const convergeMs = 20_000;
+
+/**
+ * Runs the steps of the plan one by one. If a step fails, temporary changes are undone and the run stops; running the
+ * same profile change again resumes it. @throws StackError, or the signal's reason when aborted
+ */
+export async function runProfileChange(options: ProfileChangeOptions): Promise<void> {
+  const { dependencies, plan, log, signal, onDetail = () => {}, onStep = () => {} } = options;
+  const [compose, systems] = await Promise.all([dependencies.compose(), loadSystemOperations()]);
+  const { name: project } = compose.project;
+  const staying = new Set(plan.services);
+  const choice = { profiles: plan.profiles.after, profilesOff: plan.profiles.configuredButOff };
+  const rememberChoice = async () => remember(dependencies.engine, compose, await dependencies.containers(), choice);
+  if (plan.steps.length === 0) return rememberChoice();
+
+  let started: Started | null = null;
+  // Later plans estimate from these figures how much memory the services need.
+  const recordMemoryUsage = async () =>
+    saveMemoryUsage(dependencies.env, project, dependencies.stackState()?.report.containers ?? []);
+  const findSteps = (kind: string) => plan.steps.filter((step) => step.kind === kind);
+  // There is nothing to undo here. The journal entry and its lock keep other processes from changing the stack.
+  const release = await dependencies.journalUndo(`change of profile to ${plan.to}`, []);
+
+  try {
+    for (const step of findSteps('start')) {
+      onStep(step);
+      started = await startServices(options, compose, step.names);
+    }
+
+    signal.throwIfAborted();
+    if (findSteps('start').length > 0) await undoLeftoverChanges(dependencies);
+    const removeSteps = findSteps('remove');
+    if (removeSteps.length > 0) {
+      // Run this even if no switchover was planned: the leaders may have changed since the plan was made.
+      const onMoveStep = (kind: string) => onStep(findSteps(kind)[0] ?? unplannedSwitchoverStep(kind));
+      if (plan.changesMembers) await moveLeadership({ dependencies, staying, log, signal, onStep: onMoveStep });
+      await recordMemoryUsage();
+      // A watcher must know that the profile is off before its containers go.
+      await rememberChoice();
+      await runRemoveSteps(options, removeSteps);
+    }
+    await rememberChoice();
+
+    // Some members, such as Sentinels, keep lists of their peers and must be told to forget the removed ones.
+    for (const { scaleDown } of systems) {
+      const forget = scaleDown?.forget;
+      if (forget === undefined) continue;
+      for (const step of findSteps(forget.kind)) {
+        onStep(step);
+        await forget.run(dependencies, { log, signal });
+      }
+    }
+
+    for (const step of findSteps('await')) {
+      onStep(step);
+      if (compose.project.isShipped || hasCluster(dependencies.stackState(), plan))
+        await waitForProfileHealthy(options, compose.project.isShipped, systems);
+      if (started === null) continue;
+      await waitForContainers(dependencies.platform, started.containers, { note: log, detail: onDetail, signal });
+      await waitForMembers(started.change, options);
+    }
+    await recordMemoryUsage();
+  } finally {
+    await release();
+  }
+}
+
+const hasCluster = (state: StackState | null, { changesMembers }: ProfilePlan): boolean =>
+  changesMembers && systemNames.some((system) => (state?.snapshot[system]?.length ?? 0) > 1);
+
+type Started = { readonly change: PreparedChange; readonly containers: readonly AwaitedContainer[] };
+
+async function startServices(
+  options: ProfileChangeOptions,
+  compose: ComposeDependencies,
+  names: readonly string[],
+): Promise<Started> {
+  const { dependencies, plan, log, signal, onDetail = () => {} } = options;
+  const services = compose.project.file.services.filter(({ name }) => names.includes(name));
+  const choices = await choosePortsOfNewServices(dependencies, compose.project, services);
+  const project = await applyAddressChoices(
+    { env: dependencies.env, stack: compose.project.name },
+    compose.project,
+    choices,
+    log,
+  );
+  const change = await prepareProfileStart(dependencies, { ...compose, project }, plan.profiles.after, names);
+  assertConfirmed(change.plan.changes, plan.starts);
+
+  const progress = { note: onDetail, detail: onDetail, signal };
+  await makeImages(change, progress);
+  return { change, containers: await changeContainers(change, progress) };
+}
+
+const unplannedSwitchoverStep = (kind: string): ProfileChangeStep => ({
+  kind,
+  names: [],
+  text: 'switch over, because the leader has changed since the plan was made',
+  literal: '',
+});
+
+async function runRemoveSteps(
+  { dependencies, signal, onStep }: ProfileChangeOptions,
+  steps: readonly ProfileChangeStep[],
+): Promise<void> {
+  const containers = await dependencies.containers();
+  for (const step of steps) {
+    const departing = findDeparting({ steps: [step] }, containers).map(({ container }) => ({
+      name: container.name,
+      service: container.service ?? '',
+    }));
+    onStep?.(step);
+    await removeServiceContainers({ cli: dependencies.cli, containers: departing, signal });
+  }
+}
+
+/** Waits until every started service is seen, no other profile is detected, and the verdict is ok. */
+async function waitForProfileHealthy(
+  { dependencies, plan, log, signal }: ProfileChangeOptions,
+  hasOneProfile: boolean,
+  systems: readonly SystemWithOperations[],
+): Promise<void> {
+  const isProfileHealthy = ({ snapshot, report }: StackState): boolean => {
+    const present = snapshot.containers.filter(({ state }) => state !== 'missing').map(({ service }) => service);
+    return (
+      serverProblemsOf(report.verdict).length === 0 &&
+      (!hasOneProfile || report.profile === null || report.profile === plan.to || plan.from === null) &&
+      plan.starts.every(({ service }) => present.includes(service))
+    );
+  };
+
+  const waitOptions = { what: `all services of profile "${plan.to}" are healthy`, signal };
+  const converged = await dependencies
+    .waitUntil(isProfileHealthy, { ...waitOptions, timeoutMs: convergeMs })
+    .catch((error: unknown) => {
+      if (error instanceof StackError && error.kind === 'timeout') return null;
+      throw error;
+    });
+  if (converged !== null) return;
+
+  // The stack has not recovered by itself. If it only misses removed members, make it forget them, and wait again.
+  const reasons = dependencies.stackState()?.report.verdict.reasons ?? [];
+  for (const { scaleDown } of systems) {
+    const forget = scaleDown?.forget;
+    const fix = reasons.length === 0 ? null : (forget?.resolves(reasons) ?? null);
+    if (fix === null) continue;
+    log(`${reasons[0]?.text}: ${fix}`);
+    await forget?.run(dependencies, { log, signal });
+  }
+
+  await dependencies
+    .waitUntil(isProfileHealthy, { ...waitOptions, timeoutMs: healthyTimeoutMs - convergeMs })
+    .catch((error: unknown) => {
+      const why = dependencies.stackState()?.report.verdict.reasons[0]?.text;
+      if (!(error instanceof StackError) || why === undefined) throw error;
+      throw new StackError(error.code, `${error.message}; ${why}`, { cause: error });
+    });
+}

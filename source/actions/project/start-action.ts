@@ -1,0 +1,116 @@
+/** Start stopped: the user's project, the included stack if there is no project, or containers that have no files. */
+import { StackError } from '../../base/errors.ts';
+import { formatFullList, plural } from '../../base/format.ts';
+import { displayName } from '../../base/replicas.ts';
+import type { ContainerRow } from '../../model/report.ts';
+import type { ComposeProject } from '../../platform/compose/compose.ts';
+import { servicesInProfile } from '../../platform/compose/compose-file.ts';
+import { requireCapability } from '../../platform/platform.ts';
+import { openEngineInstaller } from '../../platform/providers.ts';
+import { createActionPreview } from '../../systems/kit/preview.ts';
+import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
+import { waitForStackHealthy } from '../stack-healthy.ts';
+import { createActionProgress } from './progress.ts';
+import { createActionMover, createPlanStore, previewChange, runChange } from './run-action.ts';
+import { bringUp } from './up/bring-up.ts';
+import { defaultIncludedProfile } from './up/included.ts';
+
+const request = { starts: 'all', replaces: 'none' } as const;
+
+type Start =
+  | { readonly kind: 'project' }
+  | { readonly kind: 'included'; readonly project: ComposeProject }
+  | { readonly kind: 'containers'; readonly rows: readonly ContainerRow[]; readonly reason: string };
+
+const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Promise<Start> => {
+  const existing = stackState.report.containers.filter(({ state }) => state !== 'missing');
+  const stopped = existing.filter(({ state }) => ['exited', 'created', 'dead'].includes(state));
+  const rows = stopped.filter(({ isJob, exitCode }) => !(isJob && exitCode === 0));
+  if (existing.length > 0 && existing.every(({ service }) => service === null))
+    return { kind: 'containers', rows, reason: 'they belong to no Compose project' };
+
+  try {
+    const [{ project }] = await Promise.all([dependencies.compose(), dependencies.engine.compose()]);
+    return project.isShipped && existing.length === 0 ? { kind: 'included', project } : { kind: 'project' };
+  } catch (error) {
+    // The files may be on the engine's machine, and podman-compose needs no Compose.
+    if (!(error instanceof StackError) || error.kind !== 'precondition' || rows.length === 0) throw error;
+    return { kind: 'containers', rows, reason: error.message };
+  }
+});
+
+export async function previewStart(context: ActionContext): Promise<ActionPreview> {
+  const start = await starts.renew(context, null);
+  if (start.kind === 'project') return previewChange(context, request, 'start');
+  if (start.kind === 'containers') {
+    return createActionPreview({
+      effects: [
+        `Starts ${formatFullList(start.rows.map(displayName))} and waits until the stack is healthy.`,
+        `Their dependencies are unknown, and a job among them runs again: ${start.reason}.`,
+      ],
+      commands: start.rows.map(({ name }) => `POST /containers/${name}/start`),
+      choices: [{ id: 'go', label: 'start' }],
+    });
+  }
+
+  const names = servicesInProfile(start.project.file, defaultIncludedProfile).map(({ name }) => name);
+  return createActionPreview({
+    effects: [
+      `Starts the included stack as the project "${start.project.name}": ${formatFullList(names)}.`,
+      'The first start builds its images, which takes a few minutes.',
+    ],
+    commands: [`paws-top up ${defaultIncludedProfile}`],
+    choices: [{ id: 'go', label: 'start the included stack' }],
+  });
+}
+
+export async function runStart(running: ActionRunContext): Promise<string> {
+  const start = await starts.get(running, null);
+  if (start.kind === 'project') return runChange(running, request);
+
+  const count =
+    start.kind === 'included'
+      ? await startIncludedStack(running, start.project)
+      : await startContainers(running, start.rows);
+  await waitForStackHealthy(running, Date.now());
+  return `${plural(count, 'container')} started; the stack is healthy`;
+}
+
+/** Starts all containers before waiting: an etcd or Patroni member that starts alone waits for its peers. */
+async function startContainers(
+  { dependencies, log, signal }: ActionRunContext,
+  rows: readonly ContainerRow[],
+): Promise<number> {
+  for (const row of rows) {
+    signal.throwIfAborted();
+    await requireCapability(dependencies.platform, 'control').start(row.name);
+    log(`${displayName(row)} started`);
+  }
+  return rows.length;
+}
+
+async function startIncludedStack(running: ActionRunContext, project: ComposeProject): Promise<number> {
+  const { dependencies, log, signal } = running;
+  const { env, platform } = dependencies;
+  const options = { env, signal, project, profile: defaultIncludedProfile, progress: createActionProgress(running) };
+  const installer = await openEngineInstaller({
+    ...options,
+    host: platform.address,
+    install: false,
+    connect: async () => platform,
+  });
+  try {
+    const started = await bringUp({
+      ...options,
+      setup: await installer.ensureEngine(),
+      stderr: { write: (text) => log(text.trim()) },
+      mover: createActionMover(running),
+      openDependencies: async () => ({ dependencies, close: () => {} }),
+    });
+    if (started === null)
+      throw new StackError('timeout.condition', 'the included stack did not become healthy; press D for the cause');
+    return (await dependencies.containers()).length;
+  } finally {
+    await installer.cleanUp();
+  }
+}

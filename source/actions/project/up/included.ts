@@ -1,0 +1,60 @@
+/** What sets the included stack apart from other projects: `up` first prepares its images, addresses and passwords. */
+import { existsSync } from 'node:fs';
+import { StackError } from '../../../base/errors.ts';
+import { formatList } from '../../../base/format.ts';
+import type { RunSubprocess } from '../../../base/run.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import { secretsFilePath } from '../../../platform/compose/secrets.ts';
+import { openEngineInventory } from '../../../platform/providers.ts';
+import type { PreparedChange } from '../prepare.ts';
+import type { Blocker } from '../types.ts';
+
+export const defaultIncludedProfile = 'full';
+
+/** Returns why a change of the included stack needs `up` first. Any other project needs nothing. */
+export function findUnpreparedStack({ plan, launch, facts, engine }: PreparedChange): readonly Blocker[] {
+  const { isShipped, name, file, variables } = launch.project;
+  if (!isShipped) return [];
+
+  const command = ['paws-top up', ...facts.profiles].join(' ');
+  const built = plan.calls
+    .filter(({ step }) => step === 'build' || step === 'pull')
+    .flatMap(({ services }) => services);
+  const images = new Set(
+    facts.services.filter((service) => built.includes(service.name)).map(({ image }) => image.name),
+  );
+  const blockers: Blocker[] = [...images].map((image) => ({
+    code: 'precondition.missing-image',
+    message: `cannot build the image ${image} from here; run ${command} to build it`,
+  }));
+
+  const lacksPasswords =
+    !existsSync(secretsFilePath(engine.env, name)) &&
+    file.requiredVariables.some((variable) => variables[variable] === undefined);
+  if (lacksPasswords && plan.calls.some(({ step }) => step === 'create'))
+    blockers.push({
+      code: 'precondition.missing-passwords',
+      message: `the passwords of "${name}" are not stored on this machine; run ${command} to recover them`,
+    });
+  return blockers;
+}
+
+/** A project that is down shows only in its volumes. @throws StackError `precondition` if they are not the included stack's */
+export async function assertNameIsFree(
+  { name, file }: ComposeProject,
+  cli: RunSubprocess,
+  env: NodeJS.ProcessEnv,
+): Promise<void> {
+  if (existsSync(secretsFilePath(env, name))) return;
+  const inventory = await openEngineInventory(cli);
+  const volumes = await inventory.listVolumes(name);
+  const ownKeys = file.services.flatMap((service) => service.volumes.map((volume) => volume.name));
+  const foreign = [...volumes].filter(([key]) => !ownKeys.includes(key)).map(([, volume]) => volume);
+  if (foreign.length === 0) return;
+
+  const hint = 'run `paws-top up .` in its folder, or give the included stack another name with --project';
+  throw new StackError(
+    'precondition.foreign-project',
+    `"${name}" is another project, which has data in ${formatList(foreign)}; ${hint}`,
+  );
+}

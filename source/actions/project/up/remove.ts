@@ -1,0 +1,61 @@
+import { plural } from '../../../base/format.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
+import type { LeadershipMover } from '../leadership-mover.ts';
+import { type DepartingContainer, removeServiceContainers, sortInRemovalOrder } from '../profile/remove-services.ts';
+import type { UpContext } from './context.ts';
+
+export type ContainerOutsideProfile = DepartingContainer & { readonly isRunning: boolean };
+
+/** Returns the containers of services that are in the Compose file but not in the target profile, in removal order. */
+export function findContainersOutsideProfile(
+  project: Pick<ComposeProject, 'name' | 'file'>,
+  staying: readonly ComposeService[],
+  containers: readonly ContainerDetails[],
+): readonly ContainerOutsideProfile[] {
+  const declaredNames = new Set(project.file.services.map(({ name }) => name));
+  const stayingNames = new Set(staying.map(({ name }) => name));
+
+  const leaving: ContainerOutsideProfile[] = [];
+  for (const details of containers.filter(({ origin }) => !origin.isOneOff)) {
+    const { name, service, state, project: owner } = details.container;
+    if (owner !== project.name || service === null || !declaredNames.has(service) || stayingNames.has(service))
+      continue;
+    const role = recogniseContainerRole(details);
+    leaving.push({ name, service, role, isSynchronous: false, isRunning: state === 'running' });
+  }
+
+  // The sorted list has the same objects, but its type lacks `isRunning`, so only its order is used.
+  const order = sortInRemovalOrder(leaving);
+  return leaving.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
+}
+
+/**
+ * Moves leadership to the remaining members, then stops and removes the containers outside the profile one by one,
+ * keeping their volumes. Changes nothing if leadership cannot be moved. @throws StackError
+ */
+export async function removeContainersOutsideProfile(
+  options: UpContext & { readonly leaving: readonly ContainerOutsideProfile[]; readonly mover: LeadershipMover },
+): Promise<void> {
+  const { setup, project, profile, progress, leaving, mover, signal } = options;
+  progress.step('remove');
+  const names = leaving.map(({ service }) => service);
+  progress.note(`removing containers that are not in the profile (volumes are kept): ${names.join(', ')}`);
+
+  // Only a running cluster member can be a leader; unrecognised containers (null) and the sample backend cannot. A
+  // profile change moves leadership, and also removes the containers.
+  const hasRunningMember = leaving.some(({ role, isRunning }) => isRunning && role !== null && role !== 'backend');
+  if (hasRunningMember) {
+    await mover.changeProfile(project.name, profile ?? '');
+  } else {
+    let count = 0;
+    const onRemove = (service: string): void => {
+      count += 1;
+      progress.detail(`${service} (${count} of ${leaving.length})`);
+    };
+    await removeServiceContainers({ cli: setup.cli, containers: leaving, onRemove, signal });
+  }
+  progress.done(`removed ${plural(leaving.length, 'container')}`);
+}

@@ -1,0 +1,59 @@
+/** Interprets the arguments of `profile`. */
+import type { ProfileRequest } from '../../actions/project/profile/selection.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { requireProfile } from '../../platform/compose/active-profile.ts';
+import type { ComposeProject } from '../../platform/compose/compose.ts';
+import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
+import { findComposeProject, findFolderProjectName } from '../../platform/compose/project/find.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
+import { conflictingFlagsError } from '../flags.ts';
+import { listEngine } from '../target/engine-stacks.ts';
+import { includedProfiles } from './arguments.ts';
+import { selectProjectName } from './select-project.ts';
+
+/** @throws StackError `usage` */
+export function parseProfileRequest(
+  { flags, args }: CommandDependencies,
+  { file, isShipped }: ComposeProject,
+): ProfileRequest {
+  const { add, remove } = flags;
+  const [name] = args;
+  const toggled = [...add, ...remove];
+  if (name === undefined && toggled.length === 0)
+    throw new StackError('usage.missing-argument', `profile requires a NAME: ${listComposeProfiles(file).join(', ')}`);
+  if (name !== undefined && toggled.length > 0)
+    throw conflictingFlagsError('give either a NAME, or --add and --remove');
+  if (add.some((profile) => remove.includes(profile)))
+    throw conflictingFlagsError('cannot add and remove the same profile');
+
+  for (const profile of [...args, ...toggled]) requireProfile(file, profile);
+  if (isShipped && name === undefined)
+    throw conflictingFlagsError('the included stack runs one profile at a time; switch with `paws-top profile NAME`');
+  return name ?? { add, remove };
+}
+
+/**
+ * `status` shows another stack if this folder's project is down or has no database. A profile that the folder's files
+ * define still means this project, unless the included stack stands in for it. @throws StackError
+ */
+export async function preferFolderProject(context: CommandDependencies): Promise<CommandDependencies> {
+  const { flags, args, env } = context;
+  if (flags.project !== undefined || flags.composeFile !== undefined || env.PAWS_PROJECT) return context;
+
+  const folder = process.cwd();
+  const { all } = await listEngine(context);
+  const found = await findFolderProjectName(folder, all, env);
+  if (found === null) return context;
+
+  const isDown = !all.some(({ container }) => container.project === found.name && container.state === 'running');
+  const hasStandIn =
+    isDown && args.some((name) => includedProfiles.includes(name)) && all.some(({ origin }) => origin.isShipped);
+  const own = await findComposeProject({ project: found.name, folder, containers: all, env }).catch(
+    fallbackOnStackError(null),
+  );
+  const isDefinedHere = own === null || args.every((name) => listComposeProfiles(own.file).includes(name));
+  if (hasStandIn || !isDefinedHere) return context;
+
+  const project = await selectProjectName({ project: null, composeFile: null, folder, env }, all);
+  return { ...context, flags: { ...flags, project } };
+}

@@ -1,0 +1,39 @@
+/** Reads what Compose says it does. Plain progress is the one format that all versions with a dry run have. Pure. */
+
+export type ComposeSteps = {
+  readonly created: readonly string[];
+  readonly replaced: readonly string[];
+  readonly removed: readonly string[];
+  /** Stopped, but neither replaced nor removed. */
+  readonly stopped: readonly string[];
+  /** The networks and volumes that it deletes, such as `network shop_default`. */
+  readonly deletedResources: readonly string[];
+};
+
+/** Such as ` DRY-RUN MODE -  Container shop-web-1  Recreate` in 2.26, and ` Container shop-web-1 Recreate ` in 5. */
+const stepPattern = /(Container|Network|Volume) "?([^\s"]+)"?[ \t]+(\w+)[ \t]*$/gm;
+
+export function parseComposeSteps(output: string): ComposeSteps {
+  const steps = [...output.matchAll(stepPattern)].map(([, type = '', name = '', status = '']) => ({
+    type,
+    name,
+    status,
+  }));
+  const listNames = (type: string, statuses: readonly string[]): readonly string[] => {
+    const matching = steps.filter((step) => step.type === type && statuses.includes(step.status));
+    return [...new Set(matching.map(({ name }) => name))].sort();
+  };
+
+  const removal = ['Removing', 'Removed'];
+  const replaced = listNames('Container', ['Recreate']);
+  const removed = listNames('Container', removal);
+  return {
+    created: listNames('Container', ['Creating']),
+    replaced,
+    removed,
+    stopped: listNames('Container', ['Stopping']).filter((name) => !replaced.includes(name) && !removed.includes(name)),
+    deletedResources: ['Network', 'Volume'].flatMap((type) =>
+      listNames(type, removal).map((name) => `${type.toLowerCase()} ${name}`),
+    ),
+  };
+}

@@ -1,0 +1,34 @@
+import { listCalls } from '../../../source/actions/project/calls.ts';
+import { type ProfilePlan, planProfileChange } from '../../../source/actions/project/profile/plan.ts';
+import { type ProfilePlanInput, servicesToStart } from '../../../source/actions/project/profile/plan-input.ts';
+import { selectServices } from '../../../source/actions/project/select.ts';
+import { inferActiveProfile } from '../../../source/platform/compose/active-profile.ts';
+import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { projectWith, serviceWith } from '../project/facts.ts';
+
+export type StackFacts = Omit<ProfilePlanInput, 'activeProfiles' | 'selection' | 'start'>;
+
+/** Plans a switch to one profile, for a stack whose services have their images and no dependencies. */
+export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
+  const { project, containers } = stack;
+  const wanted = servicesInProfile(project.file, profile);
+  const names = servicesToStart(wanted, containers).map(({ name }) => name);
+  const facts = projectWith(names.map((name) => serviceWith(name, [])));
+  const calls = listCalls(facts, selectServices(facts, { services: names, starts: 'all', replaces: 'none' }));
+  const changes = names.map(
+    (service) => ({ container: service, service, kind: 'create', outcome: 'runs', differences: [] }) as const,
+  );
+  const active = inferActiveProfile(
+    project.file,
+    containers.map(({ service }) => service),
+  ).profile;
+  return planProfileChange(
+    {
+      ...stack,
+      activeProfiles: active === null ? [] : [active],
+      selection: { profiles: [profile], profilesOff: [], wanted, staying: wanted, effects: [], blockers: [] },
+      start: { project: project.name, changes, calls, effects: [], hasWarnings: false, blockers: [] },
+    },
+    profile,
+  );
+}

@@ -1,0 +1,194 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { assertConfirmed } from '../../../source/actions/project/apply.ts';
+import { type DryRun, planProjectChange } from '../../../source/actions/project/plan.ts';
+import type {
+  PlannedChange,
+  ProjectPlan,
+  ProjectRequest,
+  ServiceFacts,
+} from '../../../source/actions/project/types.ts';
+import { findDeviations } from '../../../source/actions/project/verify.ts';
+import type { ServiceDependency } from '../../../source/platform/compose/compose-file.ts';
+import { containerWith } from '../../platform/containers.ts';
+import { errorWith } from '../../platform/error-with.ts';
+import { projectWith, serviceWith } from './facts.ts';
+
+const summarise = ({ changes, blockers }: ProjectPlan): string =>
+  blockers[0]?.code ?? changes.map(({ kind, container }) => `${kind} ${container.replace('shop-', '')}`).join(', ');
+
+describe.each(['2.26', '5'])('with the recorded answers of Compose %s', (version) => {
+  const text = readFileSync(join(import.meta.dirname, `../../fixtures/compose/${version}.jsonl`), 'utf8');
+  const recordings = text
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  function replay(name: string): Promise<ProjectPlan> {
+    const { facts, request, answers } = recordings.find(({ situation }) => situation === name);
+    return planProjectChange(facts, request, async ({ args, services }) => answers[[...args, ...services].join(' ')]);
+  }
+
+  test.each([
+    ['first start', 'create db-1, create migrate-1, create worker-1, create web-1'],
+    ['nothing to apply', ''],
+    ['scaled dependency', 'replace web-1'],
+    ['scaled service', 'replace worker-1, replace worker-2'],
+    ['edited dependency', 'replace web-1'],
+    ['edited variable', 'replace db-1'],
+    ['renamed volume', 'replace db-1'],
+    ['edited network', version === '5' ? 'precondition.side-effect' : 'replace web-1'],
+    ['stopped and removed', 'start db-1, create web-1'],
+  ])('%s', async (situation, expected) => {
+    expect(summarise(await replay(situation))).toBe(expected);
+  });
+
+  test('dependencies are left out only if Compose would change them', async () => {
+    expect((await replay('scaled dependency')).calls[0]?.args.at(-1)).toBe('--scale=worker=2');
+    expect((await replay('edited dependency')).calls[0]?.args.at(-1)).toBe('--no-deps');
+  });
+
+  test('the differences are named', async () => {
+    expect((await replay('edited variable')).changes[0]?.differences).toEqual([{ kind: 'variable', name: 'MODE' }]);
+    expect((await replay('renamed volume')).changes[0]?.differences).toEqual([
+      {
+        kind: 'mount',
+        path: '/data',
+        from: expect.stringContaining('shop_data'),
+        to: expect.stringContaining('other'),
+      },
+    ]);
+  });
+});
+
+const needs = (service: string, condition: ServiceDependency['condition'] = 'started') => ({
+  dependsOn: [{ service, condition, isRequired: true, restarts: false }],
+});
+const withoutDryRun: DryRun = async () => ({ hasSucceeded: false, output: 'unknown flag: --dry-run' });
+const plan = (services: readonly ServiceFacts[], request: Partial<ProjectRequest> = {}, dryRun = withoutDryRun) =>
+  planProjectChange(projectWith(services), { services: null, starts: 'all', replaces: 'none', ...request }, dryRun);
+const apply = { starts: 'new', replaces: 'changed' } as const;
+const edited = { differences: [{ kind: 'command' }] } as const;
+
+test('a service behind a finished job still waits for the database of that job', async () => {
+  const { calls } = await plan([
+    serviceWith('db', [0]),
+    serviceWith('migrate', [0], { isJob: true, ...needs('db', 'healthy') }),
+    serviceWith('web', [143], needs('migrate', 'completed')),
+  ]);
+  expect(calls).toMatchObject([
+    { services: ['db'], awaits: [] },
+    { services: ['web'], awaits: [{ service: 'db', condition: 'healthy' }] },
+  ]);
+});
+
+test('applying the file starts only what is new, and leaves stopped services stopped and finished jobs alone', async () => {
+  const services = [
+    serviceWith('left-out', []),
+    serviceWith('added', [], { isNew: true }),
+    serviceWith('stopped', [143], edited),
+    serviceWith('job', [0], { isJob: true, ...edited }),
+  ];
+  expect((await plan(services, apply)).changes).toMatchObject([
+    { service: 'added', outcome: 'runs' },
+    { service: 'stopped', outcome: 'stopped' },
+  ]);
+});
+
+test('an edited scale is applied only with the file', async () => {
+  const worker = serviceWith('worker', ['running', 'running'], { editedScale: 1 });
+  expect(summarise(await plan([worker]))).toBe('');
+  expect(summarise(await plan([worker], apply))).toBe('remove worker-2');
+});
+
+test('a rebuild leaves out a dependency that shares the image, which no dry run would show', async () => {
+  const image = { name: 'app', exists: true, isBuilt: true, pullPolicy: 'missing' };
+  const services = [
+    serviceWith('api', ['running'], { image }),
+    serviceWith('web', ['running'], { image, ...needs('api') }),
+  ];
+  const { calls } = await plan(services, { services: ['web'], replaces: 'all', builds: true }, async () => ({
+    hasSucceeded: true,
+    output: '',
+  }));
+  expect(calls.map(({ step, args }) => `${step} ${args.includes('--no-deps')}`)).toEqual([
+    'build false',
+    'create true',
+    'start true',
+  ]);
+});
+
+test('a missing image is pulled, or built by the service that defines it', async () => {
+  const missing = (name: string, isBuilt: boolean, pullPolicy = 'missing') => ({
+    image: { name, exists: false, isBuilt, pullPolicy },
+  });
+  const services = [
+    serviceWith('db', [], missing('postgres', false)),
+    serviceWith('worker', [], missing('app', false)),
+    serviceWith('web', [], missing('app', true, 'never')),
+  ];
+  const { calls } = await plan(services, { services: ['db', 'worker'] });
+  expect(calls.slice(0, 2)).toMatchObject([
+    { step: 'pull', services: ['db'] },
+    { step: 'build', services: ['web'] },
+  ]);
+});
+
+test('planning runs no provider', async () => {
+  const services = [serviceWith('cloud', [], { isProvider: true }), serviceWith('web', [], needs('cloud'))];
+  expect(summarise(await plan(services, {}, () => Promise.reject(new Error('the provider would run'))))).toBe(
+    'create web-1',
+  );
+});
+
+test.each([
+  [
+    'a side effect that remains without dependencies',
+    true,
+    ' Container shop-api-1  Stopping',
+    'precondition.side-effect',
+  ],
+  ['a failed dry run', false, 'external volume "data" not found', 'rejected.command-failed'],
+])('%s blocks the plan', async (_, hasSucceeded, output, code) => {
+  const services = [serviceWith('api', ['running']), serviceWith('web', [])];
+  expect(summarise(await plan(services, {}, async () => ({ hasSucceeded, output })))).toBe(code);
+});
+
+test('a large plan names every container', async () => {
+  const { effects } = await plan(Array.from({ length: 60 }, (_, index) => serviceWith(`s${index}`, [])));
+  expect(effects.join().match(/shop-s\d+-1/g)).toHaveLength(60);
+});
+
+const replacement: PlannedChange = {
+  container: 'web',
+  service: 'web',
+  kind: 'replace',
+  outcome: 'runs',
+  differences: [],
+};
+
+test('an edit during the build invalidates the confirmation, and the new image does not', () => {
+  expect(() =>
+    assertConfirmed([{ ...replacement, differences: [{ kind: 'newer-image' }] }], [replacement]),
+  ).not.toThrow();
+  expect(() => assertConfirmed([{ ...replacement, ...edited }], [replacement])).toThrow(
+    errorWith('precondition.plan-changed'),
+  );
+});
+
+const running = (name: string, fields = {}, lastStartAt = 1) =>
+  containerWith({ lastStartAt, container: { id: name, name, service: name, ...fields } });
+const newWeb = running('web', { id: 'new' });
+test.each([
+  ['as planned', [newWeb, running('db')], []],
+  ['with a restart by policy', [newWeb, running('db', { restarts: 1 }, 2)], []],
+  ['without the replacement', [running('web'), running('db')], ['web']],
+  ['with a replacement that never started', [running('web', { id: 'new', state: 'created' }), running('db')], ['web']],
+  ['with a replaced neighbour', [newWeb, running('db', { id: 'other' })], ['db']],
+  ['with a restarted neighbour', [newWeb, running('db', {}, 2)], ['db']],
+  ['with a stopped neighbour', [newWeb, running('db', { state: 'exited', exitCode: 143 })], ['db']],
+  ['with a removed and an added container', [newWeb, running('mysql')], ['db', 'mysql']],
+])('the outcome %s', (_, after, deviating) => {
+  const deviations = findDeviations([replacement], [running('web'), running('db')], after);
+  expect(deviations.map((text) => text.split(' ')[0])).toEqual(deviating);
+});
