@@ -25,6 +25,8 @@ type SessionsDependencies = {
   /** Returns the latest report, or null if there is none yet. */
   readonly report: () => Report | null;
 };
+/** A view in the background is polled half as often. */
+type WatchConditions = Readonly<Record<'isPaused' | 'isInBackground', () => boolean>>;
 /** The open sources, keyed by their access as JSON. A source keeps its scan progress until its access changes. */
 type OpenSources = Map<string, { readonly access: MemberAccess; readonly source: SessionSource }>;
 
@@ -34,7 +36,11 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   /** The last discovery of any view, with which `fullQuery` and `explain` reach a row's member. */
   let discovered: SessionContext | null = null;
 
-  async function watch(view: SessionView, isPaused: () => boolean, signal: AbortSignal): Promise<void> {
+  async function watch(
+    view: SessionView,
+    when: WatchConditions,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { mergeSessionData, unnamedClientsFingerprint } = await import('./views.ts');
     const opened: OpenSources = new Map();
 
@@ -79,7 +85,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
     }
 
     // A paused view still needs its first result.
-    const isWanted = (): boolean => !signal.aborted && (!isPaused() || latest.get() === null);
+    const isWanted = (): boolean => !signal.aborted && (!when.isPaused() || latest.get() === null);
     while (!signal.aborted) {
       const nextPoll = pause(view === 'statements' ? sampleIntervalMs : pollIntervalMs, signal);
       if (isWanted()) {
@@ -92,6 +98,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
         if (isWanted()) latest.publish(state);
       }
       await nextPoll;
+      if (when.isInBackground()) await pause(sampleIntervalMs, signal);
     }
     close();
   }
@@ -121,10 +128,10 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   }
 
   return {
-    watch(view = 'sessions', isPaused = () => false) {
+    watch(view = 'sessions', isPaused = () => false, isInBackground = () => false) {
       const stopping = new AbortController();
       latest.publish(null);
-      void watch(view, isPaused, stopping.signal);
+      void watch(view, { isPaused, isInBackground }, stopping.signal);
       return () => stopping.abort();
     },
     latest,

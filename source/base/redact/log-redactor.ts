@@ -20,18 +20,27 @@ const delimiters = /[@/?#:;,&\s[\]]/;
 
 /** Returns a function that redacts the secrets in `env`, the `knownSecrets`, and whatever looks like a secret. */
 export function createLogRedactor(env: Variables, knownSecrets: Iterable<string> = []): (line: string) => string {
-  const publicWords = new Set([...messageWords, ...listPublicValues(env)]);
-  const isPrivate = (text: string): boolean => !publicWords.has(text);
-  const values = [...knownSecrets, ...[...listSecretValues(env)].filter(isPrivate)];
-  const forms = values.flatMap(listPrintedForms).filter(({ length }) => length >= minSecretLength);
-  const pieces = [...listPasswords(env)].flatMap(listPieces).filter(isPrivate);
-  const secrets = [...new Set([...forms, ...pieces])];
-
+  const secrets = listSecretTexts(env, knownSecrets);
   return (line) => {
     const text = redactLoggedSql(line);
     // All searches see the same text, because masking one secret could hide the name that gives away another.
     return maskSpans(text, [...findOccurrences(text, secrets), ...findSecrets(text)], '***');
   };
+}
+
+/** Returns a function that masks only the known secrets, and leaves the rest of a line as it is. */
+export function createSecretMasker(env: Variables, knownSecrets: Iterable<string>): (line: string) => string {
+  const secrets = listSecretTexts(env, knownSecrets);
+  return (line) => maskSpans(line, [...findOccurrences(line, secrets)], '***');
+}
+
+function listSecretTexts(env: Variables, knownSecrets: Iterable<string>): readonly string[] {
+  const publicWords = new Set([...messageWords, ...listPublicValues(env)]);
+  const isPrivate = (text: string): boolean => !publicWords.has(text);
+  const values = [...knownSecrets, ...[...listSecretValues(env)].filter(isPrivate)];
+  const forms = values.flatMap(listPrintedForms).filter(({ length }) => length >= minSecretLength);
+  const pieces = [...listPasswords(env)].flatMap(listPieces).filter(isPrivate);
+  return [...new Set([...forms, ...pieces])];
 }
 
 /** Returns the secrets in `env` and among the `candidates`, except for words that are shown anyway. */

@@ -1,10 +1,12 @@
 /** Describes a container as `docker inspect` and `docker top` would, without its secrets. */
+
 import { StackError } from '../../base/errors.ts';
 import { formatCommand, listCommandSecrets, redactShellCommand } from '../../base/redact/arguments.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { maskKeys, redactVariable } from '../../base/redact/variables.ts';
 import type { ContainerConfiguration, ContainerDetails, ContainerProcess } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { createServiceRedactor } from './secrets.ts';
+import { listProjectSecrets } from './secrets.ts';
 import type { DescriptionBlock } from './types.ts';
 
 type Entry = DescriptionBlock['entries'][number];
@@ -34,7 +36,10 @@ export async function describeContainer(
   ]);
 
   const commands = [configuration?.healthCheck?.argv ?? [], ...processes.map(({ argv }) => argv)];
-  const redactKnown = createServiceRedactor(details, all, commands.flatMap(listCommandSecrets));
+  const redactKnown = createLogRedactor(details.env, [
+    ...listProjectSecrets(details, all),
+    ...commands.flatMap(listCommandSecrets),
+  ]);
   const redact = (text: string): string => maskKeys(redactKnown(text));
   // Quoting changes a secret's text, so each argument is redacted before that, too.
   const showCommand = (argv: readonly string[]): string => redact(formatCommand(argv.map(redact)));

@@ -1,14 +1,16 @@
 /** Merges the logs of a stack for the overview. It shares the streams of the diagnosis, so no line is fetched twice. */
+
 import { ignoreError } from '../../base/debug.ts';
+import { createLogRedactor, createSecretMasker } from '../../base/redact/log-redactor.ts';
 import { displayName } from '../../base/replicas.ts';
 import { type Container, isApplication } from '../../base/topology.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { FollowedLog, Monitor } from '../../monitor/types.ts';
 import { readLogLines, type TimedLine } from '../../platform/log-lines.ts';
 import { logWindowMs } from '../observe/log-source.ts';
-import { createServiceRedactor } from './secrets.ts';
+import { listProjectSecrets } from './secrets.ts';
 import { ServiceLog } from './service-log.ts';
-import type { LogExcerpt, LogFeed, LoggedError } from './types.ts';
+import type { LogExcerpt, LogFeed, LoggedError, RecentLine } from './types.ts';
 
 type FeedMonitor = Pick<Monitor, 'store' | 'followLogs' | 'readPlatform'>;
 
@@ -22,6 +24,8 @@ export class StackLogFeed implements LogFeed {
   readonly #unsubscribe: () => void;
   /** By container ID. */
   readonly #logs = new Map<string, ServiceLog>();
+  /** By container name. It outlasts its container, whose lines stay in the log view. */
+  readonly #maskers = new Map<string, { readonly id: string; readonly mask: (line: string) => string }>();
   /** Undefined until a log has been shown. */
   #shown: string | null | undefined;
   #skippedCount = 0;
@@ -40,20 +44,9 @@ export class StackLogFeed implements LogFeed {
 
   read(container: string | null, count: number, until: number): LogExcerpt {
     const logs = [...this.#logs.values()].filter((log) => container === null || log.container.name === container);
-    let newest: { log: ServiceLog; line: TimedLine; at: number }[] = [];
-    for (const log of logs) {
-      const oldestAt = newest.at(-count)?.at ?? 0;
-      if ((log.source.lines.at(-1)?.at ?? Infinity) - log.source.skewMs < oldestAt) continue;
-      for (const line of log.listLast(count, until)) {
-        const at = line.at - log.source.skewMs;
-        if (at >= oldestAt) newest.push({ log, line, at });
-      }
-      newest = newest.sort((a, b) => a.at - b.at).slice(-count);
-    }
-
     const failed = logs.find(({ source }) => source.failure !== null);
     return {
-      lines: newest.map(({ log, line }) => log.toRecentLine(line)),
+      lines: mergeLastLines(logs, count, until),
       sampled: logs.filter(({ source }) => source.isSampled).map((log) => displayName(log.container)),
       skippedCount: container === null ? this.#skippedCount : 0,
       failure: failed === undefined ? null : `${displayName(failed.container)}: ${failed.source.failure}`,
@@ -63,6 +56,16 @@ export class StackLogFeed implements LogFeed {
   listErrors(): readonly LoggedError[] {
     const now = this.#monitor.store.get()?.snapshot.at ?? 0;
     return [...this.#logs.values()].flatMap((log) => log.listErrors(now));
+  }
+
+  maskSecrets(name: string, line: string): string {
+    const all = this.#monitor.readPlatform()?.details ?? [];
+    const details = all.find(({ container }) => container.name === name);
+    if (details !== undefined && details.container.id !== this.#maskers.get(name)?.id) {
+      const mask = createSecretMasker(details.env, listProjectSecrets(details, all));
+      this.#maskers.set(name, { id: details.container.id, mask });
+    }
+    return this.#maskers.get(name)?.mask(line) ?? line;
   }
 
   stop(): void {
@@ -103,7 +106,8 @@ export class StackLogFeed implements LogFeed {
   }
 
   #open(container: Container, source: FollowedLog): ServiceLog {
-    const redact = createServiceRedactor(source.details, this.#monitor.readPlatform()?.details ?? []);
+    const secrets = listProjectSecrets(source.details, this.#monitor.readPlatform()?.details ?? []);
+    const redact = createLogRedactor(source.details.env, secrets);
     const log = new ServiceLog({ container, source, redact, onChange: this.#onChange });
     this.#readOlderLines(log).catch(ignoreError('read the older lines of a log'));
     return log;
@@ -122,4 +126,24 @@ export class StackLogFeed implements LogFeed {
     log.olderLines = lines.filter(({ at }) => at < end);
     this.#onChange();
   }
+}
+
+/** Merges from the end, so that the work depends on the lines that are shown. */
+function mergeLastLines(logs: readonly ServiceLog[], count: number, until: number): readonly RecentLine[] {
+  const lastTimeOf = (log: ServiceLog, lines: readonly TimedLine[]) =>
+    (lines.at(-1)?.at ?? -Infinity) - log.source.skewMs;
+  const tails = logs.map((log) => {
+    const lines = log.listLast(count, until);
+    return { log, lines, at: lastTimeOf(log, lines) };
+  });
+
+  const merged: RecentLine[] = [];
+  while (merged.length < count && tails.length > 0) {
+    const newest = tails.reduce((best, tail) => (tail.at >= best.at ? tail : best));
+    const line = newest.lines.pop();
+    if (line === undefined) break;
+    merged.push(newest.log.toRecentLine(line));
+    newest.at = lastTimeOf(newest.log, newest.lines);
+  }
+  return merged.reverse();
 }

@@ -1,5 +1,5 @@
 import { listCommandSecrets } from '../../base/redact/arguments.ts';
-import { createLogRedactor, listVariableSecrets } from '../../base/redact/log-redactor.ts';
+import { listVariableSecrets } from '../../base/redact/log-redactor.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 
 const secretsCache = new WeakMap<ContainerDetails, readonly string[]>();
@@ -11,12 +11,8 @@ function listSecrets(details: ContainerDetails): readonly string[] {
   return secrets;
 }
 
-/** Redacts the secrets of the container's whole project, because a client may read its server's password from a file. */
-export function createServiceRedactor(
-  details: ContainerDetails,
-  all: readonly ContainerDetails[],
-  otherSecrets: readonly string[] = [],
-): (text: string) => string {
+/** Lists the secrets of the container's whole project, because a client may read its server's password from a file. */
+export function listProjectSecrets(details: ContainerDetails, all: readonly ContainerDetails[]): ReadonlySet<string> {
   const project = all.filter(({ container }) => container.project === details.container.project);
-  return createLogRedactor(details.env, new Set([...[details, ...project].flatMap(listSecrets), ...otherSecrets]));
+  return new Set([details, ...project].flatMap(listSecrets));
 }

@@ -51,7 +51,7 @@ export class ServiceLog {
   }
 
   /** Returns at most `count` lines up to a time by our clock. They are not redacted. */
-  listLast(count: number, until: number): readonly TimedLine[] {
+  listLast(count: number, until: number): TimedLine[] {
     const { lines, skewMs } = this.source;
     const all = lines.length < count ? [...this.olderLines, ...lines] : lines;
     const end = all.findLastIndex(({ at }) => at - skewMs <= until) + 1;

@@ -42,6 +42,8 @@ export type LogFeed = {
   read(container: string | null, count: number, until: number): LogExcerpt;
   /** Lists the errors of the last ten minutes. */
   listErrors(): readonly LoggedError[];
+  /** Masks the secrets of the project's variables and commands in a line of the full log view. */
+  maskSecrets(container: string, line: string): string;
   stop(): void;
 };
 

@@ -151,7 +151,7 @@ export type SessionsState = {
 
 export type SessionMonitor = {
   /** Polls all members for the view's data once a second, except while `isHeld`. Returns a function that stops polling. */
-  watch(view?: SessionView, isHeld?: () => boolean): () => void;
+  watch(view?: SessionView, isHeld?: () => boolean, isInBackground?: () => boolean): () => void;
   fullQuery(row: QueryRow): Promise<string>;
   explain(row: QueryRow): Promise<string>;
   /** `get` returns null until a member has answered. */

@@ -1,19 +1,22 @@
 import { formatCount, plural } from '../../base/format.ts';
-import type { KeyBinding } from '../../keys/types.ts';
+import { isApplication } from '../../base/topology.ts';
+import type { KeyBinding, KeyIntent } from '../../keys/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sanitizeText, truncateStart, widthOf, wrapText } from '../../text/text.ts';
 import { actionRunStatus } from '../actions/state-actions.ts';
+import { selectedTarget } from '../detail/targets.ts';
 import { drillRunStatus } from '../drills/state-drills.ts';
 import { blockedIntentReason } from '../history/state-history.ts';
 import { activeFilterText, emptyLayout, type Layer, type ScreenLayout, topologyPane, type UiState } from '../layers.ts';
 import { minTerminalSize } from '../overview/layout.ts';
 import { drawOverview } from '../overview/overview.ts';
 import { isBindingUnsupported, panesInStack } from '../overview/panes.ts';
+import { type Suggestion, suggestActions } from '../overview/suggestions.ts';
 import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
 import { activityIndicators, listFaultBanners, pendingQuitMessage } from './activity-header.ts';
-import { drawFooter } from './footer.ts';
+import { drawFooter, type FooterBinding } from './footer.ts';
 import { drawHeader, drawVerdictReasons } from './header.ts';
 import type { AreaSize, RenderedScreen, ScreenModel } from './screen.ts';
 import type { HeaderTimeState } from './time-indicators.ts';
@@ -40,7 +43,8 @@ export function drawScreen(model: ScreenModel): RenderedScreen {
   const layered = isOverview ? null : model.drawLayers?.(model, body);
   const { lines, layout } = layered ?? drawOverview(model, body);
 
-  const all = [header, ...reasons, ...lines.slice(0, body.lines), drawCachedFooter(model, panes, otherPanes)];
+  const footer = drawCachedFooter(model, { ...layout, panes, otherPanes });
+  const all = [header, ...reasons, ...lines.slice(0, body.lines), footer];
   const bodyTop = 1 + reasons.length;
   const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row, column) =>
     row < bodyTop || row >= bodyTop + body.lines ? null : layout.mouseTargetAt(row - bodyTop, column);
@@ -86,33 +90,86 @@ function noticeLines(model: ScreenModel): string[] {
 const footerCache = new WeakMap<UiState, { readonly inputs: readonly unknown[]; readonly line: string }>();
 
 /** Checking every key takes a third of a frame's time, and the result rarely changes between two key presses. */
-function drawCachedFooter(model: ScreenModel, panes: readonly string[], otherPanes: readonly string[]): string {
+function drawCachedFooter(model: ScreenModel, layout: ScreenLayout): string {
+  const { panes, otherPanes } = layout;
+  const row = describeSelectedRow(model, layout);
   const { state, view, columns, theme, actions } = model;
   const { lacks, faults } = view?.snapshot.engine ?? {};
-  const stack = JSON.stringify([panes, otherPanes, lacks, faults, view?.report.verdict.level, view?.report.profile]);
+  const stack = JSON.stringify([
+    row,
+    panes,
+    otherPanes,
+    lacks,
+    faults,
+    view?.report.verdict.level,
+    view?.report.profile,
+  ]);
   const inputs = [columns, theme, actions?.progress, stack];
   const cached = footerCache.get(state);
   if (!state.typing && cached?.inputs.every((input, index) => input === inputs[index])) return cached.line;
 
-  const line = drawFooterLine(model);
+  const line = drawFooterLine(model, row);
   footerCache.set(state, { inputs, line });
   return line;
 }
 
+type SelectedRow = {
+  readonly suggestions: readonly Suggestion[];
+  readonly isClient: boolean;
+  readonly exists: boolean;
+};
+
+function describeSelectedRow({ state, view }: ScreenModel, layout: ScreenLayout): SelectedRow {
+  if (view === null || state.layers.length > 0) return { suggestions: [], isClient: false, exists: true };
+
+  const target = selectedTarget(state, layout, view);
+  const container = view.report.containers.find(({ name }) => name === target?.container);
+  const isRunningApplication = container?.state === 'running' && isApplication(container);
+  const mayAct = state.actions && state.readOnlyReason === null && state.past === null && state.pane !== 'timeline';
+  return {
+    suggestions: mayAct ? suggestActions(view.report, container?.name ?? null) : [],
+    isClient: isRunningApplication || state.pane === 'clients' || state.pane === 'statements',
+    exists: state.pane !== 'containers' || (container !== undefined && container.state !== 'missing'),
+  };
+}
+
+/** Without a container, these keys have nothing to show or to change. */
+const containerIntents: readonly KeyIntent['ui'][] = ['topology', 'console', 'graph-span', 'logs', 'act', 'break'];
+/** The footer's priorities beside a row's suggestions. Finding a service and its log matters as much as acting on it. */
+const rowPriorities: Partial<Record<KeyIntent['ui'], number>> = { logs: 84, actions: 83, move: 82 };
+const suggestionPriorities = [91, 81, 71];
+
+/** Puts the keys of the suggested actions first, and drops those that the row has no use for. */
+function adaptToRow(binding: KeyBinding, { suggestions, exists }: SelectedRow): FooterBinding | null {
+  const { intent, hint } = binding;
+  const rank = suggestions.findIndex(({ action }) => intent.ui === 'act' && intent.actions.includes(action));
+  const suggestion = suggestions[rank];
+  if (suggestion !== undefined)
+    return { ...binding, rank, hint: { priority: suggestionPriorities[rank] ?? 0, label: suggestion.label } };
+  if (!exists && containerIntents.includes(intent.ui)) return null;
+
+  const priority = suggestions.length > 0 ? rowPriorities[intent.ui] : undefined;
+  return hint === undefined || priority === undefined ? binding : { ...binding, hint: { ...hint, priority } };
+}
+
 /** Draws the footer: the relevant keys and, while a filter is being typed, its text and any error in it. */
-function drawFooterLine(model: ScreenModel): string {
+function drawFooterLine(model: ScreenModel, row: SelectedRow): string {
   const { view, state, columns, theme } = model;
   const scopes = activeKeyScopes(state);
   const isActionRunning = actionRunStatus(model.actions?.progress ?? null) === 'running';
   const canChoose = hasChoices(state.layers.at(-1));
+  const hasProfiles = view?.report.profile !== null || view.report.project !== undefined;
+  const hasFinding = state.layers.length === 0 && (view?.report.verdict.level ?? 'ok') !== 'ok';
 
   const isUseful = ({ intent, scope }: KeyBinding): boolean => {
     if (!isIntentEnabled(state, intent) || blockedIntentReason(state, intent) !== null) return false;
     // The keys that step in time work in the live view too, but are not advertised there.
     if (intent.ui === 'step') return state.past !== null || state.replay;
-    if (intent.ui === 'finding') return state.layers.length === 0 && (view?.report.verdict.level ?? 'ok') !== 'ok';
-    if (intent.ui === 'trace') return isClientPaneFocused(state);
-    if (intent.ui === 'profiles') return view?.report.profile !== null;
+    if (intent.ui === 'finding') return hasFinding;
+    if (intent.ui === 'trace') return row.isClient;
+    // The log pane names this use of the key.
+    if (intent.ui === 'back') return isIntentEnabled({ ...state, hasChosenRow: false }, intent);
+    if (intent.ui === 'profiles') return hasProfiles;
     if (intent.ui === 'pane') return !panesInStack(view, state.pane).shown.some(({ id }) => id === intent.to);
     if (intent.ui === 'action-stop') return isActionRunning;
     return intent.ui !== 'move' || scope !== 'dialog' || canChoose;
@@ -121,7 +178,7 @@ function drawFooterLine(model: ScreenModel): string {
   const toDisplayed = (binding: KeyBinding) => {
     if (binding.chords.length === 0 || !isUseful(binding) || isBindingUnsupported(binding, model)) return null;
     if (state.pane === topologyPane && binding.intent.ui === 'topology') return { ...binding, hint: tablesHint };
-    return state.isPaused && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : binding;
+    return state.isPaused && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : adaptToRow(binding, row);
   };
 
   if (!state.typing) return drawFooter(scopes, toDisplayed, columns, theme);
@@ -139,9 +196,6 @@ function drawFooterLine(model: ScreenModel): string {
   ];
   return drawFooter(scopes, toDisplayed, columns, theme, before);
 }
-
-const isClientPaneFocused = ({ layers, pane }: UiState): boolean =>
-  layers.length === 0 && ['containers', 'clients', 'statements'].includes(pane);
 
 /** While the display is paused, the key that resumes it has the highest priority in the footer. */
 const resumeHint = { priority: 101, label: 'resume' };

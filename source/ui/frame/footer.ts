@@ -4,8 +4,11 @@ import type { KeyBinding, KeyScope } from '../../keys/types.ts';
 import { joinSpans, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import type { Theme } from '../../text/theme.ts';
 
+/** Bindings with a `rank` come first, the lowest in front. */
+export type FooterBinding = KeyBinding & { readonly rank?: number };
+
 /** Returns a binding as it should be displayed now, or null if it is disabled. */
-type DisplayBinding = (binding: KeyBinding) => KeyBinding | null;
+type DisplayBinding = (binding: KeyBinding) => FooterBinding | null;
 
 const gap = '  ';
 
@@ -40,7 +43,7 @@ function hintsFor(scopes: readonly KeyScope[], toDisplayed: DisplayBinding): rea
   else if (scopes[0] === 'text') shownScopes = ['text'];
 
   const takenChords = new Set<string>();
-  const hints: KeyBinding[] = [];
+  const hints: FooterBinding[] = [];
   for (const scope of shownScopes) {
     for (const binding of bindingsInScope(scope)) {
       const firstChord = binding.chords[0] ?? '';
@@ -52,7 +55,7 @@ function hintsFor(scopes: readonly KeyScope[], toDisplayed: DisplayBinding): rea
       if (displayed?.hint !== undefined) hints.push(displayed);
     }
   }
-  return hints;
+  return hints.toSorted((a, b) => (a.rank ?? hints.length) - (b.rank ?? hints.length));
 }
 
 function hintSpans(binding: KeyBinding, theme: Theme): Spans {

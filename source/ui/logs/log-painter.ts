@@ -12,6 +12,7 @@ export type LogPainterOptions = {
   readonly rows: number;
   /** Columns scrolled to the right. */
   readonly shift: number;
+  readonly maskSecrets?: (source: number, line: string) => string;
 };
 
 /** Renders the text of log lines as styled rows. Unchanged lines are cached between frames. */
@@ -54,7 +55,13 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
     const cached = lines.get(slot);
     if (cached?.seq === seq) return cached;
 
-    const shown = decodeLogDisplayText(buffer, slot, display, display.wrap ? columns * maxRows : columns + shift);
+    const shown = decodeLogDisplayText(
+      buffer,
+      slot,
+      display,
+      display.wrap ? columns * maxRows : columns + shift,
+      options.maskSecrets,
+    );
     const rows = display.wrap ? layOutWrappedRows(shown, columns, maxRows) : [layOutScrolledRow(shown, columns, shift)];
     const line: CachedLine = { seq, shown, rows, painted: null };
     // A Map keeps its insertion order, so deleting first makes this the newest entry.

@@ -22,6 +22,7 @@ export function decodeLogDisplayText(
   slot: number,
   display: LogDisplayOptions,
   columns: number,
+  maskSecrets?: (source: number, line: string) => string,
 ): LogDisplayText {
   const original = buffer.bytes(slot);
   // If a line overwrites itself with carriage returns, like a progress bar, show its last state as a terminal would.
@@ -43,7 +44,7 @@ export function decodeLogDisplayText(
   const maxLength = columns * 2 + 64;
   if (display.raw) return { ...joinPieces(splitIntoPieces(line, display.ansi, maxLength)), omittedBytes };
 
-  const { message, format, fields: all } = parseLogLine(line);
+  const { message, format, fields: all } = parseLogLine(maskSecrets?.(buffer.source(slot), line) ?? line);
   const fields = format === 'json' ? all : all.filter(([name]) => !boilerplateFields.has(name));
   const shown = joinPieces(splitIntoPieces(message, display.ansi, maxLength));
   if (fields.length === 0) return { ...shown, omittedBytes };

@@ -49,7 +49,9 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
   const gutter = createLogGutter(shownSources, stamps, body.columns);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const shift = display.wrap ? 0 : layer.scrollX;
-  const painter = createLogPainter(buffer, finder, { display, theme, columns, rows, shift });
+  const maskSecrets = (source: number, line: string): string =>
+    model.logFeed?.maskSecrets(shownSources.find(({ index }) => index === source)?.container ?? '', line) ?? line;
+  const painter = createLogPainter(buffer, finder, { display, theme, columns, rows, shift, maskSecrets });
   const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
   const page = layOutLogPage(layer, buffer, view, rows, heightOf);
 

@@ -15,6 +15,7 @@ export function createSessionWatch({ dependencies: { sessions }, state, view, re
   let watched: { readonly view: SessionView; readonly leave: () => void } | null = null;
 
   const findOpenView = (): SessionView | undefined => state().layers.find((layer) => 'view' in layer)?.view;
+  const isInBackground = (): boolean => state().pane === 'containers' && state().layers.length === 0;
 
   return {
     // Until the next frame says otherwise, statements stay watched, because a restart would lose their figures.
@@ -23,7 +24,10 @@ export function createSessionWatch({ dependencies: { sessions }, state, view, re
       if (wanted === watched?.view) return;
 
       watched?.leave();
-      watched = wanted && sessions ? { view: wanted, leave: sessions.watch(wanted, () => state().isPaused) } : null;
+      watched =
+        wanted && sessions
+          ? { view: wanted, leave: sessions.watch(wanted, () => state().isPaused, isInBackground) }
+          : null;
     },
     start() {
       let previousRows: number | undefined;

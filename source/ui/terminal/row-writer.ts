@@ -30,7 +30,7 @@ export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
   const flush = (): void => {
     const scroll = findScroll(written, rows);
     const shown = scroll === null ? written : applyScroll(written, scroll);
-    const next = rows.map((text, row) => (shown[row]?.text === text ? shown[row] : splitRow(text)));
+    const next = rows.map((text, row) => (shown[row]?.text === text ? shown[row] : { text }));
     const changes = next.map((after, row) => updateRow(row, shown[row], after)).join('');
     const update = scroll === null ? changes : encodeScroll(scroll) + changes;
     written = next;
@@ -96,8 +96,8 @@ const encodeScroll = ({ top, end, by }: Scroll): string =>
 function updateRow(row: number, before: SplitRow | undefined, after: SplitRow): string {
   if (before === after) return '';
 
-  const oldRuns = before?.runs ?? null;
-  const newRuns = after.runs;
+  const oldRuns = before === undefined ? null : readRuns(before);
+  const newRuns = oldRuns && readRuns(after);
   if (oldRuns === null || newRuns === null || oldRuns.at(-1)?.end !== newRuns.at(-1)?.end)
     return `${moveTo(row, 0)}${eraseToEnd}${after.text.trimEnd()}`;
 
@@ -117,9 +117,13 @@ function updateRow(row: number, before: SplitRow | undefined, after: SplitRow): 
 /** A part of a row that can be written on its own, and the columns that it covers. */
 type Run = { readonly start: number; readonly end: number; readonly text: string };
 
-type SplitRow = { readonly text: string; readonly runs: readonly Run[] | null };
+/** A row is split only when it is compared with another. Most lines of a log never are. */
+type SplitRow = { readonly text: string; runs?: readonly Run[] | null };
 
-const splitRow = (text: string): SplitRow => ({ text, runs: splitIntoRuns(text) });
+function readRuns(row: SplitRow): readonly Run[] | null {
+  if (row.runs === undefined) row.runs = splitIntoRuns(row.text);
+  return row.runs;
+}
 
 /** Text between a style and the code that ends it (see theme.ts), or unstyled text up to the next gap. */
 const runPattern = /\x1b\[[\d;]+m([^\x1b]*)\x1b\[(?:0|22|27|39|22;39)m|[^\x1b ]+ *| +/gy;

@@ -71,6 +71,7 @@ test('the overview leads to details, errors and commands, and neither it nor a r
 
   await press('l', /Logs ── web/);
   await terminal.waitFor((screen) => /no cart 3/.test(screen.split('\n')[terminal.inverseRow()] ?? ''));
+  expect(terminal.sent()).not.toContain('hunter');
 
   await press('q1:seed\r', /echo seeded \$MODE.*run it/s);
   await press('Enter', /seeded dev.*status 3\. Press Enter/s);
