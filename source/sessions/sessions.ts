@@ -36,11 +36,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   /** The last discovery of any view, with which `fullQuery` and `explain` reach a row's member. */
   let discovered: SessionContext | null = null;
 
-  async function watch(
-    view: SessionView,
-    when: WatchConditions,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async function watch(view: SessionView, when: WatchConditions, signal: AbortSignal): Promise<void> {
     const { mergeSessionData, unnamedClientsFingerprint } = await import('./views.ts');
     const opened: OpenSources = new Map();
 

@@ -180,7 +180,8 @@ function textOf(cell: Cell): string {
 }
 
 function contentWidth<Row>(column: Column<Row>, rows: readonly Row[], tableWidth: number): number {
-  if (column.grows?.by !== 'content') return Math.max(column.width, Math.floor(tableWidth * (column.minShare ?? 0)));
+  const share = Math.floor(tableWidth * (column.minShare ?? 0));
+  if (column.grows?.by !== 'content') return Math.max(column.width, Math.min(share, column.grows?.max ?? 0));
 
   let widest = column.width;
   for (const row of rows) {

@@ -8,11 +8,12 @@ import { isUtf8Locale } from '../base/locale.ts';
 export const serviceColours = {
   cyan: '36',
   magenta: '35',
-  blue: '34',
+  // The normal blue is too dark on black.
+  blue: '94',
   green: '32',
   'strong-cyan': '1;36',
   'strong-magenta': '1;35',
-  'strong-blue': '1;34',
+  'strong-blue': '1;94',
   'strong-green': '1;32',
 } as const;
 export type ServiceColour = keyof typeof serviceColours;
@@ -21,7 +22,8 @@ const hues = Object.keys(serviceColours) as ServiceColour[];
 
 /** Returns a stable colour for a name. Names that differ only in their last digit normally get different colours. */
 export function chooseServiceColour(name: string): ServiceColour {
-  const hash = [...name].reduce((sum, letter) => sum + (letter.codePointAt(0) ?? 0), 0);
+  // With these constants, web, worker, api and db get four different hues.
+  const hash = [...name].reduce((sum, letter) => (117 * sum + (letter.codePointAt(0) ?? 0)) % 1_009, 0);
   return hues[hash % hues.length] ?? 'cyan';
 }
 

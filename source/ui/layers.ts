@@ -7,7 +7,7 @@ import type { DrillPlan } from '../systems/kit/drills/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
 import type { SortableColumn, SortOrder } from '../text/table.ts';
-import type { ActionLayer, ActionMenuItem, RowTarget } from './actions/action-types.ts';
+import type { ActionLayer, MenuEntry, RowTarget } from './actions/action-types.ts';
 import { featureAvailability, noUiDependencies } from './dependencies.ts';
 import type { LogDialogLayer, LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
 import type { SessionDetailLayer, SessionListLayer } from './sessions/session-types.ts';
@@ -155,11 +155,9 @@ export type ScreenLayout = {
   readonly drill: 'running' | 'done' | null;
   /** Whether an action is running, or has ended and is not yet dismissed. */
   readonly action: 'running' | 'ended' | null;
-  /** The actions in the open menu, in display order. */
-  readonly actionMenuItems: readonly ActionMenuItem[];
-  /** The ids of the drills that follow them. */
-  readonly memberDrillIds?: readonly string[];
-  /** The intent of each line in the open command palette, or of those before the actions in their menu. */
+  /** The entries of the open action menu, in display order. */
+  readonly menuEntries: readonly MenuEntry[];
+  /** The intent of each line in the open command palette. */
   readonly commands: readonly KeyIntent[];
   /** Layout of the open log, even if a dialog covers it. */
   readonly log: LogLayout | null;
@@ -182,7 +180,7 @@ export const emptyLayout: ScreenLayout = {
   plans: [],
   drill: null,
   action: null,
-  actionMenuItems: [],
+  menuEntries: [],
   commands: [],
   log: null,
   services: [],

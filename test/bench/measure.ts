@@ -63,7 +63,8 @@ export async function measure(subject: BenchmarkSubject, seconds: number): Promi
     const latencies = subject.keys === null ? [] : await pressKeys(terminal, subject.keys);
     const used = memory(terminal.pid);
     terminal.press(subject.quit);
-    await terminal.exit;
+    // With the names of containers, `docker stats` ignores a single Ctrl+C.
+    await Promise.race([terminal.exit, pause(2_000)]);
     return {
       firstFrameMs,
       liveMs,

@@ -10,7 +10,7 @@ export const maxKeptLines = 1_000;
 /** A crash loop slows the engine. */
 const readTimeoutMs = 3_000;
 /** The lines of one message arrive separately, and are passed on together. */
-const batchMs = 200;
+const batchMs = 450;
 
 /** `isCutOff` means that these are the first lines read, and that the log has earlier ones. */
 type OnLines = (lines: readonly TimedLine[], isCutOff: boolean) => void;

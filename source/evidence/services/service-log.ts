@@ -22,7 +22,7 @@ type Options = {
 };
 
 /** An entry may continue in the next batch of lines. */
-const entryWaitMs = 300;
+const entryWaitMs = 600;
 const maxEntryLines = 60;
 
 export class ServiceLog {

@@ -5,12 +5,14 @@ import { systemTitle } from '../../systems/systems.ts';
 import { searchByWords } from '../../text/filter.ts';
 import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, wrapText } from '../../text/text.ts';
+import { listProjectCommands } from '../connections/project-commands.ts';
 import { drawMenu } from '../frame/menu.ts';
 import type { Menu, ScreenModel } from '../frame/screen.ts';
-import type { LayerOfKind, ScreenLayout } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
+import { suggestActions } from '../overview/suggestions.ts';
 import { listSelectionCommands } from '../trace/commands.ts';
 import { actionMenuItemsFor, filterActionMenuItems, profileAndStackMenuItems } from './action-menu-items.ts';
-import type { ActionMenuItem, MenuCommand } from './action-types.ts';
+import type { ActionMenuItem, MenuCommand, MenuDrill, MenuEntry } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
 type MenuLayer = LayerOfKind<'actions'>;
@@ -26,8 +28,6 @@ function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel
 }
 
 type PlainEntry = Omit<MenuCommand, 'intent'>;
-type MenuDrill = PlainEntry & { readonly id: string };
-type MenuEntries = Pick<ScreenLayout, 'commands' | 'actionMenuItems' | 'memberDrillIds'>;
 
 const filterEntries = <Entry extends PlainEntry>(entries: readonly Entry[], typed: string): readonly Entry[] =>
   typed === '' ? entries : searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
@@ -46,13 +46,34 @@ function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: 
   return filterEntries(all, filter);
 }
 
-/** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
-export function drawActionMenu(layer: MenuLayer, model: ScreenModel, room: number): Menu & { entries: MenuEntries } {
-  const commands = filterEntries(layer.commands ?? listSelectionCommands(layer.subjects, model), layer.filter);
+/** What the row needs now comes first, then the team's commands. Faults and tests follow the row's own actions. */
+function listEntries(layer: MenuLayer, model: ScreenModel): readonly MenuEntry[] {
+  const { subjects, filter, of } = layer;
+  const { view, state } = model;
+  const row = of === 'selection' && subjects.length === 1 ? subjects[0] : undefined;
+  const projectCommands = row === undefined ? [] : filterEntries(listProjectCommands(model, row), filter);
+  const commands = filterEntries(layer.commands ?? listSelectionCommands(subjects, model), filter);
   const items = visibleActionMenuItems(layer, model);
   const drills = visibleMemberDrills(layer, model);
-  const all = [...commands, ...items, ...drills];
+  if (filter !== '' || row === undefined || view === null || state.pane === 'clients')
+    return [...projectCommands, ...commands, ...items, ...drills];
 
+  const suggested = suggestActions(view.report, row.container).flatMap((suggestion) =>
+    items.filter(({ action, unavailableReason }) => action.id === suggestion.action && unavailableReason === null),
+  );
+  const others = items.filter((item) => !suggested.includes(item));
+  const onRow = others.filter(({ action }) => action.scope !== 'stack');
+  const onStack = others.filter(({ action }) => action.scope === 'stack');
+  return [...suggested, ...projectCommands, ...onRow, ...commands, ...onStack, ...drills];
+}
+
+/** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
+export function drawActionMenu(
+  layer: MenuLayer,
+  model: ScreenModel,
+  room: number,
+): Menu & { entries: readonly MenuEntry[] } {
+  const all = listEntries(layer, model);
   const innerWidth = model.columns - 4;
   const hasRoomForDetails = model.rows >= 20 || layer.of === 'commands' || all.length + 2 + detailLineCount <= room;
   const selected = all[layer.index];
@@ -61,52 +82,34 @@ export function drawActionMenu(layer: MenuLayer, model: ScreenModel, room: numbe
   const names = all.map((entry) => ('action' in entry ? shortenLabel(entry.action) : entry.name));
   const nameWidth = Math.min(24, Math.max(12, ...names.map((name) => name.length)));
 
-  const actionRows = items.map((item, index): [Spans, Spans] => {
-    const group = formatGroupName(item);
-    const isSameGroup = index > 0 && formatGroupName(items[index - 1] ?? item) === group;
-    const badge = drawBadge(item, model);
-    const isAvailable = item.unavailableReason === null;
+  const groups = all.map((entry) => ('action' in entry ? formatGroupName(entry) : entry.group));
+  const rows = all.map((entry, index): [Spans, Spans] => {
+    const isAction = 'action' in entry;
+    const badge = isAction ? drawBadge(entry, model) : [];
+    const isAvailable = !isAction || entry.unavailableReason === null;
     const label: Spans = [
-      span(padToWidth(isSameGroup ? '' : group, 11), 'faint'),
-      span(`${padToWidth(sanitizeText(shortenLabel(item.action)), nameWidth)}  `, isAvailable ? 'plain' : 'faint'),
+      span(padToWidth(groups[index] === groups[index - 1] ? '' : (groups[index] ?? ''), 11), 'faint'),
+      span(`${padToWidth(sanitizeText(names[index] ?? ''), nameWidth)}  `, isAvailable ? 'plain' : 'faint'),
     ];
-
-    const summary = profileSummary(item, model);
-    // An unavailable entry shows the reason instead of its description, except for the profile that is running.
-    const isDescribed = isAvailable || (summary !== null && isRunningProfile(item, model));
-    const reason = `${model.columns < 76 ? '✖' : 'unavailable:'} ${item.unavailableReason}`;
-    const description = sanitizeText(isDescribed ? (summary ?? item.action.description) : reason);
+    const description = sanitizeText(isAction ? summarizeItem(entry, model) : entry.description);
     const descriptionWidth = innerWidth - spansWidth([...label, ...badge]) - 1;
     return [[...label, span(truncateEnd(description, descriptionWidth), 'faint')], badge];
   });
-  const rows = [
-    ...drawPlainRows(commands, nameWidth, innerWidth),
-    ...actionRows,
-    ...drawPlainRows(drills, nameWidth, innerWidth),
-  ];
 
   const menuLines = room - selectedDetails.length - (layer.note === null ? 0 : 1);
   const menu = drawMenu(drawTitle(layer, model), rows, layer.index, model, menuLines, 'no action matches');
   const note =
     layer.note === null ? [] : [`  ${paintLine([span(sanitizeText(layer.note), 'faint')], innerWidth, model.theme)}  `];
   const details = selectedDetails.map((text) => `  ${model.theme.paint.faint(padToWidth(text, innerWidth))}  `);
-  const entries = {
-    commands: commands.map(({ intent }) => intent),
-    actionMenuItems: items,
-    memberDrillIds: drills.map(({ id }) => id),
-  };
-  return { ...menu, entries, lines: [...menu.lines, ...note, ...details] };
+  return { ...menu, entries: all, lines: [...menu.lines, ...note, ...details] };
 }
 
-function drawPlainRows(entries: readonly PlainEntry[], nameWidth: number, columns: number): [Spans, Spans][] {
-  return entries.map(({ group, name, description }, index) => {
-    const label = [
-      span(padToWidth(entries[index - 1]?.group === group ? '' : group, 11), 'faint'),
-      span(`${padToWidth(sanitizeText(name), nameWidth)}  `),
-    ];
-    const text = truncateEnd(sanitizeText(description), columns - spansWidth(label) - 1);
-    return [[...label, span(text, 'faint')], []];
-  });
+/** An unavailable entry shows the reason instead of its description, except for the profile that is running. */
+function summarizeItem(item: ActionMenuItem, model: ScreenModel): string {
+  const summary = profileSummary(item, model);
+  const isDescribed = item.unavailableReason === null || (summary !== null && isRunningProfile(item, model));
+  if (isDescribed) return summary ?? item.action.description;
+  return `${model.columns < 76 ? '✖' : 'unavailable:'} ${item.unavailableReason}`;
 }
 
 const detailLineCount = 2;

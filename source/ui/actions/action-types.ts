@@ -67,3 +67,7 @@ export type MenuCommand = {
   readonly description: string;
   readonly intent: KeyIntent;
 };
+
+export type MenuDrill = Omit<MenuCommand, 'intent'> & { readonly id: string };
+
+export type MenuEntry = ActionMenuItem | MenuCommand | MenuDrill;

@@ -227,15 +227,13 @@ function accept(context: ActionContext): boolean | KeyIntent {
   const top = state().layers.at(-1);
   switch (top?.kind) {
     case 'actions': {
-      const { commands, actionMenuItems, memberDrillIds = [] } = layout();
-      const command = commands[top.index];
-      if (command !== undefined) return command;
+      const entry = layout().menuEntries[top.index];
+      if (entry === undefined) return true;
+      if ('intent' in entry) return entry.intent;
 
-      const item = actionMenuItems[top.index - commands.length];
-      const drill = memberDrillIds[top.index - commands.length - actionMenuItems.length];
-      if (item !== undefined) openMenuItem(context, item);
       const member = top.subjects[0]?.member ?? undefined;
-      if (drill !== undefined) setState(chooseDrill(closeTopActionLayers(state()), layout(), drill, member));
+      if ('action' in entry) openMenuItem(context, entry);
+      else setState(chooseDrill(closeTopActionLayers(state()), layout(), entry.id, member));
       return true;
     }
     case 'action-input': {

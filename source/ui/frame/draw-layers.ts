@@ -81,7 +81,7 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
       return model.trace?.draw(top, model, body) ?? drawBeneath();
     case 'actions': {
       const { lines, choices, choiceAt, entries } = drawActionMenu(top, model, Math.min(maxLines, maxMenuLines));
-      return drawOver(closeTopActionLayers(model.state), lines, { lines: choices, ...entries }, choiceAt);
+      return drawOver(closeTopActionLayers(model.state), lines, { lines: choices, menuEntries: entries }, choiceAt);
     }
     case 'action-input':
     case 'action':

@@ -129,7 +129,7 @@ function describeSelectedRow({ state, view }: ScreenModel, layout: ScreenLayout)
   return {
     suggestions: mayAct ? suggestActions(view.report, container?.name ?? null) : [],
     isClient: isRunningApplication || state.pane === 'clients' || state.pane === 'statements',
-    exists: state.pane !== 'containers' || (container !== undefined && container.state !== 'missing'),
+    exists: state.pane !== 'containers' || (target !== null && container?.state !== 'missing'),
   };
 }
 

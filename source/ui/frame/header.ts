@@ -71,6 +71,10 @@ export function drawHeader(view: StackView | null, options: HeaderOptions, theme
   // The least important parts are dropped first. Each layout is tried with each wording of the tolerance.
   const tolerance = toleranceWordings(report, 'all');
   const [longTolerance = [], shortTolerance = []] = tolerance;
+  const fullLeft = joinSpans([verdict, fullLabel, longTolerance], '   ');
+  const fullRight = joinSpans(right, '  ');
+  if (spansWidth(fullLeft) + 2 + spansWidth(fullRight) <= width) return line(fullLeft, fullRight);
+
   const wideLayouts = [
     { label: fullLabel, right },
     { label: joinSpans([stack, profile], ' · '), right },

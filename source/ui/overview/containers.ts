@@ -211,8 +211,8 @@ const portsColumn = leftAlignedColumn<Row>('ports', 'PORTS', 6, 88, {
 
 /** Its width does not follow its content, so the other columns stay in place as notes come and go. */
 const notesColumn = leftAlignedColumn<Row>('notes', 'NOTES', 14, 87, {
-  grows: { by: 'room', max: 36 },
-  minShare: 0.22,
+  grows: { by: 'room', max: 28 },
+  minShare: 0.29,
   cell: (row) => row.notesCell,
 });
 

@@ -72,7 +72,7 @@ function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly 
   const upTo = (limit: number) => (need: PaneNeed) => {
     // Statements come and go, and are read only while they have room. So their number must not decide anything.
     const most = need.pane === 'statements' ? limit : Math.max(1, Math.min(limit, need.lines));
-    return { pane: need.pane, least: Math.min(2, most), most };
+    return { pane: need.pane, least: need.kind === 'log' ? 1 : Math.min(2, most), most };
   };
   const essential = (limit: number) => (need: PaneNeed) =>
     upTo(Math.max(shortTableLines, Math.min(limit, need.essentialLines)))(need);
@@ -85,14 +85,15 @@ function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly 
 
     // A cluster's pane lists services too, so many applications must not displace it.
     services.map(essential(clusters.length > 0 ? Math.floor(lines / 3) : lines)),
-    servers.map(summary),
+    clusters.length > 0 ? servers.map(summary) : [],
     clusters.length > 0 ? others.filter(({ pane }) => pane === 'timeline').map(summary) : [],
     [...troubledClusters, ...clusters].map(whole),
     services.map(essential(lines)),
+    clusters.length > 0 ? [] : log.map(upTo(2)),
+    servers.map(summary),
     clusters.length > 0 ? services.map(whole) : [],
 
     log.map(upTo(clusters.length > 0 ? logLines.short : logLines.useful)),
-    others.filter(({ pane }) => pane === 'errors').map(upTo(shortTableLines)),
     troubled.filter(({ kind }) => kind !== 'cluster').map(upTo(shortTableLines)),
     log.length === 0 ? [...servers.map(whole), ...others.map(upTo(2))] : log.map(upTo(logLines.useful)),
     [...services, ...clusters].map(upTo(lines)),

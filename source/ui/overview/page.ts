@@ -24,8 +24,9 @@ export function buildPage(model: ScreenModel): Page {
   const shown = [...panesInStack(view, state.pane).shown];
   const has = (pane: PaneId): boolean => shown.some(({ id }) => id === pane);
   const focused = has(state.pane) ? state.pane : (shown[0]?.id ?? 'containers');
+  const hasRecentErrors = errors.some((error) => isRecentError(error, now));
   // A large stack has its errors on another page, but recent ones belong in front.
-  if (!has('errors') && errors.some((error) => isRecentError(error, now))) shown.splice(-1, 0, paneById('errors'));
+  if (!has('errors') && hasRecentErrors) shown.splice(-1, 0, paneById('errors'));
 
   const panes = new Map<PaneId, PagePane>();
   const needs: PaneNeed[] = [];
@@ -39,7 +40,8 @@ export function buildPage(model: ScreenModel): Page {
         : content;
     const need = measureNeed(pane, unfiltered, view);
     // The page of the activity panes was asked for, so each of them says if it is empty.
-    needs.push(has('timeline') ? need : { ...need, lines: Math.max(1, need.lines) });
+    const lines = has('timeline') ? need.lines : Math.max(1, need.lines);
+    needs.push({ ...need, lines, hasProblem: pane.id === 'errors' ? hasRecentErrors : need.hasProblem });
   }
 
   if (has('containers') && hasLogPane(model)) {

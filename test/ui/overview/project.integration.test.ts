@@ -46,7 +46,7 @@ async function openOverview(...flags: readonly string[]) {
     terminal.press(keys);
     await terminal.waitFor(shown, 30_000);
   }
-  await terminal.waitFor(/● OK.*web +running.*3 errors.*(\n \S+ web +serving with \*{3} *){5}/s, 60_000);
+  await terminal.waitFor(/● OK.*web +running +localhost:\d+ +3 errors.*(\n \S+ web +serving with \*{3} *){5}/s, 60_000);
   return { terminal, press, cwd };
 }
 
@@ -73,7 +73,7 @@ test('the overview leads to details, errors and commands, and neither it nor a r
   await terminal.waitFor((screen) => /no cart 3/.test(screen.split('\n')[terminal.inverseRow()] ?? ''));
   expect(terminal.sent()).not.toContain('hunter');
 
-  await press('q1:seed\r', /echo seeded \$MODE.*run it/s);
+  await press('q1xseed\r', /echo seeded \$MODE.*run it/s);
   await press('Enter', /seeded dev.*status 3\. Press Enter/s);
   await press('Enter', /sampled: too many lines from web/);
 });
