@@ -98,7 +98,7 @@ test('up switches over before it recreates a leader that differs from the compos
     const changed = await runCli(['up', 'full', ...projectArgs], { env, timeoutMs: 90_000 });
     const back = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 90_000 });
     expect(changed.stderr).toMatch(
-      new RegExp(`^start: recreating .*${leader}.*\\n(.*\\n)*start: patroni\\d has replaced ${leader} `, 'm'),
+      new RegExp(`^start: Replaces .*${leader}.*\\n(.*\\n)*start: patroni\\d has replaced ${leader} `, 'm'),
     );
     expect([changed.code, back.code]).toEqual([0, 0]);
   });

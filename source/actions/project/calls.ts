@@ -22,7 +22,7 @@ export function listCalls(facts: ProjectFacts, selection: Selection): readonly C
   const running = services.filter((service) => selection.running.has(service) && selection.scaleOf(service) > 0);
   const paused = running.filter(({ containers }) => containers.some(({ state }) => state === 'paused'));
   const starting = running.filter((service) => getsContainer(draft, service) || !service.containers.every(isAlive));
-  const imageCalls = listImageCalls(draft, created);
+  const imageCalls = listImageCalls(draft, [...created, ...selection.rebuilt]);
 
   return [
     ...imageCalls,

@@ -1,4 +1,5 @@
 /** Reads what a plan needs from the engine and from Compose, and changes nothing. */
+
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import { retryOnce } from '../../base/wait.ts';
@@ -16,6 +17,7 @@ import {
   type ProjectEngine,
 } from '../../platform/compose/project/config.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
+import { dryRunTimeoutMs } from '../../platform/compose/project/dry-run.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { toServiceFacts } from './facts.ts';
@@ -33,8 +35,6 @@ export type PreparedChange = {
   /** When the files were read, in epoch ms. */
   readonly plannedAt: number;
 };
-
-const dryRunTimeoutMs = 60_000;
 
 /** `listed` saves a request if the caller has just listed the engine's containers. @throws StackError */
 export async function prepareChange(

@@ -49,7 +49,8 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const isKept = (service: ServiceFacts): boolean =>
     !isRepeated(service) && (isInActiveProfile(service) ? hasFinished(service) : hasEnded(service));
   const changeable = targets.filter((service) => !isKept(service));
-  const rebuilt = new Set(changeable.filter(({ image }) => image.isBuilt && request.builds));
+  // A finished job gets its new image too, or it would later run again with the old code.
+  const rebuilt = new Set(targets.filter(({ image }) => image.isBuilt && request.builds));
   const replaced = selectReplaced(facts, request, changeable, rebuilt);
   const scaleOf = (service: ServiceFacts): number =>
     request.replaces === 'changed' && changeable.includes(service)

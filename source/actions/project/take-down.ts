@@ -67,8 +67,12 @@ export async function planTakeDown(
   if (containers.length > 0)
     effects.push(`Stops and removes ${plural(containers.length, 'container')}: ${formatNames(containers)}.`);
   if (oneOffs.length > 0) effects.push(`That includes ${formatNames(oneOffs)}, which docker compose run has started.`);
+  const [folder] = byFolder.keys();
+  // A worktree's project may have the same name.
+  if (byFolder.size === 1 && folder !== undefined && !services[0]?.origin.isShipped)
+    effects.push(`The project was started from ${folder}.`);
   if (byFolder.size > 1)
-    effects.push(...[...byFolder].map(([folder, group]) => `${formatNames(group)} came from ${folder}.`).sort());
+    effects.push(...[...byFolder].map(([path, group]) => `${formatNames(group)} came from ${path}.`).sort());
   if (successors.length > 0)
     effects.push(`Leadership first moves to ${formatFullList(successors)}, so that any profile can be started later.`);
   if (observers.length > 0) effects.push(`Also removes ${formatNames(observers)}, which --observe has started.`);

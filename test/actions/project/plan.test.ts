@@ -118,6 +118,15 @@ test('a rebuild leaves out a dependency that shares the image, which no dry run 
   ]);
 });
 
+test('a finished job gets its new image, but does not run', async () => {
+  const image = { name: 'migrate', exists: true, isBuilt: true, pullPolicy: 'never' };
+  const { calls, changes } = await plan([serviceWith('migrate', [0], { isJob: true, image })], {
+    replaces: 'changed',
+    builds: true,
+  });
+  expect({ calls, changes }).toMatchObject({ calls: [{ step: 'build' }], changes: [] });
+});
+
 test('a missing image is pulled, or built by the service that defines it', async () => {
   const missing = (name: string, isBuilt: boolean, pullPolicy = 'missing') => ({
     image: { name, exists: false, isBuilt, pullPolicy },

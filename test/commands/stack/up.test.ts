@@ -70,6 +70,8 @@ function fakeDocker(
     const line = argv.join(' ').replace(/^(\S+ compose) .*--file \S+ /, '$1 ');
     ran.push(line);
     if (line.includes('paws-top.observe')) return { exitCode: 0, stdout: '', stderr: '' };
+    if (line.includes('--dry-run') && answers.hashes !== undefined)
+      return { exitCode: 0, stdout: String(answers.dryRun ?? ''), stderr: '' };
     const known = argv[1] === 'compose' ? answerComposeQuestion(argv, { name: 'theirs', file }, before) : null;
     if (known !== null)
       return { exitCode: 0, stdout: argv.includes('--hash') ? String(answers.hashes ?? known) : known, stderr: '' };
@@ -125,10 +127,19 @@ test('up starts missing containers and waits until they are healthy', async () =
 });
 
 test('up reports the containers that it recreates', async () => {
-  const fake = fakeDocker([member('db')], [member('db', { id: 'new' })], { hashes: 'db other' });
+  const fake = fakeDocker([member('db')], [member('db', { id: 'new' })], {
+    hashes: 'db other',
+    dryRun: ' Container theirs-db-1  Recreate',
+  });
   expect(await upWith(fake)).toBe(0);
   expect(stderr).toMatch(/Replaces theirs-db-1/);
   expect(fake.changed()).toEqual([create('--force-recreate'), start]);
+});
+
+test('a container that Compose itself would keep is not replaced because of its hash', async () => {
+  const fake = fakeDocker([member('db')], undefined, { hashes: 'db other' });
+  expect(await upWith(fake)).toBe(0);
+  expect(fake.changed()).toEqual([]);
 });
 
 test('paused members are resumed before Compose runs, and this is reported', async () => {

@@ -143,7 +143,7 @@ test('the Take down action in the UI also stops the observe stack, so that the n
   screen.press(project);
   await screen.waitFor(new RegExp(`> ${project}`));
   screen.press('Enter');
-  await screen.waitFor(/containers removed/, 90_000);
+  await screen.waitFor(/Done after .*removed \d+ containers/, 90_000);
   expect(await observeContainers()).toEqual([]);
   expect((await docker.listNetworks()).map(({ Name }) => Name)).not.toContain(project);
 });

@@ -71,7 +71,14 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
   const context = { ...given, project };
   const services = listServices(context);
   if (isShipped) await removeOrphans(context);
-  await startProfile(context, services);
+  await startProfile(context, services).catch((error: unknown) => {
+    // An engine that has just started, or the Compose of an interrupted run, may still be starting containers.
+    const isRace =
+      error instanceof StackError && ['precondition.plan-changed', 'rejected.plan-deviation'].includes(error.code);
+    if (!isShipped || !isRace) throw error;
+    context.progress.note(error.message);
+    return startProfile(context, services);
+  });
 
   const waitOptions = { ...context, platform: setup.platform, cli: setup.cli, services };
   // Containers outside the profile, including the temporary ones, are removed once the profile's own are healthy.

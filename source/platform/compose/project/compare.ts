@@ -1,10 +1,12 @@
 /** Compares each service's containers with its files. The plan of a change and the mark on the screen both come from here. */
+import { posix } from 'node:path';
 import type { ContainerDetails } from '../../container.ts';
 import type { ImageDetails } from '../../platform.ts';
 import { listComposePaths, readComposeFileLabels } from '../compose-files.ts';
 import { filterReplaced } from '../replaced-images.ts';
 import {
   type ComposeInput,
+  createInputRunner,
   type ProjectEngine,
   type ResolvedConfig,
   type ResolvedService,
@@ -12,6 +14,7 @@ import {
   readServiceHashes,
 } from './config.ts';
 import { compareMounts, compareSettings, type Difference } from './differences.ts';
+import { dryRunTimeoutMs, parseComposeSteps } from './dry-run.ts';
 import { identifyFiles, isModifiedSince, type LaunchedService, type ProjectLaunch } from './launch.ts';
 
 /**
@@ -112,7 +115,8 @@ export async function readDifferences(
     const remounts = compareMounts(resolved, config, details, (image ?? oldImage)?.volumes ?? []);
     const differences: Difference[] =
       changed === undefined ? [] : [...compareSettings(resolved, details, oldImage?.env ?? null)];
-    for (const remount of remounts) differences.push({ kind: 'mount', ...remount });
+    const relevant = changed === undefined ? remounts.filter(({ path }) => hasNamedVolumeAt(resolved, path)) : remounts;
+    for (const remount of relevant) differences.push({ kind: 'mount', ...remount });
     if (changed !== undefined && differences.length === 0) differences.push({ kind: 'settings' });
 
     const isImageNamed = differences.some(({ kind }) => kind === 'image');
@@ -120,7 +124,43 @@ export async function readDifferences(
       differences.push({ kind: 'newer-image' });
     return [declared.name, differences] as const;
   });
-  return new Map(await Promise.all(entries));
+  const differencesByName = new Map(await Promise.all(entries));
+
+  // Only Compose can confirm a difference that shows in nothing but the hash.
+  const doubtful = started.filter(({ declared }) =>
+    differencesByName.get(declared.name)?.some(({ kind }) => kind === 'settings'),
+  );
+  for (const group of Map.groupBy(doubtful, ({ input }) => input).values())
+    for (const name of await findUnchanged(engine, group)) differencesByName.set(name, []);
+  return differencesByName;
+}
+
+const hasNamedVolumeAt = ({ volumes = [] }: ResolvedService, path: string): boolean =>
+  volumes.some(
+    ({ type, source, target }) => type === 'volume' && Boolean(source) && posix.resolve('/', target) === path,
+  );
+
+/** Returns the services that Compose's dry run would not replace. They must share one input. */
+async function findUnchanged(
+  engine: ProjectEngine,
+  services: readonly ResolvedLaunchService[],
+): Promise<readonly string[]> {
+  const { input, config } = services[0] as ResolvedLaunchService;
+  // A provider's program would run even in a dry run (docker/compose, pkg/compose/plugins.go).
+  if (Object.values(config.services).some(({ provider, models }) => provider !== undefined || models !== undefined))
+    return [];
+
+  const compose = createInputRunner(engine, input, []);
+  const names = services.map(({ declared }) => declared.name);
+  const args = ['--dry-run', 'up', '--no-start', '--no-build', '--pull', 'never', ...names];
+  const { exitCode, stdout, stderr } = await compose(args, { timeoutMs: dryRunTimeoutMs });
+  if (exitCode !== 0) return [];
+
+  const { replaced } = parseComposeSteps(`${stdout}\n${stderr}`);
+  const unchanged = services.filter(
+    ({ containers }) => !containers.some(({ container }) => replaced.includes(container.name)),
+  );
+  return unchanged.map(({ declared }) => declared.name);
 }
 
 async function readExpectedHashes(

@@ -1,5 +1,7 @@
 /** Reads what Compose says it does. Plain progress is the one format that all versions with a dry run have. Pure. */
 
+export const dryRunTimeoutMs = 60_000;
+
 export type ComposeSteps = {
   readonly created: readonly string[];
   readonly replaced: readonly string[];
