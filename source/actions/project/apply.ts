@@ -178,11 +178,7 @@ async function runCall(
   const { exitCode } = await (input.project.isShipped ? retryOnConflict(run, signal) : run());
   if (exitCode === 0) return;
   const summary = isImageCall(call) ? `${what} failed; no container was changed` : `${what} failed`;
-  throw new OutputError(
-    call.step === 'build' ? 'rejected.build-failed' : 'rejected.command-failed',
-    summary,
-    lastLines,
-  );
+  throw new OutputError('rejected.command-failed', summary, lastLines);
 }
 
 /** Saves how the project now runs. A failure costs only that memory, so it is a warning. */

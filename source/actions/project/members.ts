@@ -71,17 +71,19 @@ export const listStartedMembers = (change: PreparedChange): readonly MemberServi
     change.plan.changes.some(({ service, outcome }) => service === member.service && outcome === 'runs'),
   );
 
-const answerTimeoutMs = 60_000;
+const answerTimeoutMs = 30_000;
 
 /** Waits until the started servers answer, and until a cluster among them has recovered. @throws StackError `timeout` */
 export async function waitForMembers(
   change: PreparedChange,
   context: Pick<ActionRunContext, 'dependencies' | 'signal'>,
+  { note, detail }: ChangeProgress,
 ): Promise<void> {
   const started = listStartedMembers(change);
   if (started.length === 0) return;
 
   const since = Date.now();
+  detail(`waiting for ${formatList(started.map(({ service }) => service))}`);
   const startsWholeProject = change.request.services === null && change.request.starts === 'all';
   const members = [...started, ...listMemberServices(change).filter(({ isRunning }) => isRunning)];
   const systems = members.map(({ system }) => system);
@@ -95,7 +97,12 @@ export async function waitForMembers(
   const haveAnswered = (state: StackState): boolean =>
     state.snapshot.at >= since && started.every((member) => hasAnswered(member, state));
   await context.dependencies.refresh();
-  await context.dependencies.waitUntil(haveAnswered, { timeoutMs: answerTimeoutMs, what, signal: context.signal });
+  const options = { timeoutMs: answerTimeoutMs, what, signal: context.signal };
+  await context.dependencies.waitUntil(haveAnswered, options).catch((error: unknown) => {
+    if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
+    // A server may listen only on a socket, or be busy with its first start. Its container has started all the same.
+    note(`warning: ${error.message}; \`paws-top status\` shows the cause`);
+  });
 }
 
 /** A rejected login is an answer too. A container in which no member was found is not waited for. */

@@ -89,7 +89,7 @@ export async function runChange(running: ActionRunContext, request: Request): Pr
     await moveLeadersAway(change, createActionMover(running), progress);
     const started = await changeContainers(change, progress);
     await waitForContainers(change.engine.platform, started, progress);
-    await waitForMembers(change, running);
+    await waitForMembers(change, running, progress);
     return summariseChanges(change.plan.changes);
   });
 }

@@ -238,7 +238,11 @@ async function startProject(context: Context): Promise<boolean> {
   await waitForContainers(setup.platform, [...started, ...listUnchangedTargets(change)], changeProgress);
   if (listStartedMembers(change).length > 0) {
     const { dependencies, close } = await context.openDependencies(project.name);
-    await waitForMembers(change, { dependencies, signal: signal ?? new AbortController().signal }).finally(close);
+    await waitForMembers(
+      change,
+      { dependencies, signal: signal ?? new AbortController().signal },
+      changeProgress,
+    ).finally(close);
   }
   progress.done(summariseChanges(changes));
   await printResult(context, change);

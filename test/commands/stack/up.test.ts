@@ -137,7 +137,7 @@ test('up reports the containers that it recreates', async () => {
 });
 
 test('a container that Compose itself would keep is not replaced because of its hash', async () => {
-  const fake = fakeDocker([member('db')], undefined, { hashes: 'db other' });
+  const fake = fakeDocker([member('db', { image: 'postgres' })], undefined, { hashes: 'db other' });
   expect(await upWith(fake)).toBe(0);
   expect(fake.changed()).toEqual([]);
 });

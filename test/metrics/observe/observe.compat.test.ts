@@ -139,7 +139,7 @@ test('the Take down action in the UI also stops the observe stack, so that the n
   screen.press('take down');
   await screen.waitFor(/: take down/);
   screen.press('Enter');
-  await screen.waitFor(/"paws-top observe"/, 30_000);
+  await screen.waitFor(/--observe/, 30_000);
   screen.press(project);
   await screen.waitFor(new RegExp(`> ${project}`));
   screen.press('Enter');

@@ -88,8 +88,9 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
       if (compose.project.isShipped || hasCluster(dependencies.stackState(), plan))
         await waitForProfileHealthy(options, compose.project.isShipped, systems);
       if (started === null) continue;
-      await waitForContainers(dependencies.platform, started.containers, { note: log, detail: onDetail, signal });
-      await waitForMembers(started.change, options);
+      const progress = { note: log, detail: onDetail, signal };
+      await waitForContainers(dependencies.platform, started.containers, progress);
+      await waitForMembers(started.change, options, progress);
     }
     await recordMemoryUsage();
   } finally {
