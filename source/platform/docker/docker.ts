@@ -128,7 +128,8 @@ async function inspectImage(docker: Docker, nameOrId: string): Promise<ImageDeta
     const { Id = '', Config } = (await getJson(docker, call)) as Pick<ContainerInspectResponse, 'Id' | 'Config'>;
     return { id: Id, volumes: Object.keys(Config?.Volumes ?? {}), env: toEnv(Config?.Env ?? []) };
   } catch (error) {
-    if (isNotFoundError(error)) return null;
+    // The engine also rejects an invalid name, such as one with an unset variable. Only a pull of it should fail.
+    if (error instanceof StackError && error.kind === 'rejected') return null;
     throw error;
   }
 }

@@ -121,6 +121,7 @@ test('a start repeats no job and enables no profile, and a job runs again when i
     migrate: job,
     reset: { ...job, profiles: ['danger'] },
     mysql: { ...server, profiles: ['mysql'] },
+    unconfigured: { image: `app:${variable('UNSET_TAG')}`, profiles: ['other'] },
     web: { ...server, ...after('migrate') },
     worker: { ...server, depends_on: { mysql: { condition: 'service_started', required: false } } },
   });
