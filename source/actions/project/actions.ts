@@ -28,9 +28,10 @@ const replace = (builds: boolean): Work => ({
 const checkService =
   (check: (row: ContainerRow) => string | null = () => null) =>
   (target: ActionTarget, state: StackState): string | null => {
-    // At confirmation, a project that is down has no rows. The plan then checks the service's name.
-    if (state.report.containers.length === 0) return null;
     const row = containerRowOfTarget(target, state);
+    const isOneOff = state.report.oneOffs?.some(({ name }) => name === target.container) === true;
+    // At confirmation, a service of a project that is down has no row. The plan then checks its name.
+    if (row === null && !isOneOff) return null;
     return row?.service == null ? 'not a Compose container' : check(row);
   };
 

@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { StackChange } from '../../model/guard.ts';
 import { containerRowOfTarget } from '../../systems/kit/actions/targets.ts';
-import { createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
+import { cancelChoice, createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
 import { changeContainers, makeImages } from './apply.ts';
 import { formatCalls, summariseChanges } from './describe.ts';
@@ -58,7 +58,10 @@ export async function previewChange(context: ActionContext, request: Request, la
   const change = await plans.renew(context, request);
   const { changes, effects, blockers } = change.plan;
   if (blockers[0] !== undefined) return refusedPreview(blockers[0].message);
-  if (changes.length === 0) return refusedPreview([`There is nothing to ${label}.`, ...effects].join(' '));
+  if (changes.length === 0) {
+    const choices = [{ ...cancelChoice, label: 'close' }];
+    return createActionPreview({ effects: [`There is nothing to ${label}.`, ...effects], commands: [], choices });
+  }
   return createActionPreview({
     effects: [...(await describeInterruptions(change)), ...effects],
     commands: formatCalls(change.plan),

@@ -69,8 +69,11 @@ test('a watched project is remembered through its removal, by paths and names al
     containerWith({ labels, createdAt: 5, env: { TOKEN: 'hush' }, container: { project: 'custom', service } }),
   );
   const engine = openProjectEngine(await fakeEngine([]).connect(), { env, mayFetch: false });
-  for (const count of [2, 1, 0]) {
-    const left = containers.slice(0, count);
+  const stopped = containers.map((details) => ({
+    ...details,
+    container: { ...details.container, state: 'exited' as const, exitCode: 0 },
+  }));
+  for (const left of [containers, stopped, stopped.slice(0, 1), []]) {
     const project = await findComposeProject({ project: 'custom', containers: left, env });
     expect(project.path).toBe(join(folder, 'dev.yaml'));
     await rememberWatchedLaunch(env, await readLaunch(engine, project, left));

@@ -241,7 +241,9 @@ export async function findChangedServices(engine: ProjectEngine, launch: Project
   const services = await resolveServices(engine, launch, launch.profiles, 'keep');
   const differences = await readDifferences(engine, services);
   const isChanged = (service: ResolvedLaunchService): boolean => {
-    const { declared, remembered, containers } = service;
+    const { declared, remembered, containers, isJob } = service;
+    // A finished job has nothing to apply. Its next run uses the current files.
+    if (isJob && containers.every(({ container }) => container.exitCode === 0)) return false;
     const isScaleEdited =
       containers.length > 0 &&
       containers.length !== declared.scale &&

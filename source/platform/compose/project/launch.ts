@@ -193,7 +193,10 @@ function describeService(
   }
 
   const exit = newest === undefined ? null : findExit(newest, events, remembered);
-  const usedVariables = listVariableNames(JSON.stringify([template, toEnvironmentMap(template.environment)]));
+  // Another env file would show in the variables that differ.
+  const usedVariables = listVariableNames(
+    JSON.stringify([{ ...template, env_file: undefined }, toEnvironmentMap(template.environment)]),
+  );
   const unset = usedVariables.filter((name) => project.variables[name] === undefined && !project.isShipped);
   return {
     ...known,
@@ -220,9 +223,10 @@ function findExit(
 ): RememberedService['exit'] {
   const { id, finishedAt = null } = container;
   if (finishedAt === null) return null;
-  if (remembered?.exit?.at === finishedAt) return remembered.exit;
-  const cause = findExitCause(events, id);
-  return cause === null ? null : { at: finishedAt, cause };
+  const known = remembered?.exit?.at === finishedAt ? remembered.exit : null;
+  // The engine forgets the signal of a stop sooner than the exit that follows it.
+  const cause = known?.cause === 'stopped' ? null : findExitCause(events, id);
+  return cause === null ? known : { at: finishedAt, cause };
 }
 
 /** An interrupted recreation leaves two containers with one number. */

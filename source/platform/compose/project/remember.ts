@@ -19,7 +19,10 @@ export async function rememberLaunch(
     ({ containers, remembered }) => lastStart === null || containers.length > 0 || remembered !== undefined,
   );
   const hasServer = (profile: string): boolean =>
-    services.some(({ declared, isJob }) => declared.profiles.includes(profile) && !isJob);
+    services.some(
+      ({ declared, isJob, exit }) =>
+        declared.profiles.includes(profile) && !(isJob && exit?.cause === 'ended-by-itself'),
+    );
   const { path, overrides, folder, envFiles } = project;
   await saveLastStart(env, project.name, {
     files: { path, overrides, folder, envFiles },
@@ -36,7 +39,9 @@ export async function rememberWatchedLaunch(env: NodeJS.ProcessEnv, launch: Proj
   const hasNewContainer = services.some(
     ({ containers, remembered }) => (containers[0]?.createdAt ?? 0) > (remembered?.createdAt ?? 0),
   );
-  if (hasNewContainer || !hasShrunk) await rememberLaunch(env, launch);
+  if (hasShrunk && !hasNewContainer) return;
+  // Stopping a container switches no profile on or off.
+  await rememberLaunch(env, launch, hasNewContainer ? undefined : (launch.lastStart ?? undefined));
 }
 
 function toRememberedService({

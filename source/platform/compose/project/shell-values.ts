@@ -158,5 +158,7 @@ function pairBindMount(
 
   const expected = interpolateVariables(source, defaults).replace(/^~/, defaults.HOME ?? '~');
   const absolute = isAbsolute(expected) ? expected : `${origin.folder}/${expected}`;
-  return isSameHostPath(actual, absolute) ? [] : [{ template: source, actual }];
+  return [
+    { template: source, actual: isSameHostPath(actual, absolute) ? interpolateVariables(source, defaults) : actual },
+  ];
 }

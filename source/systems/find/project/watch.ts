@@ -44,7 +44,9 @@ export class ProjectWatch {
   /** Starts comparing the containers with the files, unless neither has changed. @throws what the last comparison threw */
   compare(subject: Subject): void {
     // A clean exit is worth remembering, because only the engine's recent events tell a finished job from a stopped server.
-    const containers = subject.containers.map(({ container }) => `${container.id} ${container.exitCode === 0}`);
+    const containers = subject.containers.map(
+      ({ container }) => `${container.id} ${container.exitCode === 0 && container.finishedAt}`,
+    );
     const key = JSON.stringify([[...subject.times], containers.sort()]);
     if (key === this.#comparedKey && this.#failure !== null) throw this.#failure.error;
     if (key === this.#comparedKey || this.comparing !== null) return;
