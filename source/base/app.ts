@@ -15,7 +15,12 @@ export type AppHttpRequest = {
 };
 
 /** It succeeds with exit code 0. Without `env`, it gets the variables of paws-top. */
-export type AppCommand = { readonly command: string; readonly env?: NodeJS.ProcessEnv };
+export type AppCommand = {
+  readonly command: string;
+  readonly env?: NodeJS.ProcessEnv;
+  /** For a write: text that its output must contain. */
+  readonly text?: string;
+};
 export type AppRequest = AppHttpRequest | AppCommand;
 
 /** Fetches the id that a write has stored. */
@@ -47,7 +52,12 @@ export const insertId = (text: string, id: string): string => text.replace(place
 
 export function fillRequest(request: AppRequest, value: string, name: keyof typeof placeholders = 'id'): AppRequest {
   const fill = (text: string): string => text.replace(placeholders[name], () => value);
-  if ('command' in request) return { ...request, command: fill(request.command) };
+  if ('command' in request)
+    return {
+      ...request,
+      command: fill(request.command),
+      ...(request.text !== undefined && { text: fill(request.text) }),
+    };
   const { url, headers = {}, body, text } = request;
   return {
     ...request,
@@ -122,12 +132,12 @@ const jsonStartPattern = /^\s*(\{\s*"|\[)/;
 
 /** Parses a write or a read. Errors never quote it, because it may contain a password. */
 function parseTemplate(name: 'write' | 'read', given: Mapping, fail: Fail): AppRequest {
-  const httpKey = ['url', 'method', 'headers', 'body', 'status', 'text'].find((key) => given[key] !== undefined);
+  const httpKey = ['url', 'method', 'headers', 'body', 'status'].find((key) => given[key] !== undefined);
   if (given.command !== undefined && httpKey !== undefined)
     return fail(`the ${name} cannot have both "command" and "${httpKey}"`, httpKey);
 
   const request = parseRequest(given, fail);
-  if ('command' in request) return request;
+  if ('command' in request) return given.text === undefined ? request : { ...request, text: String(given.text) };
 
   // Most servers ignore a body whose type is not declared.
   const hasType = Object.keys(request.headers ?? {}).some((header) => /^content-type$/i.test(header));

@@ -155,7 +155,8 @@ function parseStackSelection(
   const starts = [...addresses];
   if (flags.patroniConfig !== undefined) starts.push(toFileAddress(flags.patroniConfig));
   const hasStart = starts.length > 0 || flags.envFile !== undefined;
-  if (hasStart && host !== undefined)
+  // A rehearsal takes only its request and its settings from the file then.
+  if (hasStart && (command === 'rehearse' ? hostFlag : host) !== undefined)
     throw conflictingFlagsError('cannot use an address, --env-file or --patroni-config with --config or --host');
 
   const kubernetesFlag = (['kubeContext', 'namespace', 'kubeconfig'] as const).find(

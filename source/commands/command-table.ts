@@ -218,6 +218,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'appSetup',
       'appVerify',
       'only',
+      'race',
       'timeout',
       'settle',
       'workerDelay',

@@ -224,6 +224,11 @@ export const flagTable = {
     description: 'log in after each start; its last line replaces {setup}',
   },
   appVerify: { type: 'string', placeholder: 'CMD', description: 'check the data after each trial' },
+  race: {
+    type: 'boolean',
+    default: false,
+    description: 'also send the write twice at once, as an impatient client does',
+  },
   workerDelay: { type: 'string', placeholder: 'T', description: 'expect a worker to take this long, if more than 2s' },
   workload: { type: 'string', placeholder: 'CMD', description: 'run these tests or this load during the fault' },
   warmUp: {

@@ -25,6 +25,7 @@ const names = [
   'downtime',
   'clients',
   'rehearse',
+  'rows',
   'gitea',
   'trace',
 ];

@@ -33,7 +33,7 @@ export async function loseAnswer({ cue, press, type, waitFor }: Stage, gitea: Gi
   cue('hold 1000');
   cue('speed 3');
   await gitea.download();
-  await waitFor(/APPLIED TWICE +UPDATE "?attachment/, 30_000);
+  await waitFor(/APPLIED TWICE +attachment\.download_count +clean \+1 +cut \+2/, 30_000);
   cue('speed 1');
   cue('say A real bug: one download was counted twice');
   cue('hold 5000');

@@ -29,7 +29,7 @@ export function requireDrillIds({ path, apps }: Pick<ProjectFile, 'path' | 'apps
 
 /**
  * The method and the body belong to `--app-write` if that is a URL, and so do the status and the text if there is no
- * `--app`. The headers go to every URL.
+ * `--app`. A write that is a command takes the text too. The headers go to every URL.
  */
 export function parseAppFlags(flags: Flags, ids: IdRule = 'required'): readonly HealthCheckedApp[] {
   const { app, appCommand, appWrite, appRead, appReadWithin: within, appHeader } = flags;
@@ -37,7 +37,8 @@ export function parseAppFlags(flags: Flags, ids: IdRule = 'required'): readonly 
   const headers = appHeader.length === 0 ? undefined : Object.fromEntries(appHeader.map(parseHeader));
   const checkOptions = isUrl(appWrite) ? { status, text } : { method, body, status, text };
   const hasUrl = app.length > 0 || isUrl(appWrite) || isUrl(appRead);
-  const hasCheckOptions = Object.values(checkOptions).some((value) => value !== undefined);
+  const httpOptions = appWrite === undefined ? checkOptions : { ...checkOptions, text: undefined };
+  const hasCheckOptions = Object.values(httpOptions).some((value) => value !== undefined);
   if ((hasCheckOptions && app.length === 0 && !isUrl(appWrite)) || (headers && !hasUrl))
     fail(
       'a URL is required for --app-method, --app-header, --app-body, --app-status and --app-text; a command takes its own options',
@@ -46,9 +47,9 @@ export function parseAppFlags(flags: Flags, ids: IdRule = 'required'): readonly 
   const apps: object[] = app.map((url) => ({ url, headers, ...checkOptions }));
   if (appCommand !== undefined) apps.push({ command: appCommand });
 
-  const toRequest = (target: string | undefined, options: object) => {
+  const toRequest = (target: string | undefined, options: Readonly<Record<string, unknown>>) => {
     if (target === undefined) return undefined;
-    return isUrl(target) ? { url: target, headers, ...options } : { command: target };
+    return isUrl(target) ? { url: target, headers, ...options } : { command: target, text: options.text };
   };
 
   const readOptions = { within, text: flags.appReadText, count: flags.appReadCount };

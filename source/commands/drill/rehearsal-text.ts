@@ -3,6 +3,7 @@ import { formatDrillDuration } from '../../drills/report/format-durations.ts';
 import {
   formatOutcome,
   listHeadlines,
+  listProblemRows,
   listRemarks,
   listTrialProblems,
   listTrialTables,
@@ -18,6 +19,8 @@ import { formatDrillVerdictLine, formatLabelledLines } from './drill-text.ts';
 const colours = { passed: undefined, failed: 'red', inconclusive: 'yellow' } as const;
 /** A narrower table would lose a column of results. */
 const minWidth = 76;
+/** With the headline, this many rows fit on a screen of 24 lines. */
+const maxSummaryRows = 15;
 
 export function formatRehearsalText(report: DrillReport, rehearsal: RehearsalResult, textOptions: TextOptions): string {
   const options = { ...textOptions, width: Math.max(minWidth, textOptions.width) };
@@ -27,7 +30,11 @@ export function formatRehearsalText(report: DrillReport, rehearsal: RehearsalRes
   if (others.length > 0) headline.push(`${others.length} more`);
 
   const summary = listHeadlines(rehearsal).flatMap(([label, text]) => formatLabelledLines(label, text, options));
-  const tables = listTrialTables(rehearsal).map((table) => formatTrialTable(table, options));
+  const trialTables = listTrialTables(rehearsal);
+  const isShort = trialTables.flatMap(({ rows }) => rows).length <= maxSummaryRows;
+  const tables = isShort
+    ? trialTables.map((table) => formatTrialTable(table, options))
+    : [formatProblemTable(rehearsal, options)];
   const blocks = [
     [...formatHeadline(report, headline.join(' · '), options), ...summary],
     ...tables,
@@ -51,6 +58,22 @@ function formatTrialTable({ titles, rows }: TrialTable, options: TextOptions): s
     cell(''),
   ]);
   return formatTable([...titles.map((title) => title.toUpperCase()), ''], cells, options);
+}
+
+function formatProblemTable(rehearsal: RehearsalResult, options: TextOptions): string[] {
+  const rows = listProblemRows(rehearsal);
+  const cells = rows
+    .slice(0, maxSummaryRows)
+    .map(({ trial, count, text }) => [
+      cell(formatOutcome(trial), colours[trial.verdict]),
+      cell(String(count)),
+      cell(text),
+    ]);
+  const passed = rehearsal.trials.filter(({ verdict }) => verdict === 'passed').length;
+  const omitted = rows.slice(maxSummaryRows).reduce((sum, { count }) => sum + count, 0);
+  if (omitted > 0) cells.push([cell('other problems'), cell(String(omitted)), cell('see below')]);
+  cells.push([cell('passed'), cell(String(passed)), cell('--markdown lists every trial')]);
+  return formatTable(['RESULT', 'TRIALS', 'DETAIL'], cells, options);
 }
 
 function formatProblem({ title, facts, output, repeat }: TrialProblem, options: TextOptions): string[] {

@@ -59,7 +59,19 @@ async function rehearseProcess(dependencies: CommandDependencies, request: Rehea
   const launcher = argv.length === 0 ? null : createProcessLauncher(argv, env, signal);
   const areRelaysNamed = addresses.length > 0;
   const startsProcess = launcher !== null;
-  const options = { ...settings, argv, launcher, relays, areRelaysNamed, startsProcess, env, signal, print };
+  const rowSources = relays.map(({ system, target }) => ({ system, open: target.openRowReader }));
+  const options = {
+    ...settings,
+    argv,
+    launcher,
+    relays,
+    rowSources,
+    areRelaysNamed,
+    startsProcess,
+    env,
+    signal,
+    print,
+  };
   try {
     return await reportRehearsal(options, request.formatRepeat);
   } finally {

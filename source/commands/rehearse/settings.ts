@@ -38,6 +38,10 @@ export function parseRehearsalSettings(flags: Flags, file: ProjectFile | null): 
   if (!only.every((name) => /^[\w:-]+$/.test(name)))
     throw invalidValueError('--only must list ids or kinds of trials, such as writes,postgres:outage');
 
+  const hasRaces = flags.race || only.some((name) => /(^|:)race$/.test(name));
+  if (hasRaces && !apps.some((app) => 'write' in app))
+    throw new StackError('usage.missing-argument', 'a race sends a write twice, so it requires --app-write');
+
   const setup = flags.appSetup ?? file?.rehearse?.setup ?? null;
   if (setup === null && /(?<!\$)\{setup\}/.test(JSON.stringify(apps)))
     throw new StackError(
@@ -51,6 +55,7 @@ export function parseRehearsalSettings(flags: Flags, file: ProjectFile | null): 
     verify: flags.appVerify ?? file?.rehearse?.verify ?? null,
     accepted: file?.rehearse?.accept ?? [],
     only,
+    hasRaces,
     limitMs: flags.timeout,
     settleMs: parseDuration('--settle', flags.settle),
     workerDelayMs: parseDuration('--worker-delay', flags.workerDelay ?? '0s'),

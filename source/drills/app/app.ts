@@ -94,17 +94,20 @@ export async function sendAppRequest(
   if ('command' in request) {
     // A read, which has statuses of its own, is judged by its output.
     const command = isExpectedStatus === undefined ? addCurlStatus(request.command) : request.command;
-    return runCommand({ ...request, command }, timeoutMs);
+    return requireText(await runCommand({ ...request, command }, timeoutMs), request.text);
   }
 
-  const { status, text = '' } = request;
+  const { status, text } = request;
   const isConfiguredStatus = (actual: number): boolean => (status === undefined ? actual < 400 : actual === status);
   const send = status === undefined ? followRedirects : requestUrl;
   const answering = send(request, timeoutMs, isExpectedStatus ?? isConfiguredStatus);
   // The rest of the URL may hold a token.
   debug?.track('http', `request to the application at ${URL.parse(request.url)?.host}`, answering, describeAnswer);
 
-  const answer = await answering;
+  return requireText(await answering, text);
+}
+
+function requireText(answer: AppResponse | AppFailure, text = ''): AppResponse | AppFailure {
   if ('failure' in answer || answer.body.includes(text)) return answer;
   return toFailure('app.text-missing', `response does not contain "${text}"`);
 }

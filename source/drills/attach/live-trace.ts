@@ -1,14 +1,17 @@
 /** Attaches a relay to one client, and follows its statements until it is detached or the client fails. */
+
 import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
 import { pause, withTimeout } from '../../base/wait.ts';
 import type { RelayFault } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { ObservedRequest } from '../rows/types.ts';
 import { maxBatchStatements } from './agent-types.ts';
 import { journalAttachments } from './journal.ts';
+import { addRows, LiveRows } from './live-rows.ts';
 import type { AttachContext, AttachTarget } from './plan.ts';
 import { renewConnections } from './renew.ts';
 import { listRoutes, listServers } from './servers.ts';
 import { type Agent, startAgent } from './start-agent.ts';
-import type { ArmedCut, LiveTrace, TraceListener } from './types.ts';
+import type { ArmedCut, LiveStatement, LiveTrace, TraceListener } from './types.ts';
 
 const batchIntervalMs = 100;
 /** Neither a hung agent nor a slow listener may hold up the undo for longer. */
@@ -36,7 +39,9 @@ export async function startLiveTrace(
     await agent.call('redirect', listRoutes(servers));
     onStep('renewing its open connections');
     await renewConnections(agent.call, servers, signal);
-    return new AttachedTrace({ context, target, listener, agent, undo });
+    const trace = new AttachedTrace({ context, target, listener, agent, undo });
+    await trace.catchUpWithRows(signal);
+    return trace;
   } catch (error) {
     const reason = await preferClientExit(context, target, error);
     agent?.close();
@@ -75,6 +80,7 @@ type Parts = Readonly<{
 
 class AttachedTrace implements LiveTrace {
   readonly #parts: Parts;
+  readonly #rows: readonly LiveRows[];
   readonly #ending = new AbortController();
   readonly #following: Promise<void>;
   #detaching: Promise<void> | null = null;
@@ -83,16 +89,29 @@ class AttachedTrace implements LiveTrace {
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    const { target, listener } = parts;
+    const systems = new Set(listener.readsRows ? target.servers.map(({ system }) => system) : []);
+    this.#rows = [...systems].map((system) => new LiveRows(system, () => target.findRowSource(system)));
+    for (const rows of this.#rows) rows.follow(this.#ending.signal).catch((error: unknown) => this.#detachAfter(error));
     this.#following = this.#followStatements().catch((error: unknown) => void this.#detachAfter(error));
     this.#watchContainers().catch((error: unknown) => this.#detachAfter(error));
   }
 
-  armCut(cut: ArmedCut | null): Promise<void> {
+  async catchUpWithRows(signal = this.#ending.signal): Promise<void> {
+    await Promise.all(this.#rows.map((rows) => rows.catchUp(signal)));
+  }
+
+  async armCut(cut: ArmedCut | null): Promise<void> {
+    await this.catchUpWithRows();
     return this.#parts.agent.call('armCut', cut);
   }
 
   setFault(fault: RelayFault | null): Promise<void> {
     return this.#parts.agent.call('setFault', fault);
+  }
+
+  addRows(run: readonly LiveStatement[]): ObservedRequest {
+    return addRows(this.#rows, run);
   }
 
   detach(): Promise<void> {
@@ -142,6 +161,7 @@ class AttachedTrace implements LiveTrace {
       const batch = await this.#parts.agent.call('takeBatch');
       if (batch === undefined) return;
       const { statements, skipped, armed, fault } = batch;
+      for (const rows of this.#rows) rows.add(statements);
       const state = JSON.stringify([armed, fault]);
       this.#hasClientWorked ||= statements.some(({ fate }) => fate === 'committed');
       if (statements.length > 0 || skipped > 0 || state !== this.#lastState) await this.#parts.listener.onBatch(batch);

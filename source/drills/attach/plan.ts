@@ -1,4 +1,5 @@
 /** Decides whether a relay can be attached to a client, and what that does. It changes nothing. */
+
 import { type ErrorCode, fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatList, formatSeconds, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
@@ -16,6 +17,7 @@ import { hasNameOrId } from '../../platform/container-reference.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { KnownClient } from '../../systems/kit/relay/attach-support.ts';
+import type { RowReader } from '../../systems/kit/relay/rows.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { type ProtocolFacts, plainConnectionHint } from './agent-types.ts';
 import { renewalMs } from './renew.ts';
@@ -44,6 +46,8 @@ export type AttachTarget = {
   readonly attacher: ClientAttacher;
   readonly prepared: PreparedAttachment;
   readFacts(): Promise<ProtocolFacts>;
+  /** Returns null if no member of the system can show its rows. */
+  findRowSource(system: string): Promise<(() => RowReader) | null>;
 };
 
 export type AttachTargets = readonly [AttachTarget, ...AttachTarget[]];
@@ -87,7 +91,16 @@ export async function planAttachments(
       members,
       effects: listEffects(purpose, client, members),
     };
-    targets.push({ plan, project, details, servers, attacher, prepared, readFacts: () => readFacts(uses) });
+    targets.push({
+      plan,
+      project,
+      details,
+      servers,
+      attacher,
+      prepared,
+      readFacts: () => readFacts(uses),
+      findRowSource: (system) => findRowSource(uses, system),
+    });
   }
   const [first, ...others] = targets;
   if (first === undefined) throw new StackError('internal', 'no client was named');
@@ -175,11 +188,23 @@ async function examineUse(details: ContainerDetails, server: Server): Promise<Se
   return { server, client };
 }
 
-/** Asks one member of each system, preferably one that the client uses. */
+/** The members that the client uses come first. */
+const rankUses = (uses: readonly ServerUse[]): ServerUse[] =>
+  uses.filter(({ server }) => !server.isTcpProxy).sort((a, b) => b.client.logins.length - a.client.logins.length);
+
+async function findRowSource(uses: readonly ServerUse[], system: string): Promise<(() => RowReader) | null> {
+  for (const { server, client } of rankUses(uses).filter((use) => use.server.system === system)) {
+    const support = await loadSupport(server);
+    const open = await support?.findRowSource(server.access, client).catch(fallbackOnStackError(null));
+    if (open) return open;
+  }
+  return null;
+}
+
+/** Asks one member of each system. */
 async function readFacts(uses: readonly ServerUse[]): Promise<ProtocolFacts> {
   const facts: Record<string, unknown> = Object.fromEntries(uses.map(({ server }) => [server.system, null]));
-  const candidates = uses.filter(({ server }) => !server.isTcpProxy);
-  for (const { server, client } of candidates.toSorted((a, b) => b.client.logins.length - a.client.logins.length)) {
+  for (const { server, client } of rankUses(uses)) {
     const support = await loadSupport(server);
     facts[server.system] ??= await support?.readFacts(server.access, client).catch(fallbackOnStackError(null));
   }

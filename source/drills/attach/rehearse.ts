@@ -27,7 +27,7 @@ export async function rehearseAttached(
   rehearsal: RehearsalRequest,
 ): Promise<DrillReport> {
   const { settings, env, print } = rehearsal;
-  const [{ project, attacher, details }] = targets;
+  const [{ project, attacher, details, findRowSource }] = targets;
   const failure = new AbortController();
   const finished = new AbortController();
   const signal = AbortSignal.any([rehearsal.signal, failure.signal]);
@@ -36,6 +36,9 @@ export async function rehearseAttached(
   const facts = await Promise.all(targets.map(({ readFacts }) => readFacts()));
   const routes = targets.flatMap(({ servers }) => listRoutes(servers));
   const { all: relays, accept } = createAttachedRelays(Object.assign({}, ...facts.toReversed()), routes);
+  const rowSources = await Promise.all(
+    relays.map(async ({ system }) => ({ system, open: await findRowSource(system) })),
+  );
   const onRelayLost = (error: unknown): void => failure.abort(error);
   const containers = targets.map((target) => new RehearsedContainer({ context, target, accept, signal, onRelayLost }));
 
@@ -50,7 +53,17 @@ export async function rehearseAttached(
   try {
     followEvents().catch(onRelayLost);
     const launcher = createLauncher(containers, signal);
-    const options = { ...settings, launcher, relays, areRelaysNamed: false, argv: details.argv, env, signal, print };
+    const options = {
+      ...settings,
+      launcher,
+      relays,
+      rowSources,
+      areRelaysNamed: false,
+      argv: details.argv,
+      env,
+      signal,
+      print,
+    };
     const report = await reportRehearsal(options, rehearsal.formatRepeat, rehearsal.onTrials);
     failure.signal.throwIfAborted();
     return report;

@@ -1,7 +1,9 @@
 /** What the screen and `paws-top trace` need to attach to a client's container. */
+
 import type { Problem } from '../../base/errors.ts';
 import type { CutKind, RelayFault, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { ObservedRequest } from '../rows/types.ts';
 import type { TracedStatement } from '../trace/types.ts';
 
 export type AttachPurpose = 'trace' | 'rehearsal';
@@ -51,6 +53,8 @@ export type ArmedCut = {
 };
 
 export type TraceListener = {
+  /** The changed rows are read too, for `addRows`. */
+  readonly readsRows?: boolean;
   /** Reports a step of attaching or detaching, such as the build of the helper's image. */
   onStep(text: string): void;
   /** Called about ten times a second, if anything has changed. The next batch waits for a returned promise. */
@@ -65,6 +69,8 @@ export type LiveTrace = {
   armCut(cut: ArmedCut | null): Promise<void>;
   /** Holds a fault for this client alone. Null releases it, and so does the relay if this process is suspended. */
   setFault(fault: RelayFault | null): Promise<void>;
+  /** Returns one run's statements with the rows that they have changed, as far as those were read. */
+  addRows?(run: readonly LiveStatement[]): ObservedRequest;
   /** Resolves once the rules are verified to be gone. Safe to repeat. */
   detach(): Promise<void>;
 };

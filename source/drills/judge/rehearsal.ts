@@ -1,5 +1,5 @@
 /** The rules for a whole rehearsal: its trials, and whatever kept it from testing the application's writes. */
-import { formatList, formatSeconds, plural } from '../../base/format.ts';
+import { clip, formatList, formatSeconds, plural } from '../../base/format.ts';
 import type { Trial, TrialOutcome } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
 import { reasonIf, reasonTexts } from './reasons.ts';
@@ -30,6 +30,11 @@ export type RehearsedFault = {
   readonly lateWrites: readonly string[];
   /** What the idle application writes to. */
   readonly backgroundTargets: readonly string[];
+  /** The tables whose rows could not be read in some trial, each with the reason. */
+  readonly unreadTables: readonly string[];
+  /** The queues whose producer does not use the relay. */
+  readonly unfedQueues: readonly string[];
+  readonly hasRaces: boolean;
   /** The number of cuts that were not reached, and would have touched no data. */
   readonly negligibleTrials: number;
   readonly unusedServers: readonly string[];
@@ -42,7 +47,7 @@ export type RehearsedFault = {
 };
 
 const bypassHint =
-  'export the variables that hold its address or use --env-file, and stop any other instance of it. If the address is in a file, use --listen PORT, and put that port there';
+  'export the variables that hold its address or use --env-file, and stop any other instance of it. If the address is in a file, use --listen PORT, and put that port there. php artisan serve passes variables on only with --no-reload';
 const unseenWorkerText =
   'Writes become readable late, but no worker uses the relay; start it in the same command, or add its --attach';
 const unseenIdText =
@@ -75,6 +80,23 @@ function findGeneralDoubts(fault: RehearsedFault): readonly DrillReason[] {
   ];
 }
 
+function listCoverageNotes(fault: RehearsedFault, trials: readonly ClassifiedTrial[]): string[] {
+  const { unreadTables, unfedQueues, hasWrite, hasRaces } = fault;
+  const notes: string[] = [];
+  if (unreadTables.length > 0)
+    notes.push(`Only statements were judged where the rows could not be read: ${clip(unreadTables.join(', '), 400)}`);
+  if (unfedQueues.length > 0)
+    notes.push(
+      `The command that adds the job to ${formatList(unfedQueues)} does not use the relay, so it was never cut`,
+    );
+  if (trials.some(({ outcome, why }) => outcome === 'refused' && /^HTTP 5/.test(why ?? '')))
+    notes.push(
+      'In a race, one request gets a server error, although the data is correct; a conflict such as 409 would say more',
+    );
+  if (hasWrite && !hasRaces) notes.push('Add --race to test a retry that arrives while the first request still runs');
+  return notes;
+}
+
 function listNotes(fault: RehearsedFault, trials: readonly ClassifiedTrial[]): string[] {
   if (trials.length === 0) return [];
   const { hasWrite, backgroundTargets, negligibleTrials, unusedServers, expectsAllServers, limitMs, settleMs } = fault;
@@ -84,8 +106,6 @@ function listNotes(fault: RehearsedFault, trials: readonly ClassifiedTrial[]): s
     notes.push(`The application had ${formatSeconds(limitMs)} to answer and to recover; --timeout changes that`);
   if (has('lost', 'dropped') && settleMs !== null)
     notes.push(`The queue had ${formatSeconds(settleMs)} to deliver a job again; --settle changes that`);
-  if (has('partial', 'dropped', 'repeated'))
-    notes.push('If a difference does no harm, list its table or key under rehearse.accept in .paws-top.yaml');
   if (trials.some(({ check }) => check?.result === 'skipped'))
     notes.push('After its first failure, --app-verify could not judge the later trials');
   if (!hasWrite && has('not-reached')) notes.push('The check must write to the database, and fail without it');
@@ -97,7 +117,11 @@ function listNotes(fault: RehearsedFault, trials: readonly ClassifiedTrial[]): s
     notes.push(`Left out: ${plural(negligibleTrials, 'cut')} at statements that store no data, and did not recur`);
   if (!expectsAllServers && unusedServers.length > 0)
     notes.push(`The application did not connect to the relay for ${formatList(unusedServers)}, so that was not tested`);
-  return [...notes, 'This is an imitation through a relay, and verifies no real failover'];
+  return [
+    ...notes,
+    ...listCoverageNotes(fault, trials),
+    'This is an imitation through a relay, and verifies no real failover',
+  ];
 }
 
 export function judgeRehearsal(fault: RehearsedFault) {

@@ -1,11 +1,14 @@
 /** The rules for one trial. An honest error is fine; damaged data, a hang and an application that stays down are not. */
+
 import { clip } from '../../base/format.ts';
 import {
   isDamaged,
   type Trial,
   type TrialOutcome,
   type TrialResult,
+  type TrialSubject,
 } from '../../systems/kit/drills/rehearsal-types.ts';
+import { trialKinds } from '../../systems/kit/drills/trial-kinds.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 
@@ -17,13 +20,14 @@ const problems: Readonly<Partial<Record<TrialOutcome, DrillReason & { isFailure:
   lost: { isFailure: true, code: 'drill.app-data-loss', text: 'An acknowledged write is missing' },
   dropped: { isFailure: true, code: 'drill.app-data-loss', text: 'An acknowledged request drops a write' },
   partial: { isFailure: true, code: 'drill.app-partial-write', text: 'A failed request is partly stored' },
+  raced: { isFailure: true, code: 'drill.app-race', text: 'Two equal requests damage the data' },
   'check-failed': { isFailure: true, code: 'drill.app-check-failed', text: 'The check of the data fails' },
   exited: { isFailure: true, code: 'drill.app-exited', text: 'The application exits' },
   hanging: { isFailure: true, code: 'drill.app-hangs', text: 'A request is never answered' },
   failing: { isFailure: true, code: 'drill.app-down', text: 'The application keeps failing' },
   stalled: { isFailure: true, code: 'drill.app-down', text: 'New writes are no longer stored' },
   unread: { isFailure: false, code: 'drill.app-loss-unknown', text: 'It is unknown whether writes survive' },
-  unverified: { isFailure: false, code: 'drill.app-loss-unknown', text: 'The relay cannot tell what is stored' },
+  unverified: { isFailure: false, code: 'drill.app-loss-unknown', text: 'It is unknown whether the data is correct' },
   unconfirmed: { isFailure: false, code: 'drill.not-confirmed', text: 'Only one run showed damage' },
   'not-reached': { isFailure: false, code: 'drill.not-reached', text: 'No request showed what happens' },
 };
@@ -51,6 +55,7 @@ function classifyTrial(trial: Trial): TrialOutcome {
   if (contact === 'missed' && !isFailure(dataProblem)) return 'not-reached';
   if (dataProblem !== null) return dataProblem;
   if (contact !== 'met') return 'unaffected';
+  if (trial.kind === 'race') return isAcknowledged ? 'serialized' : 'refused';
   if (isAcknowledged === undefined) return 'recovered';
   if (!isAcknowledged) return 'error';
   return isResent ? 'retried' : 'stored';
@@ -74,15 +79,15 @@ export function judgeTrial(observed: Trial): {
   };
 }
 
-/** Returns a sentence such as "A write is stored twice if the answer to COMMIT is lost". */
-export function describeTrial({ outcome, kind, system, statement }: ClassifiedTrial): string {
-  const text = clip(statement?.summary ?? statement?.text ?? '', 48);
-  const conditions = {
-    'cut-before': `if the connection is cut before ${text}`,
-    'answer-lost': `if the answer to ${text} is lost`,
-    outage: `after an outage of ${systemTitle(system)}`,
-    demotion: `after a demotion of ${systemTitle(system)}`,
-    blackhole: `if the open connections to ${systemTitle(system)} go silent`,
-  };
-  return `${problems[outcome]?.text ?? 'The application works correctly'} ${conditions[kind]}`;
+/** Returns a text such as "COMMIT of orders, stock". It is empty for a fault. */
+export function nameStatement({ statement }: TrialSubject): string {
+  const text = statement?.summary ?? statement?.text ?? '';
+  if (statement?.tables === undefined) return text;
+  return `${/^with\b/i.test(text) ? 'WITH … on' : `${text} of`} ${statement.tables.join(', ')}`;
+}
+
+/** Returns a sentence such as "A write is stored twice if the answer to COMMIT of orders is lost". */
+export function describeTrial(trial: ClassifiedTrial): string {
+  const place = clip(nameStatement(trial), 48) || systemTitle(trial.system);
+  return `${problems[trial.outcome]?.text ?? 'The application works correctly'} ${trialKinds[trial.kind].describe(place)}`;
 }

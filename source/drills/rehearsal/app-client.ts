@@ -55,11 +55,16 @@ export class AppClient {
   }
 
   /** The last line of its output replaces `{setup}` from then on. */
-  async runSetup(command: string): Promise<DrillReason | null> {
+  async runSetup(command: string, needsValue: boolean): Promise<DrillReason | null> {
     const answer = await this.send({ command });
     if ('failure' in answer) return answer.failure;
     this.#setupValue = answer.body.trim().split('\n').at(-1)?.trim() ?? '';
-    return null;
+    if (this.#setupValue !== '' || !needsValue) return null;
+
+    // A pipeline such as `curl … | jq` succeeds without output while the application is starting.
+    const failure = { code: 'app.command-failed', text: 'it prints nothing for {setup}' };
+    this.lastAnswer = { failure, isRefused: false };
+    return failure;
   }
 
   /** Returns a text such as `HTTP 422: Tracker cannot be blank`. */

@@ -66,6 +66,11 @@ function createRefusalWatch(hasServer: boolean, minGraceMs: number): (status: nu
   };
 }
 
+function hintAtGraphQl(writes: TestWrites | null): string {
+  const hasSelection = /\bmutation\b.*[\w)]\s*\{id\}/s.test(JSON.stringify(writes?.app.write ?? ''));
+  return hasSelection ? '. {id} becomes a UUID, so write a GraphQL selection as { id }' : '';
+}
+
 const notStartedError = (problem: string): StackError =>
   new StackError('precondition.app-not-started', `The application ${problem}`);
 
@@ -81,7 +86,7 @@ export class Application {
   constructor(options: ApplicationOptions) {
     const { client, writes } = options;
     const checks = options.checks.map((request) => ({ request, send: () => client.check(request) }));
-    if (writes !== null) checks.push({ request: writes.app.write, send: () => writes.start().failure });
+    if (writes !== null) checks.push({ request: writes.app.write, send: async () => (await writes.start()).failure });
     this.checks = checks;
     this.#options = options;
   }
@@ -90,13 +95,16 @@ export class Application {
   async start(occupiedOrigin: string | null = null): Promise<void> {
     const { launcher, client, setup, writes, limitMs, print } = this.#options;
     writes?.log.close();
+    await writes?.log.rows.pause();
     await launcher?.start();
     if (occupiedOrigin !== null) await this.#ruleOutSecondInstance(occupiedOrigin);
 
     const timeoutMs = Math.max(minStartTimeoutMs, limitMs);
+    const needsValue = JSON.stringify(this.checks.map(({ request }) => request)).includes('{setup}');
     const notice = setTimeout(() => print(`  still waiting for it: ${client.describeLastAnswer()}`), slowStartMs);
     try {
-      if (setup !== null) await this.#repeatUntilSuccess('--app-setup', () => client.runSetup(setup), timeoutMs);
+      if (setup !== null)
+        await this.#repeatUntilSuccess('--app-setup', () => client.runSetup(setup, needsValue), timeoutMs);
       for (const { request, send } of this.checks) {
         const isUntriedWrite = request === writes?.app.write && this.expectation === null;
         const minGraceMs = isUntriedWrite ? notFoundGrace.minMs : notFoundGrace.maxMs;
@@ -107,6 +115,7 @@ export class Application {
     }
     if (!(await this.#waitForLastWrite(timeoutMs)))
       throw notStartedError('acknowledges writes after its restart, but does not store them; check its log');
+    await writes?.log.rows.resume();
   }
 
   hasExited(): boolean {
@@ -166,12 +175,12 @@ export class Application {
 
       const status = client.lastAnswer?.status ?? 0;
       if (isFinalRefusal(status)) {
-        const fix = status === 404 ? notFoundHint : 'correct it, or its login';
+        const fix = status === 404 ? notFoundHint : `correct it, or its login${hintAtGraphQl(writes)}`;
         throw notStartedError(`rejects ${name} (${client.describeLastAnswer()}); ${fix}`);
       }
       if (performance.now() >= deadline)
         throw notStartedError(
-          `fails ${name} for ${formatSeconds(timeoutMs)} (${client.describeLastAnswer()}); ${hint}`,
+          `fails ${name} for ${formatSeconds(timeoutMs)} (${client.describeLastAnswer()}); if it needs longer to start, raise --timeout. Otherwise, ${hint}`,
         );
       await pause(retryIntervalMs, signal);
     }
@@ -206,7 +215,7 @@ export class Application {
   async #isStored(request: TracedRequest, writes: TestWrites, expectation: Expectation, waitMs: number) {
     const { signal } = this.#options;
     if (writes.hasRead) return writes.waitUntilStored(request.id, waitMs, () => this.hasExited());
-    const hasDropped = (): boolean => expectation.compare(request, true).result === 'dropped';
+    const hasDropped = (): boolean => expectation.compareStatements(request, true).result === 'dropped';
     const isDone = (): boolean =>
       !expectation.hasStoredNothing(request) && !(expectation.timing.hasWorker && hasDropped());
     if (await waitUntil(isDone, { intervalMs: retryIntervalMs, timeoutMs: waitMs, signal })) return true;

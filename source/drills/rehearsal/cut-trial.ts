@@ -1,7 +1,9 @@
 /** Repeats the write, cuts its connection at one point, and watches what the application does. */
-import { formatSeconds } from '../../base/format.ts';
+
+import { clip, formatSeconds } from '../../base/format.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
-import type { TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
+import { isDamaged, type TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
+import { maxStatementColumns } from '../trace/compare.ts';
 import { listStoredWrites } from '../trace/stored.ts';
 import { toHealth } from './application.ts';
 import { isResent } from './evidence.ts';
@@ -16,7 +18,7 @@ const maxTries = 3;
 const gapMs = { usual: 30, withTail: 200 };
 const intervalMs = 20;
 
-type CutContext = Rehearsal & { readonly writes: TestWrites; readonly expectation: Expectation };
+export type CutContext = Rehearsal & { readonly writes: TestWrites; readonly expectation: Expectation };
 
 export async function runCutTrial(context: CutContext, trigger: string): Promise<TrialObservation> {
   let observation = await tryCut(context, trigger);
@@ -31,7 +33,7 @@ async function tryCut(context: CutContext, cutAt: string): Promise<TrialObservat
   if (writes.hasRead || verifyData !== null) await pause(hasTail ? gapMs.withTail : gapMs.usual, signal);
   signal.throwIfAborted();
 
-  const { request, failure: answering } = writes.start(cutAt);
+  const { request, failure: answering } = await writes.start(cutAt);
   const failure = await answering;
   await waitUntil(() => request.cut !== null, { intervalMs, timeoutMs: expectation.reachMs, signal });
   if (request.cut === null && failure === null)
@@ -39,6 +41,7 @@ async function tryCut(context: CutContext, cutAt: string): Promise<TrialObservat
 
   if (failure === null || listStoredWrites(request).length > 0) await expectation.waitForWork(request, signal);
   await waitForQuiet(request, signal);
+  await writes.log.rows.catchUp();
   const openWork = describeOpenWork(expectation, request);
   const isTraceable = isLateWorkTraceable(expectation);
   if (openWork !== null && !isTraceable) await waitForLateWrite(context, request, openWork);
@@ -60,12 +63,14 @@ function describeOpenWork(expectation: Expectation, request: TracedRequest): str
   if (cut === null || (!isAcknowledged && !expectation.timing.hasWorker)) return null;
   const missing = listMissing(expectation.compare(request, isAcknowledged));
   if (missing.length > 0) return missing.map(({ statement }) => statement).join('\n');
-  if (!isAcknowledged || isResent(request)) return null;
+  if (!isAcknowledged || isResent(request, expectation)) return null;
 
   const important = expectation.writes.filter(({ isJudged, purpose }) => isJudged || purpose === 'transient');
   const sent = request.statements.filter(({ transaction }) => transaction === cut.transaction);
   const interrupted = sent.filter(({ text }) => important.some(({ example }) => example.statement.text === text));
-  return interrupted.length === 0 ? null : interrupted.map(({ summary }) => summary).join('\n');
+  return interrupted.length === 0
+    ? null
+    : interrupted.map(({ summary }) => clip(summary, maxStatementColumns)).join('\n');
 }
 
 /** A queue's own scripts carry only its job's number, but the work that they lead to is what counts. */
@@ -77,9 +82,10 @@ function isLateWorkTraceable({ writes }: Expectation): boolean {
 
 /** A late write without the id would be taken for the next request's, so none is sent meanwhile. */
 async function waitForLateWrite(context: CutContext, request: TracedRequest, openWork: string): Promise<void> {
-  const { application, expectation, fruitlessWaits, signal, print } = context;
+  const { application, expectation, fruitlessWaits, lostWrites, signal, print } = context;
   const timeoutMs = findLateWaitMs(context);
-  if (fruitlessWaits.has(openWork) || timeoutMs === 0) return;
+  const isKnownLoss = openWork.split('\n').every((statement) => lostWrites.has(statement));
+  if (isKnownLoss || fruitlessWaits.has(openWork) || timeoutMs === 0) return;
 
   print(`    waiting up to ${formatSeconds(timeoutMs)} for a late retry`);
   const texts = new Set(
@@ -92,5 +98,9 @@ async function waitForLateWrite(context: CutContext, request: TracedRequest, ope
     application.hasExited() || (countWrites() > earlierWrites && expectation.isComplete(request));
   await waitUntil(isOver, { intervalMs: 5 * intervalMs, timeoutMs, signal });
   await waitForQuiet(request, signal);
-  if (countWrites() === earlierWrites && !application.hasExited()) fruitlessWaits.add(openWork);
+  if (countWrites() > earlierWrites || application.hasExited()) return;
+  fruitlessWaits.add(openWork);
+  // A queue may treat each step of a job differently.
+  if (expectation.timing.hasWorker || !isDamaged(expectation.compare(request, request.isAcknowledged))) return;
+  for (const { statement } of listMissing(expectation.compareStatements(request, true))) lostWrites.add(statement);
 }

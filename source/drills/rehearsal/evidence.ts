@@ -1,4 +1,5 @@
 /** Turns what a rehearsal has observed into the plain evidence that the judge gets. It contains no values. */
+
 import { clip } from '../../base/format.ts';
 import {
   isDamaged,
@@ -6,10 +7,13 @@ import {
   type WriteComparison,
   type WriteDifference,
 } from '../../systems/kit/drills/rehearsal-types.ts';
+import { systemTitle } from '../../systems/systems.ts';
 import type { RehearsedFault } from '../judge/rehearsal.ts';
+import { allTables, toTableId } from '../rows/types.ts';
 import { recordsActivity } from '../trace/expected.ts';
-import { isStored } from '../trace/stored.ts';
+import { isStored, listStoredWrites } from '../trace/stored.ts';
 import { type TracedStatement, toStatementKey } from '../trace/types.ts';
+import type { Expectation } from './expectation.ts';
 import type { TracedRequest } from './request-log.ts';
 import type { Rehearsal, TrialRun } from './state.ts';
 
@@ -19,16 +23,22 @@ export const findCutRequest = ({ requests }: TrialRun): TracedRequest | undefine
   requests.find(({ cut }) => cut !== null);
 
 /** Whether the statement that was cut, or the work that it was to commit, was sent again and committed. */
-export function isResent({ cut, statements }: TracedRequest): boolean {
+export function isResent(
+  { cut, statements }: Pick<TracedRequest, 'cut' | 'statements'>,
+  expectation: Pick<Expectation, 'writes'>,
+): boolean {
   if (cut === null) return false;
   const writes = statements.filter(({ transaction, role }) => transaction === cut.transaction && role === 'write');
   const original = cut.role === 'end' ? (writes.at(-1) ?? cut) : cut;
   const formatSelectors = ({ changes }: TracedStatement): string => changes.map(({ selector }) => selector).join();
-  return statements.some(
+  const runs = statements.filter(({ text }) => text === original.text);
+  // A request may use one INSERT for several rows, such as a message's copy for each side.
+  const usualRuns = expectation.writes.filter(({ example }) => example.statement.text === original.text).length;
+  if (original.changes.length === 1 && runs.length <= usualRuns) return false;
+  return runs.some(
     (other) =>
       other.number > cut.number &&
       other.connection !== cut.connection &&
-      other.text === original.text &&
       formatSelectors(other) === formatSelectors(original) &&
       (other.fate === 'committed' || (other.role !== 'write' && other.error === null)),
   );
@@ -37,6 +47,8 @@ export function isResent({ cut, statements }: TracedRequest): boolean {
 /** The request that was cut is judged alone, and the others by their sum. Returns null if no write is visible. */
 export function compareRun({ path, apps }: Rehearsal, run: TrialRun): WriteComparison | null {
   if (!path?.expectation.isVisible) return null;
+  const raced = run.requests.find(({ twin }) => twin !== null);
+  if (raced !== undefined) return path.expectation.compareRace(raced);
   const cutRequest = findCutRequest(run);
   const totals = path.expectation.compareTotals(run.requests.filter((request) => request !== cutRequest));
   // A health check may make the same writes, and a broken application has failed already.
@@ -52,28 +64,32 @@ function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComp
   const { timing, writes: expected } = path.expectation;
   const isCovered = ({ kind, target }: WriteDifference): boolean =>
     kind !== 'changed' &&
+    (kind !== 'unexpected' || timing.hasWorker) &&
     (kind === 'missing' || writes.countsCopies) &&
     (timing.hasWorker || expected.some(({ example, isTraceable }) => example.target === target && isTraceable));
   return differences.filter(({ weight }) => weight === 'unknown').every(isCovered);
 }
 
 function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial {
-  const { writes } = rehearsal;
-  const readBack = writes?.tally(run.requests) ?? { lostIds: [], duplicatedIds: [], unread: 0 };
+  const { writes, path } = rehearsal;
+  const isRace = run.planned.subject.kind === 'race';
+  const readBack = writes?.tally(isRace ? [] : run.requests) ?? { lostIds: [], duplicatedIds: [], unread: 0 };
   const trial: { -readonly [Key in keyof Trial]: Trial[Key] } = {
     ...run.planned.subject,
     ...run.observation,
     ...readBack,
   };
   const cutRequest = findCutRequest(run);
-  if (cutRequest !== undefined) trial.isResent = isResent(cutRequest);
+  if (cutRequest !== undefined && path !== null) trial.isResent = isResent(cutRequest, path.expectation);
   if (cutRequest !== undefined && writes?.hasId) trial.writeId = cutRequest.id;
   if (run.check !== null) trial.check = run.check;
+  if (isRace && writes?.hasId) trial.writeId = run.requests[0]?.id ?? '';
+  if (trial.health === 'stalled' && run.repetition?.observation.health === 'working') trial.needsEarlierTrials = true;
 
   const data = compareRun(rehearsal, run);
   if (data === null) return trial;
   trial.data = data;
-  if (data.result === 'unknown') trial.isCoveredByRead = isCoveredByRead(rehearsal, data);
+  if (data.result === 'unknown' && !isRace) trial.isCoveredByRead = isCoveredByRead(rehearsal, data);
   if (isDamaged(data) && !isRunning && run.observation.health === 'working')
     trial.isConfirmed = run.repetition !== null && isDamaged(compareRun(rehearsal, run.repetition));
   return trial;
@@ -129,13 +145,43 @@ function listLateWrites(rehearsal: Rehearsal): string[] {
 function countPossibleWrites({ writes, relays }: Rehearsal): number {
   const hasConnected = relays.some(({ counts }) => counts.accepted > 0);
   const attempts = writes?.ledger.log.attempts ?? [];
-  return attempts.filter(({ outcome }) => outcome === 'acked' || (hasConnected && outcome !== 'failed')).length;
+  const requests = writes?.log.requests ?? [];
+  // An application may refuse a request that it has stored, as when its own retry meets the first row.
+  const stored = new Set(requests.filter((request) => listStoredWrites(request).length > 0).map(({ id }) => id));
+  const possible = attempts.filter(
+    ({ id, outcome }) => outcome === 'acked' || stored.has(id) || (hasConnected && outcome !== 'failed'),
+  );
+  return possible.length + requests.filter(({ twin }) => twin !== null).length;
 }
 
 /** Whether neither the relay nor a read or a check sees any data of a clean request. */
 function hasUnseenWrite({ path, writes, verifyData }: Rehearsal): boolean {
   if (path === null || writes?.hasRead || (verifyData !== null && path.written.size > 0)) return false;
   return !path.expectation.writes.some(({ isRequired, example }) => isRequired && !recordsActivity(example));
+}
+
+/** Returns texts such as "orders (permission denied)". */
+function listUnreadTables({ runs }: Rehearsal): string[] {
+  const judged = runs.flatMap(({ requests }) => requests.filter(({ cut, twin }) => cut !== null || twin !== null));
+  const texts = judged.flatMap(({ rows, statements }) =>
+    rows.unread
+      .filter(
+        (unread) => unread.table === allTables || statements.some(({ tables }) => tables?.includes(toTableId(unread))),
+      )
+      .map(({ system, table, why }) => `${table === allTables ? systemTitle(system) : table} (${why})`),
+  );
+  return [...new Set(texts)];
+}
+
+/** Lists the queues from which a clean request's worker takes more jobs than any statement has added. */
+function listUnfedQueues({ path }: Rehearsal): string[] {
+  const writes = path?.expectation.writes.map(({ example }) => example) ?? [];
+  if (writes.some(({ action, statement }) => action === 'opaque' && !statement.deliversJob)) return [];
+  const deliveries = writes.filter(({ action, statement }) => action === 'remove' && statement.deliversJob);
+  const additions = writes.filter(({ action }) => action !== 'remove');
+  return [...Map.groupBy(deliveries, ({ target }) => target)]
+    .filter(([target, { length }]) => length > additions.filter((write) => write.target === target).length)
+    .map(([target]) => target);
 }
 
 export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): RehearsedFault {
@@ -161,6 +207,9 @@ export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): Rehea
     uncutWrites: listUncutWrites(rehearsal),
     lateWrites: listLateWrites(rehearsal),
     backgroundTargets: writes?.log.background.listTargets().slice(0, maxListedStatements) ?? [],
+    unreadTables: listUnreadTables(rehearsal),
+    unfedQueues: listUnfedQueues(rehearsal),
+    hasRaces: rehearsal.hasRaces,
     negligibleTrials: runs.length - reported.length,
     unusedServers: rehearsal.unused.map(({ name }) => name),
     expectsAllServers: rehearsal.areRelaysNamed,

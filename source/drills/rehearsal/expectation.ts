@@ -1,9 +1,14 @@
 /** What a request is expected to store, and how long that takes. It goes on learning during the rehearsal. */
+
 import { waitUntil } from '../../base/wait.ts';
 import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
-import { compareTotals, compareWrites } from '../trace/compare.ts';
-import { type ExpectedWrite, learnWrites } from '../trace/expected.ts';
-import type { RequestTrace } from '../trace/stored.ts';
+import { compareRequest } from '../rows/judge.ts';
+import { learnProfile, type Profile } from '../rows/profile.ts';
+import { compareRace } from '../rows/race-judge.ts';
+import type { ObservedRequest } from '../rows/types.ts';
+import type { RowWatch } from '../rows/watch.ts';
+import { compareTotals } from '../trace/compare.ts';
+import type { ExpectedWrite } from '../trace/expected.ts';
 import type { TracedRequest } from './request-log.ts';
 
 export const quietMs = 120;
@@ -30,20 +35,34 @@ export async function waitForQuiet(request: TracedRequest, signal: AbortSignal, 
 export const listMissing = ({ differences }: WriteComparison): readonly WriteDifference[] =>
   differences.filter(({ kind, weight }) => (kind === 'missing' || kind === 'left') && weight !== 'harmless');
 
+/** Its statements are those that have ended by now. Rows that are read later still join it. */
+const toSample = ({ id, statements, rows }: TracedRequest): ObservedRequest => ({
+  id,
+  statements: statements.filter(({ fate }) => fate !== 'open'),
+  rows,
+});
+
 export class Expectation {
   readonly timing: Timing;
   /** After this time, a statement that a request usually causes is not expected any more. */
   readonly reachMs: number;
-  writes: readonly ExpectedWrite[];
-  readonly #samples: RequestTrace[];
-  readonly #accepted: readonly string[];
+  profile: Profile;
+  /** That of a request that is sent twice in sequence. */
+  #pairProfile: Profile;
+  readonly #rows: RowWatch;
+  /** A comparison holds until the profile changes, or the request gains a statement or a row. */
+  readonly #comparisons = new WeakMap<TracedRequest, { profile: Profile; state: string; data: WriteComparison }>();
 
-  constructor(samples: readonly RequestTrace[], accepted: readonly string[], timing: Timing) {
+  constructor(samples: readonly TracedRequest[], accepted: readonly string[], timing: Timing, rows: RowWatch) {
     this.timing = timing;
     this.reachMs = minReachMs + 2 * timing.windowMs;
-    this.writes = learnWrites(samples, accepted);
-    this.#samples = [...samples];
-    this.#accepted = accepted;
+    this.profile = learnProfile(samples.map(toSample), accepted);
+    this.#pairProfile = learnProfile([], accepted);
+    this.#rows = rows;
+  }
+
+  get writes(): readonly ExpectedWrite[] {
+    return this.profile.writes;
   }
 
   /** Whether every clean request commits something, so that a trace can show whether its work was done. */
@@ -52,28 +71,52 @@ export class Expectation {
   }
 
   /** Learns from a request that met no fault. */
-  addSample({ id, statements }: TracedRequest): void {
-    const sample = { id, statements: statements.filter(({ fate }) => fate !== 'open') };
-    if (this.hasStoredNothing(sample)) return;
-    if (this.#samples.length >= usualSamples && this.compare(sample, true).result === 'all') return;
-    this.#samples.push(sample);
-    this.writes = learnWrites(this.#samples, this.#accepted);
+  addSample(request: TracedRequest): void {
+    const { samples, accepted } = this.profile;
+    if (this.hasStoredNothing(request) || this.#rows.isBehind(request.statements)) return;
+    if (samples.length >= usualSamples && this.compare(request, true).result === 'all') return;
+    this.profile = learnProfile([...samples, toSample(request)], accepted);
   }
 
-  compare(request: RequestTrace, isAcknowledged: boolean): WriteComparison {
-    return compareWrites(this.writes, request, isAcknowledged);
+  addPair(request: TracedRequest): void {
+    const { samples, accepted } = this.#pairProfile;
+    this.#pairProfile = learnProfile([...samples, toSample(request)], accepted);
+  }
+
+  compare(request: TracedRequest, isAcknowledged: boolean): WriteComparison {
+    const { statements, rows } = request;
+    if (this.#rows.isBehind(statements)) return this.compareStatements(request, isAcknowledged);
+    const { profile } = this;
+    const ended = statements.filter(({ fate }) => fate !== 'open');
+    const state = [isAcknowledged, ended.length, rows.changes.length, rows.unread.length].join();
+    const known = this.#comparisons.get(request);
+    if (known?.profile === profile && known.state === state) return known.data;
+
+    const data = compareRequest(profile, { id: request.id, statements, rows }, isAcknowledged);
+    this.#comparisons.set(request, { profile, state, data });
+    return data;
+  }
+
+  /** It needs no reading, so it can tell when to stop waiting. */
+  compareStatements({ id, statements }: TracedRequest, isAcknowledged: boolean): WriteComparison {
+    return compareRequest(this.profile, { id, statements }, isAcknowledged);
+  }
+
+  compareRace(request: TracedRequest): WriteComparison {
+    const acknowledged = [request, request.twin].filter((sent) => sent?.isAcknowledged).length;
+    return compareRace({ single: this.profile, pair: this.#pairProfile }, toSample(request), acknowledged);
   }
 
   compareTotals(requests: readonly TracedRequest[]): WriteComparison {
     return compareTotals(this.writes, requests, requests.filter(({ isAcknowledged }) => isAcknowledged).length);
   }
 
-  hasStoredNothing(request: RequestTrace): boolean {
-    return this.isVisible && this.compare(request, false).result === 'nothing';
+  hasStoredNothing(request: TracedRequest): boolean {
+    return this.isVisible && this.compareStatements(request, false).result === 'nothing';
   }
 
-  isComplete(request: RequestTrace): boolean {
-    return listMissing(this.compare(request, true)).length === 0;
+  isComplete(request: TracedRequest): boolean {
+    return listMissing(this.compareStatements(request, true)).length === 0;
   }
 
   /** Waits until a worker has done the request's writes, and the last statements have passed. */
@@ -81,5 +124,6 @@ export class Expectation {
     const { hasWorker, hasTail } = this.timing;
     if (hasWorker) await waitUntil(() => this.isComplete(request), { intervalMs, timeoutMs, signal });
     await waitForQuiet(request, signal, hasTail || !this.isComplete(request) ? quietMs : 3 * intervalMs);
+    await this.#rows.catchUp();
   }
 }

@@ -1,6 +1,9 @@
 /** What to change after a failed trial. A library's own fix is given only if there is a sign of that library. */
+
 import { type ClientFault, type ClientLibrary, formatAdvice } from '../../systems/kit/drills/client-libraries.ts';
 import type { TrialOutcome, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
+import { trialKinds } from '../../systems/kit/drills/trial-kinds.ts';
+import { isUnheardError } from '../workload/output.ts';
 
 const repeatFix =
   'Make the write safe to repeat, as with a unique key for its request: after a lost connection, it may already be stored.';
@@ -12,24 +15,25 @@ const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
   lost: lossFix,
   dropped: lossFix,
   partial: 'Make these writes in one transaction, or store a job with the first that completes the others.',
+  raced:
+    'Let the database decide: add a unique constraint, update the value in one statement, or lock the row before reading it.',
   unverified: 'Add --app-verify with a check of the data, or an --app-read that counts the copies of {id}.',
 };
 
-function findClientFault({ outcome, kind }: TrialResult): ClientFault | null {
+function findClientFault({ outcome, kind, output }: TrialResult): ClientFault | null {
   if (kind === 'demotion' || kind === 'blackhole') return kind;
-  return outcome === 'exited' ? 'crash' : null;
+  // The libraries' fixes for a crash add a listener, which does not help against an unhandled rejection.
+  return outcome === 'exited' && output?.some(isUnheardError) ? 'crash' : null;
 }
 
 /** Says only what follows from the trial itself. */
 function describeRule({ outcome, kind }: TrialResult): string | null {
-  if (outcome === 'exited') return null;
-  if (kind === 'demotion')
-    return 'Replace a connection when the server answers that it is read-only: SQLSTATE 25006 or 0A000 in PostgreSQL, READONLY in Redis.';
-  if (kind !== 'blackhole') return null;
-  return 'Give each statement a timeout in the client, and then close its connection. The relay cannot test TCP timeouts.';
+  return outcome === 'exited' ? null : (trialKinds[kind].fix ?? null);
 }
 
 export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[]): readonly string[] {
+  // The user's checks do not run in a race.
+  if (trial.kind === 'race' && trial.outcome === 'unverified') return [];
   const dataFix = dataFixes[trial.outcome];
   if (dataFix !== undefined) return [dataFix];
   if (trial.health === 'working') return [];

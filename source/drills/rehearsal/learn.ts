@@ -57,7 +57,7 @@ export async function learnWritePath(context: LearningContext): Promise<WritePat
   const clean: Awaited<ReturnType<typeof traceWrite>>[] = [];
   while (clean.length < tracedWrites) clean.push(await traceWrite(context, awaitedKeys, watchMs));
   writes.log.requireWithinLimits();
-  if (writes.hasRead) await learnRead(context, clean[0]?.id ?? '');
+  if (writes.hasRead) await learnRead(context, clean[0]?.request.id ?? '');
 
   const traces = clean.map(({ logged }) => logged);
   const regular = selectRegularStatements(traces);
@@ -74,9 +74,9 @@ export async function learnWritePath(context: LearningContext): Promise<WritePat
     hasWorker: hasPoll || isReadLate || changes.some(({ isAfterResponse }) => isAfterResponse),
     windowMs: quietMs + 1.5 * Math.max(...clean.map(({ tailMs }) => tailMs)),
   };
-  const samples = clean.map(({ id, logged }) => ({ id, statements: logged.map(({ statement }) => statement) }));
+  const samples = clean.map(({ request }) => request);
   return {
-    expectation: new Expectation(samples, accepted, timing),
+    expectation: new Expectation(samples, accepted, timing, writes.log.rows),
     cleanAnswer: writes.describeLastAnswer(),
     points: listPoints(regular),
     uncut: traces.map((trace) => listUncutWrites(trace, regular)),
@@ -93,7 +93,7 @@ const unsteadyError = (problem: string): StackError =>
 
 /** @throws StackError `precondition` */
 export async function sendCleanWrite(writes: TestWrites): Promise<TracedRequest> {
-  const { request, failure } = writes.start();
+  const { request, failure } = await writes.start();
   const reason = await failure;
   if (reason === null) return request;
   const hint = writes.hasId ? "check the application's log" : 'if a value must be unique, write {id} in its place';
@@ -136,7 +136,8 @@ const storesData = ({ changes, rows }: TracedStatement): boolean => rows !== 0 &
 async function learnBackground({ writes, signal }: LearningContext, watchMs: number): Promise<readonly string[]> {
   const { log } = writes;
   const request = await sendCleanWrite(writes);
-  await pause(watchMs, signal);
+  await waitForQuiet(request, signal);
+  await log.rows.learnIdle(() => pause(watchMs, signal));
   log.close();
   const later = [...request.logged].filter(({ isAfterResponse }) => isAfterResponse).map(({ statement }) => statement);
   if (later.length === 0) return [];
@@ -160,8 +161,9 @@ async function traceWrite({ writes, signal }: LearningContext, awaitedKeys: read
   await pause(quietMs, signal);
   await waitForQuiet(request, signal);
   writes.log.close();
+  await writes.log.rows.catchUp();
   signal.throwIfAborted();
 
   const logged: CleanStatement[] = [...request.logged].filter(({ isComplete }) => isComplete);
-  return { id: request.id, logged, tailMs: Math.max(0, request.lastActivityAt - (request.respondedAt ?? 0)) };
+  return { request, logged, tailMs: Math.max(0, request.lastActivityAt - (request.respondedAt ?? 0)) };
 }

@@ -45,10 +45,11 @@ export async function identifyLibraries(
     () => manifests.map(readText),
   ];
 
-  for (const read of sources) {
-    const texts = await Promise.all(read());
+  const textsBySource = await Promise.all(sources.map((read) => Promise.all(read())));
+  const allTexts = [...argv, ...textsBySource.flat()];
+  for (const texts of textsBySource) {
     const found = libraries.filter(({ sign }) => texts.some((text) => sign.test(text)));
-    if (found.length > 0) return found;
+    if (found.length > 0) return found.filter(({ untestedWith }) => !allTexts.some((text) => untestedWith?.test(text)));
   }
   return [];
 }

@@ -1,7 +1,7 @@
 /** Turns the statements of clean requests into the points at which to cut. It is pure. */
 import { createHash } from 'node:crypto';
 import { clip } from '../../base/format.ts';
-import { type CutKind, cutKinds, type TrialSubject } from '../../systems/kit/drills/rehearsal-types.ts';
+import { cutKinds, type TrialSubject } from '../../systems/kit/drills/rehearsal-types.ts';
 import { isStored } from '../trace/stored.ts';
 import { type TracedStatement, toStatementKey } from '../trace/types.ts';
 import type { LoggedStatement } from './request-log.ts';
@@ -21,6 +21,7 @@ export type CutPoint = {
   readonly isWrite: boolean;
   /** An earlier point tests the same. */
   readonly isRedundant: boolean;
+  readonly isAfterResponse: boolean;
 };
 
 /** Only its answer showed that it belongs to the request. */
@@ -100,7 +101,7 @@ function findRedundant(statements: readonly TracedStatement[]): ReadonlySet<Trac
 }
 
 /** An id such as `commit-1f3a:answer-lost` stays the same when other statements are added. */
-function formatTrialId({ text }: TracedStatement, trigger: string, kind: CutKind): string {
+function formatTrialId({ text }: TracedStatement, trigger: string, kind: TrialSubject['kind']): string {
   const verb = /[a-z]+/.exec(text.toLowerCase())?.[0] ?? 'statement';
   const digest = createHash('sha256').update(trigger).digest('hex').slice(0, 4);
   return `${verb}-${digest}:${kind}`;
@@ -118,22 +119,41 @@ export function listPoints(regular: readonly CleanStatement[]): CutPoint[] {
     const covered = role === 'end' || role === 'prepare' ? (transactions.get(transaction) ?? []) : [logged.statement];
     const writes = covered.filter((statement) => statement.role === 'write');
     const isWrite = writes.length > 0 || isPoll(logged);
+    const tables = [...new Set(writes.flatMap(({ changes }) => changes.map(({ target }) => target)))];
     const statement = {
       number: index + 1,
       text: clip(text, maxStatementColumns),
       summary: clip(summary, maxStatementColumns),
       transaction: transactionOrder.indexOf(transaction) + 1,
       isRead: role === 'read' && !isWrite,
+      ...((role !== 'write' || /^with\b/i.test(text)) && tables.length > 0 && { tables }),
     };
     for (const kind of cutKinds) {
       const trigger = logged.triggers[kind];
       if (trigger === undefined) continue;
       const subject = { id: formatTrialId(logged.statement, trigger, kind), system, kind, statement };
       const isRedundant = redundant.has(logged.statement);
-      points.push({ subject, trigger: logged.commitTriggers[kind] ?? trigger, writes, isWrite, isRedundant });
+      points.push({
+        subject,
+        trigger: logged.commitTriggers[kind] ?? trigger,
+        writes,
+        isWrite,
+        isRedundant,
+        isAfterResponse: logged.isAfterResponse,
+      });
     }
   }
   return points;
+}
+
+/** A client repeats only a request that has no answer yet. */
+export function listRacePoints(points: readonly CutPoint[]): CutPoint[] {
+  return points
+    .filter(({ subject, isWrite, isAfterResponse }) => subject.kind === 'cut-before' && isWrite && !isAfterResponse)
+    .map((point) => ({
+      ...point,
+      subject: { ...point.subject, kind: 'race', id: point.subject.id.replace(/:.*/, ':race') },
+    }));
 }
 
 /** Whether a value of `--only` selects the point. */

@@ -3,19 +3,16 @@ import type { AppRequest, WritingApp } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { whenAborted } from '../../base/wait.ts';
-import { relayFaults } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { RehearsedFault } from '../judge/rehearsal.ts';
 import { recordStatements } from '../trace/record.ts';
 import { AppClient } from './app-client.ts';
 import { Application } from './application.ts';
-import { runCutTrial } from './cut-trial.ts';
 import { collectEvidence } from './evidence.ts';
-import { runFaultTrial } from './fault-trial.ts';
 import { learnWritePath } from './learn.ts';
 import { findOccupiedOrigin } from './other-instance.ts';
-import { isPointNamed, selectPoints } from './points.ts';
-import type { PlannedTrial, Rehearsal, RehearsalOptions } from './state.ts';
-import { findServerError, recordLateExit, runTrials } from './trials.ts';
+import { planTrials } from './plan.ts';
+import type { Rehearsal, RehearsalOptions } from './state.ts';
+import { findServerError, recordLateExit, runRaces, runTrials } from './trials.ts';
 import { createVerifier } from './verifier.ts';
 import { TestWrites } from './writes.ts';
 
@@ -33,7 +30,8 @@ function createRehearsal(options: RehearsalOptions, onProgress?: OnProgress): Re
   const writingApp = findWritingApp(options);
   const checks = apps.filter((app): app is AppRequest => !('write' in app));
   const client = new AppClient(env, limitMs);
-  const writes = writingApp === undefined ? null : new TestWrites(writingApp, client, limitMs, signal);
+  const writes =
+    writingApp === undefined ? null : new TestWrites(writingApp, client, limitMs, signal, options.rowSources);
   const rehearsal: Rehearsal = {
     ...options,
     application: new Application({ ...options, client, checks, writes }),
@@ -41,6 +39,7 @@ function createRehearsal(options: RehearsalOptions, onProgress?: OnProgress): Re
     writes,
     runs: [],
     fruitlessWaits: new Set(),
+    lostWrites: new Set(),
     onTrialEnded: () => onProgress?.(collectEvidence(rehearsal, true), rehearsal.plannedCount),
     path: null,
     verifyData: null,
@@ -67,6 +66,7 @@ export async function runRehearsal(options: RehearsalOptions, onProgress?: OnPro
     if (!signal.aborted && thrown instanceof StackError) error = findServerError(rehearsal) ?? thrown;
   } finally {
     stopRecording?.();
+    writes?.log.rows.close();
     await launcher?.stop();
   }
   if (error !== null) for (const line of launcher?.readOutput() ?? []) print(`  | ${line}`);
@@ -77,7 +77,7 @@ export async function runRehearsal(options: RehearsalOptions, onProgress?: OnPro
 }
 
 async function rehearse(rehearsal: Rehearsal): Promise<void> {
-  const { application, relays, writes, only, print } = rehearsal;
+  const { application, relays, writes, print } = rehearsal;
   const occupiedOrigin = rehearsal.startsProcess && writes !== null ? await findOccupiedOrigin(writes.app.write) : null;
   print('starting the application');
   await application.start(occupiedOrigin);
@@ -93,52 +93,20 @@ async function rehearse(rehearsal: Rehearsal): Promise<void> {
   if (rehearsal.isBypassed) return;
   rehearsal.verifyData = await createVerifier(rehearsal, application.expectation);
 
-  const cuts = planCuts(rehearsal);
-  const faults = planFaults(rehearsal).filter(
-    (trial) => only.length === 0 || only.some((name) => isNamed(trial, name)),
-  );
-  rehearsal.unmatched = only.filter((name) => ![...cuts, ...faults].some((trial) => isNamed(trial, name)));
-  rehearsal.plannedCount = cuts.length + faults.length;
-  print(`running ${plural(rehearsal.plannedCount, 'trial')}`);
+  const { cuts, faults, races, all, unmatched } = planTrials(rehearsal);
+  rehearsal.unmatched = unmatched;
+  rehearsal.plannedCount = all.length;
+  print(`running ${plural(all.length, 'trial')}`);
   await runTrials(rehearsal, cuts);
   await runTrials(rehearsal, faults);
 
-  writes?.log.requireWithinLimits();
-  if (!writes?.hasRead) return;
-
-  print('reading all writes back');
-  await writes.readAllBack();
-  if (await recordLateExit(rehearsal)) await writes.readAllBack();
-}
-
-const isNamed = ({ subject, point }: PlannedTrial, name: string): boolean =>
-  point === undefined ? name === subject.id || name === subject.kind : isPointNamed(point, name);
-
-function planCuts(rehearsal: Rehearsal): PlannedTrial[] {
-  const { path, writes, only } = rehearsal;
-  if (path === null || writes === null) return [];
-  const context = { ...rehearsal, writes, expectation: path.expectation };
-  return selectPoints(path.points, only).map((point) => ({
-    subject: point.subject,
-    point,
-    run: () => runCutTrial(context, point.trigger),
-  }));
-}
-
-/** Each server has its own failovers, so each relay gets each fault alone. A command keeps no connection to affect. */
-function planFaults(rehearsal: Rehearsal): PlannedTrial[] {
-  const { relays, unused, launcher } = rehearsal;
-  const planned: PlannedTrial[] = [];
-  if (launcher === null) return planned;
-  for (const relay of relays.filter((candidate) => !unused.includes(candidate))) {
-    const { system } = relay;
-    const position = relays.filter((other) => other.system === system).indexOf(relay) + 1;
-    const name = position === 1 ? system : `${system}-${position}`;
-    for (const kind of relayFaults)
-      planned.push({
-        subject: { id: `${name}:${kind}`, system, kind },
-        run: () => runFaultTrial(rehearsal, relay, kind),
-      });
+  if (writes?.hasRead) {
+    print('reading all writes back');
+    await writes.readAllBack();
+    if (await recordLateExit(rehearsal)) await writes.readAllBack();
   }
-  return planned;
+  // A request that is sent twice may rightly be stored twice, so the user's read and checks must be over.
+  await runRaces(rehearsal, races);
+  await writes?.log.rows.catchUp();
+  writes?.log.requireWithinLimits();
 }

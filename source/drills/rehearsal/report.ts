@@ -1,4 +1,4 @@
-import type { TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
+import { cutKinds, type TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { judgeDrill } from '../judge/judge.ts';
 import type { RehearsedFault } from '../judge/rehearsal.ts';
@@ -36,7 +36,8 @@ export async function reportRehearsal(
   const libraries = new Map(await Promise.all(identified));
   function addAdvice(trial: TrialResult): TrialResult {
     if (trial.verdict === 'passed') return trial;
-    return { ...trial, repeat: formatRepeat(trial.id), fixes: listFixes(trial, libraries.get(trial.system) ?? []) };
+    const repeat = formatRepeat(trial.needsEarlierTrials ? options.only.join() || cutKinds.join() : trial.id);
+    return { ...trial, repeat, fixes: listFixes(trial, libraries.get(trial.system) ?? []) };
   }
 
   const target = relays.map(({ name }) => name).join(', ');

@@ -8,9 +8,12 @@
  * The same rules apply while learning and while cutting, so a *trigger*, such as "the second COMMIT that this request
  * causes", means the same moment in both.
  */
+
 import { StackError } from '../../base/errors.ts';
 import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { RelayedStatement } from '../../systems/kit/relay/types.ts';
+import type { RequestRows } from '../rows/types.ts';
+import { type RowSource, RowWatch } from '../rows/watch.ts';
 import type { TraceListener } from '../trace/record.ts';
 import type { RequestTrace } from '../trace/stored.ts';
 import { type TracedStatement, toStatementKey } from '../trace/types.ts';
@@ -49,10 +52,15 @@ export class TracedRequest implements RequestTrace {
   /** The trigger at which to cut the connection. */
   readonly cutAt: string | null;
   readonly logged = new Set<LoggedStatement>();
+  readonly rows: RequestRows = { changes: [], unread: [] };
   /** The inserts of later requests that carry its id too. */
   readonly batches: TracedStatement[] = [];
   readonly #eventCounts = new Map<string, number>();
   cut: TracedStatement | null = null;
+  /** For a race: where the request is held back, and the statement that it has sent there. */
+  hold: { readonly trigger: string; readonly until: Promise<void>; statement: TracedStatement | null } | null = null;
+  /** It was sent a second time, with the same id. The statements and the rows are those of both. */
+  twin: { readonly isAcknowledged: boolean } | null = null;
   respondedAt: number | null = null;
   isAcknowledged = false;
   lastActivityAt = performance.now();
@@ -103,6 +111,7 @@ function createIdSearch(prefix: string): (bytes: Buffer) => readonly string[] {
 export class RequestLog implements TraceListener {
   readonly requests: TracedRequest[] = [];
   readonly background = new Background();
+  readonly rows: RowWatch;
   readonly #findIds: ReturnType<typeof createIdSearch>;
   readonly #byId = new Map<string | undefined, TracedRequest>();
   readonly #logged = new WeakMap<TracedStatement, LoggedStatement>();
@@ -117,7 +126,8 @@ export class RequestLog implements TraceListener {
   #statementCount = 0;
   #isOverLimit = false;
 
-  constructor(idPrefix: string) {
+  constructor(idPrefix: string, rowSources: readonly RowSource[] = []) {
+    this.rows = new RowWatch(rowSources, (statement) => this.#listOwners(statement));
     this.#findIds = createIdSearch(idPrefix);
   }
 
@@ -133,8 +143,14 @@ export class RequestLog implements TraceListener {
     this.#current = null;
   }
 
+  /** Reads the rows that have changed so far, so that they are not taken for those of what follows. */
+  async separateRows(): Promise<void> {
+    if (this.#summedTexts === null) await this.rows.catchUp();
+  }
+
   /** Runs a read or a check, whose statements belong to no request. */
   async check<T>(run: () => Promise<T>): Promise<T> {
+    await this.separateRows();
     this.close();
     this.#runningChecks++;
     return run().finally(() => this.#runningChecks--);
@@ -160,7 +176,7 @@ export class RequestLog implements TraceListener {
   async learnBackground(wait: () => Promise<void>): Promise<void> {
     this.close();
     this.#isIdle = true;
-    await wait();
+    await this.rows.learnIdle(wait);
     this.#isIdle = false;
   }
 
@@ -173,6 +189,7 @@ export class RequestLog implements TraceListener {
   }
 
   onRequest(statement: TracedStatement, relayed: RelayedStatement, bytes: Buffer): boolean {
+    this.rows.add(statement);
     const logged = this.#add(statement, relayed);
     const { transaction } = logged;
     const request = this.#current;
@@ -203,6 +220,11 @@ export class RequestLog implements TraceListener {
     return this.#reach(logged, request, 'request');
   }
 
+  findDelay(statement: TracedStatement): Promise<void> | null {
+    const hold = this.#current?.hold;
+    return hold?.statement === statement ? hold.until : null;
+  }
+
   onCopyData(statement: TracedStatement, bytes: Buffer): void {
     const logged = this.#logged.get(statement);
     const named = statement.carriesId ? undefined : this.#byId.get(this.#findIds(bytes)[0]);
@@ -221,6 +243,13 @@ export class RequestLog implements TraceListener {
     if (isCaused && isFirstPart && this.#reach(logged, request, 'answer')) return true;
     if (!hasData || logged.hasData || statement.carriesId) return false;
     return this.#onData(logged, bytes, isCaused);
+  }
+
+  #listOwners(statement: TracedStatement): TracedRequest[] {
+    const owner = this.#logged.get(statement)?.request;
+    const isBatch = statement.carriesId && (statement.rows ?? 0) > 1;
+    const others = isBatch ? this.requests.filter(({ batches }) => batches.includes(statement)) : [];
+    return owner ? [owner, ...others] : others;
   }
 
   /** Returns the request for which a statement without an id counts, although none is in progress. */
@@ -303,7 +332,9 @@ export class RequestLog implements TraceListener {
     const change = logged.statement.role === 'end' ? logged.transaction.writes[0]?.statement.changes[0] : undefined;
     if (change !== undefined) logged.commitTriggers[kind] = request.nextTrigger(`${event} of ${change.target}`);
 
-    const isDue = (logged.commitTriggers[kind] ?? logged.triggers[kind]) === request.cutAt;
+    const trigger = logged.commitTriggers[kind] ?? logged.triggers[kind];
+    if (request.hold?.trigger === trigger) request.hold.statement = logged.statement;
+    const isDue = trigger === request.cutAt;
     if (isDue) request.cut = logged.statement;
     return isDue;
   }

@@ -46,6 +46,7 @@ export async function settle(rehearsal: Rehearsal, runs: readonly TrialRun[]): P
   print(`waiting up to ${formatSeconds(timeoutMs)} for ${awaited}`);
 
   const isSettled = async (): Promise<boolean> => {
+    await writes.log.rows.catchUp();
     await writes.readBack(runs.flatMap(listLostIds));
     return application.hasExited() || !runs.some(isOpen);
   };

@@ -1,7 +1,9 @@
 /** What a rehearsal is given, and what it has found so far. */
+
 import type { HealthCheckedApp } from '../../base/app.ts';
 import type { TrialCheck, TrialObservation, TrialSubject } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { Relay } from '../relay/relay.ts';
+import type { RowSource } from '../rows/watch.ts';
 import type { AppClient } from './app-client.ts';
 import type { Application } from './application.ts';
 import type { AppLauncher } from './launcher.ts';
@@ -21,6 +23,7 @@ export type RehearsalSettings = {
   readonly accepted: readonly string[];
   /** The ids or kinds of the trials to run; empty for all. */
   readonly only: readonly string[];
+  readonly hasRaces: boolean;
   readonly limitMs: number;
   readonly settleMs: number;
   readonly workerDelayMs: number;
@@ -28,6 +31,7 @@ export type RehearsalSettings = {
 
 export type RehearsalOptions = RehearsalSettings & {
   readonly relays: readonly Relay[];
+  readonly rowSources: readonly RowSource[];
   /** The user named each server, so the application is expected to use them all. */
   readonly areRelaysNamed: boolean;
   /** Null if the write is a command that connects to the database itself. */
@@ -56,7 +60,7 @@ export type TrialRun = {
   readonly endedAt: number;
   observation: TrialObservation;
   check: TrialCheck | null;
-  /** The second run, which must show the same damage. */
+  /** The second run of this trial or of one with the same damage, which must show damage too. */
   repetition: TrialRun | null;
 };
 
@@ -67,6 +71,8 @@ export type Rehearsal = RehearsalOptions & {
   readonly runs: TrialRun[];
   /** The situations in which a wait for a late write has brought nothing. */
   readonly fruitlessWaits: Set<string>;
+  /** The statements that were still missing after such a wait, which has failed the rehearsal. */
+  readonly lostWrites: Set<string>;
   readonly onTrialEnded: () => void;
   path: WritePath | null;
   verifyData: Verify | null;

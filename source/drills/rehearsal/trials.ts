@@ -1,17 +1,23 @@
 /** Runs trials, waits for their late effects, and repeats those that damaged the data. */
+
 import { hasIdPlaceholder } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
-import { clip, formatElapsed, plural } from '../../base/format.ts';
+import { clip, formatElapsed } from '../../base/format.ts';
 import { waitUntil } from '../../base/wait.ts';
 import { isDamaged } from '../../systems/kit/drills/rehearsal-types.ts';
+import { nameStatement } from '../judge/trial.ts';
+import { groupByDamage } from '../judge/trial-groups.ts';
 import { compareRun, findCutRequest } from './evidence.ts';
 import { sendCleanWrite } from './learn.ts';
+import { findCutContext } from './plan.ts';
+import { learnPairs } from './race-trial.ts';
 import { findLateWaitMs, settle } from './settle.ts';
 import type { PlannedTrial, Rehearsal, TrialRun } from './state.ts';
 import { listIds } from './writes.ts';
 
 /** A write that every second request makes passes for a constant one in 1 of 256 runs. */
 const furtherCleanWrites = 5;
+const cleanPairs = 3;
 const usualFaultMs = 8_000;
 const intervalMs = 100;
 
@@ -50,7 +56,8 @@ async function runTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<Tr
 }
 
 /** Leaves the application working, so that the next trial is not blamed for this one. */
-async function recover(rehearsal: Rehearsal, { planned, observation, requests }: TrialRun): Promise<void> {
+async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+  const { planned, observation, requests } = run;
   const { application, path, writes } = rehearsal;
   // The end of a black hole closes connections.
   const needsCheck = observation.health === 'working' && planned.subject.kind === 'blackhole';
@@ -59,13 +66,16 @@ async function recover(rehearsal: Rehearsal, { planned, observation, requests }:
 
   const last = requests.at(-1);
   if (path === null || writes === null || last === undefined || planned.point === undefined) return;
-  const { result } = path.expectation.compare(last, true);
+  const { result } = path.expectation.compareStatements(last, true);
   if (result === 'dropped') {
     // Only a fresh process shows whether the cut has broken this write, or whether not every request makes it.
     await restart(rehearsal);
     await learnFromCleanWrites(rehearsal, 1);
-  } else if (result !== 'repeated' && requests.length === 2 && path.expectation.isComplete(last))
-    path.expectation.addSample(last);
+    return;
+  }
+  // After damage, the next request may repair it, and so change more than a clean one does.
+  const isClean = requests.length === 2 && !showsDamage(rehearsal, run) && result !== 'repeated';
+  if (isClean && path.expectation.isComplete(last)) path.expectation.addSample(last);
 }
 
 async function learnFromCleanWrites({ path, writes, limitMs, signal }: Rehearsal, count: number): Promise<void> {
@@ -104,33 +114,77 @@ async function verifyAgain(rehearsal: Rehearsal, runs: readonly TrialRun[]): Pro
   for (const run of blamed) await verify(rehearsal, run, false);
 }
 
-async function confirmDamage(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
-  const { signal, print } = rehearsal;
-  const showsDamage = (run: TrialRun): boolean => isDamaged(compareRun(rehearsal, run));
-  const listDamaged = () => runs.filter((run) => run.observation.health === 'working' && showsDamage(run));
-  if (listDamaged().length === 0) return;
-  await learnFromCleanWrites(rehearsal, furtherCleanWrites);
+const showsDamage = (rehearsal: Rehearsal, run: TrialRun): boolean => isDamaged(compareRun(rehearsal, run));
 
-  const damaged = listDamaged();
-  if (damaged.length > 0) print(`repeating ${plural(damaged.length, 'failed trial')}`);
-  for (const run of damaged) {
-    const repetition = await observeTrial(rehearsal, run.planned);
-    run.repetition = repetition;
+function groupDamagedRuns(rehearsal: Rehearsal, runs: readonly TrialRun[]): TrialRun[][] {
+  const damaged = runs.filter((run) => run.observation.health === 'working' && showsDamage(rehearsal, run));
+  return groupByDamage(damaged, (run) => compareRun(rehearsal, run));
+}
+
+/** Repeats the first trial of each group, and returns these second runs. */
+async function repeatGroups(rehearsal: Rehearsal, groups: readonly (readonly TrialRun[])[]): Promise<TrialRun[]> {
+  const repetitions: TrialRun[] = [];
+  for (const [index, group] of groups.entries()) {
+    const planned = group[0]?.planned;
+    if (planned === undefined) continue;
+    rehearsal.print(`  confirming ${index + 1}/${groups.length}  ${planned.subject.id}`);
+    const repetition = await observeTrial(rehearsal, planned);
+    for (const run of group) run.repetition = repetition;
+    repetitions.push(repetition);
     await recover(rehearsal, repetition);
   }
+  return repetitions;
+}
 
-  const repetitions = damaged.map(({ repetition }) => repetition).filter((repetition) => repetition !== null);
-  const isOver = (): boolean => rehearsal.application.hasExited() || repetitions.every(showsDamage);
+/** A first trial whose damage was chance must not hide that of the others in its group. */
+function repeatUnconfirmed(rehearsal: Rehearsal, groups: readonly (readonly TrialRun[])[]): Promise<TrialRun[]> {
+  const others = groups.flatMap((group) => group.slice(1));
+  const unconfirmed = others.filter(({ repetition }) => repetition !== null && !showsDamage(rehearsal, repetition));
+  return repeatGroups(rehearsal, groupDamagedRuns(rehearsal, unconfirmed));
+}
+
+/** A worker may stall only after several cuts, and the command for one trial would then show nothing. */
+async function confirmStall(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+  const stalled = runs.find(({ planned, observation }) => planned.point && observation.health === 'stalled');
+  if (stalled === undefined || stalled === runs[0]) return;
+  await restart(rehearsal);
+  await repeatGroups(rehearsal, [[stalled]]);
+}
+
+async function confirmDamage(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+  const { signal } = rehearsal;
+  // A value that was the same by chance looks like a constant.
+  const isUnclear = runs.some((run) => compareRun(rehearsal, run)?.result === 'unknown');
+  if (!isUnclear && groupDamagedRuns(rehearsal, runs).length === 0) return;
+  await learnFromCleanWrites(rehearsal, furtherCleanWrites);
+
+  const groups = groupDamagedRuns(rehearsal, runs);
+  const repetitions = await repeatGroups(rehearsal, groups);
+  const isOver = (): boolean =>
+    rehearsal.application.hasExited() || repetitions.every((run) => showsDamage(rehearsal, run));
   await waitUntil(isOver, { intervalMs, timeoutMs: findLateWaitMs(rehearsal), signal });
+  repetitions.push(...(await repeatUnconfirmed(rehearsal, groups)));
   await recordLateExit(rehearsal);
   // The checks must know of this damage, or they would blame it on the next trial.
   for (const repetition of repetitions.slice(-1)) await verify(rehearsal, repetition, false);
 }
 
-/** A few trials wait for a timeout, so the median says more about the next one than the mean. */
-function formatTimeLeft(durations: readonly number[], trialsLeft: number, faultsAfter: number): string {
-  const median = durations.toSorted((a, b) => a - b)[Math.floor(durations.length / 2)];
-  return median === undefined ? '' : `(about ${formatElapsed(median * trialsLeft + usualFaultMs * faultsAfter)} left)`;
+/** `trials` are those of one family, of which `done` have run since `startedAt`. */
+function printProgress(rehearsal: Rehearsal, trials: readonly PlannedTrial[], done: number, startedAt: number): void {
+  const { runs, plannedCount, print } = rehearsal;
+  const subject = trials[done]?.subject;
+  const parts = [`${runs.length + 1}/${plannedCount}`, subject?.id, clip(subject ? nameStatement(subject) : '', 40)];
+  if (done > 0) {
+    const left = trials.length - done;
+    const groups = groupDamagedRuns(rehearsal, runs.slice(-done)).length;
+    // Each group is confirmed once, after some clean requests, and the trials to come will add groups.
+    const confirmations = groups === 0 ? 0 : (groups * trials.length) / done + furtherCleanWrites / 2;
+    const trialsMs = ((performance.now() - startedAt) / done) * (left + confirmations);
+    const settleMs = rehearsal.path?.expectation.timing.hasWorker && subject?.kind !== 'race' ? rehearsal.settleMs : 0;
+    const laterMs = usualFaultMs * (plannedCount - runs.length - left);
+    parts.push(`(about ${formatElapsed(trialsMs + settleMs + laterMs)} left)`);
+  }
+  print(`  ${parts.filter(Boolean).join('  ')}`);
 }
 
 /** After the last fault, a restart is worth its time only for a read, a check or a repetition. */
@@ -143,23 +197,17 @@ function needsApplication(rehearsal: Rehearsal): boolean {
 
 /** Runs the cuts, or the faults. A fault may end in a restart, which must not cancel the late retry of a cut. */
 export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTrial[]): Promise<void> {
-  const { writes, path, plannedCount, print } = rehearsal;
+  const { writes, path } = rehearsal;
   const first = rehearsal.runs.length;
-  const durations: number[] = [];
+  const startedAt = performance.now();
   for (const [index, planned] of trials.entries()) {
-    const { id, statement } = planned.subject;
-    const timeLeft = formatTimeLeft(durations, trials.length - index, plannedCount - first - trials.length);
-    const parts = [`${first + index + 1}/${plannedCount}`, id, clip(statement?.summary ?? '', 40), timeLeft];
-    print(`  ${parts.filter(Boolean).join('  ')}`);
-
-    const startedAt = performance.now();
+    printProgress(rehearsal, trials, index, startedAt);
     const run = await observeTrial(rehearsal, planned);
     rehearsal.runs.push(run);
     if (run.observation.health !== 'working' && !needsApplication(rehearsal)) return rehearsal.onTrialEnded();
     await recover(rehearsal, run);
     await writes?.readBack(listIds(run.requests));
     await verify(rehearsal, run, Boolean(run.observation.mayRetryLater || path?.expectation.timing.hasWorker));
-    durations.push(performance.now() - startedAt);
     rehearsal.onTrialEnded();
   }
 
@@ -168,4 +216,27 @@ export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTr
   await recordLateExit(rehearsal);
   await verifyAgain(rehearsal, runs);
   await confirmDamage(rehearsal, runs);
+  await confirmStall(rehearsal, runs);
+}
+
+export async function runRaces(rehearsal: Rehearsal, trials: readonly PlannedTrial[]): Promise<void> {
+  const context = findCutContext(rehearsal);
+  if (context === null || trials.length === 0) return;
+  rehearsal.print('learning what the request stores if it is sent twice in sequence');
+  await learnPairs(context, cleanPairs);
+
+  const startedAt = performance.now();
+  for (const [index, planned] of trials.entries()) {
+    printProgress(rehearsal, trials, index, startedAt);
+    const run = await observeTrial(rehearsal, planned);
+    rehearsal.runs.push(run);
+    await recover(rehearsal, run);
+    rehearsal.onTrialEnded();
+  }
+
+  const runs = rehearsal.runs.slice(-trials.length);
+  if (groupDamagedRuns(rehearsal, runs).length > 0) await learnPairs(context, furtherCleanWrites);
+  const groups = groupDamagedRuns(rehearsal, runs);
+  await repeatGroups(rehearsal, groups);
+  await repeatUnconfirmed(rehearsal, groups);
 }

@@ -1,11 +1,14 @@
 /** The test writes of a rehearsal: their traces, and what the application's read has said about each. */
-import { type AppRead, hasIdPlaceholder, type WritingApp } from '../../base/app.ts';
+
+import { type AppRead, fillRequest, hasIdPlaceholder, type WritingApp } from '../../base/app.ts';
 import { pause } from '../../base/wait.ts';
 import type { TrialReadBack } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { DrillReason } from '../../systems/kit/drills/types.ts';
 import { redactedAppName } from '../app/app.ts';
 import { type AppLedger, createAppLedger } from '../app/app-ledger.ts';
 import type { FailedRead, ReadAnswer, Reading } from '../app/read.ts';
 import { type AppReader, defaultReadWaits, proveRead, readAllIds, readId } from '../app/read-back.ts';
+import type { RowSource } from '../rows/watch.ts';
 import type { AppClient } from './app-client.ts';
 import { RequestLog, type TracedRequest } from './request-log.ts';
 
@@ -28,11 +31,17 @@ export class TestWrites {
   readonly #copies = new Map<string, number>();
   #absent: ReadAnswer | null = null;
 
-  constructor(app: WritingApp, client: AppClient, limitMs: number, signal: AbortSignal) {
+  constructor(
+    app: WritingApp,
+    client: AppClient,
+    limitMs: number,
+    signal: AbortSignal,
+    rowSources: readonly RowSource[] = [],
+  ) {
     this.app = app;
     // The ledger gets no read, because it would send one while the statements of the write are being traced.
     this.ledger = createAppLedger({ write: app.write }, limitMs, (request) => client.send(request));
-    this.log = new RequestLog(this.ledger.idPrefix);
+    this.log = new RequestLog(this.ledger.idPrefix, rowSources);
     this.hasId = hasIdPlaceholder(app.write);
     this.hasRead = app.read !== undefined && hasIdPlaceholder(app.read.request);
     this.withinMs = app.read?.withinMs ?? 0;
@@ -41,7 +50,8 @@ export class TestWrites {
   }
 
   /** The request leaves only after the caller has yielded. `failure` resolves with null for an acknowledgement. */
-  start(cutAt: string | null = null) {
+  async start(cutAt: string | null = null) {
+    await this.log.separateRows();
     const answering = this.ledger.write();
     const request = this.log.begin(this.ledger.log.attempts.at(-1)?.id ?? '', cutAt);
     const failure = answering.then((reason) => {
@@ -50,6 +60,13 @@ export class TestWrites {
       return reason;
     });
     return { request, failure };
+  }
+
+  /** Sends the request in progress a second time. Resolves with null for an acknowledgement. */
+  async sendTwin(request: TracedRequest): Promise<DrillReason | null> {
+    const failure = await this.#client.check(fillRequest(this.app.write, request.id));
+    request.twin = { isAcknowledged: failure === null };
+    return failure;
   }
 
   describeLastAnswer(): string {

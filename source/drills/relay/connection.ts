@@ -59,12 +59,19 @@ export class RelayConnection {
   readonly #toClient: Buffer[] = [];
   #server: RelaySocket | null = null;
   #state: 'open' | 'silent' | 'closed' = 'open';
+  #isDelayed = false;
 
   constructor(client: RelaySocket, target: ConnectionTarget, events: ConnectionEvents) {
     this.#client = client;
     const isOpen = (): boolean => this.#state === 'open';
     this.#session = target.startSession({
-      shouldCutBefore: (statement, bytes) => isOpen() && events.shouldCutBefore(statement, bytes),
+      shouldCutBefore: (statement, bytes) => {
+        if (!isOpen()) return false;
+        if (events.shouldCutBefore(statement, bytes)) return true;
+        const delay = events.findDelay?.(statement);
+        if (delay) void this.#delayRequests(delay);
+        return false;
+      },
       shouldLoseAnswer: (statement, bytes, hasData) => isOpen() && events.shouldLoseAnswer(statement, bytes, hasData),
       onCopyData: (statement, bytes) => events.onCopyData?.(statement, bytes),
       onProgress: (statement) => events.onProgress?.(statement),
@@ -137,6 +144,13 @@ export class RelayConnection {
     this.#client.resume();
   }
 
+  async #delayRequests(delay: Promise<void>): Promise<void> {
+    this.#isDelayed = true;
+    await delay;
+    this.#isDelayed = false;
+    this.#flush();
+  }
+
   #receive(direction: 'fromClient' | 'fromServer', chunk: Buffer): void {
     if (this.#state === 'silent') this.setbacks++;
     if (this.#state !== 'open') return;
@@ -152,9 +166,9 @@ export class RelayConnection {
 
   #flush(): void {
     if (this.#state !== 'open' || this.#server === null) return;
-    send(this.#server, this.#toServer);
+    if (!this.#isDelayed) send(this.#server, this.#toServer);
     send(this.#client, this.#toClient);
-    setPaused(this.#client, this.#server.writableNeedDrain);
+    setPaused(this.#client, this.#isDelayed || this.#server.writableNeedDrain);
     setPaused(this.#server, this.#client.writableNeedDrain);
   }
 

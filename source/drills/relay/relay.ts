@@ -53,6 +53,7 @@ export function createRelay(system: string, name: string, target: ProtocolReader
   const events: ConnectionEvents = {
     shouldCutBefore: (statement, bytes) => observer?.shouldCutBefore(statement, bytes) ?? false,
     shouldLoseAnswer: (statement, bytes, hasData) => observer?.shouldLoseAnswer(statement, bytes, hasData) ?? false,
+    findDelay: (statement) => observer?.findDelay?.(statement) ?? null,
     onCopyData: (statement, bytes) => observer?.onCopyData?.(statement, bytes),
     onProgress: (statement) => observer?.onProgress?.(statement),
     onClientName(clientName) {

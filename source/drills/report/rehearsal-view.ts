@@ -1,16 +1,20 @@
 /** What the scorecard of a rehearsal shows, in every format. */
+
 import { clip, formatSeconds, plural } from '../../base/format.ts';
 import {
   cutKinds,
+  isDamaged,
   type RehearsalResult,
   relayFaults,
   type TrialOutcome,
   type TrialResult,
   type WriteDifference,
 } from '../../systems/kit/drills/rehearsal-types.ts';
+import { listTrialKinds, trialKinds } from '../../systems/kit/drills/trial-kinds.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { joinSentences } from '../judge/reasons.ts';
-import { classifyData, describeTrial, isFailure } from '../judge/trial.ts';
+import { classifyData, describeTrial, isFailure, nameStatement } from '../judge/trial.ts';
+import { groupTrials, listDecisive } from '../judge/trial-groups.ts';
 
 /** A trial is undefined if it does not exist, or was not selected. */
 type TrialRow = { readonly name: string; readonly trials: readonly (TrialResult | undefined)[] };
@@ -22,6 +26,7 @@ const outcomeLabels: Readonly<Record<TrialOutcome, string>> = {
   repeated: 'APPLIED TWICE',
   dropped: 'DROPPED',
   partial: 'PARTLY STORED',
+  raced: 'WRONG DATA',
   'check-failed': 'CHECK FAILS',
   exited: 'EXITS',
   hanging: 'HANGS',
@@ -35,6 +40,8 @@ const outcomeLabels: Readonly<Record<TrialOutcome, string>> = {
   stored: 'stored once',
   error: 'honest error',
   recovered: 'recovers',
+  serialized: 'as in sequence',
+  refused: 'one is refused',
   unaffected: 'no writes here',
 };
 
@@ -53,7 +60,7 @@ function listRows(trials: readonly TrialResult[], kinds: readonly TrialResult['k
   const selected = trials.filter(({ kind }) => kinds.includes(kind));
   const groups = Map.groupBy(selected, ({ statement, id }) => statement?.number ?? id.replace(/:.*/, ''));
   return [...groups].map(([server, group]) => ({
-    name: group[0]?.statement?.summary ?? group[0]?.statement?.text ?? systemTitle(String(server)),
+    name: (group[0] && nameStatement(group[0])) || systemTitle(String(server)),
     trials: kinds.map((kind) => group.find((trial) => trial.kind === kind)),
   }));
 }
@@ -61,8 +68,8 @@ function listRows(trials: readonly TrialResult[], kinds: readonly TrialResult['k
 const findStatement = ({ trials }: TrialRow) => trials.find((trial) => trial !== undefined)?.statement;
 
 /** Keeps each transaction's rows together, and draws a bracket beside them. The reads that passed have no row. */
-function listStatementRows(trials: readonly TrialResult[]): TrialRow[] {
-  const rows = listRows(trials, cutKinds);
+function listStatementRows(trials: readonly TrialResult[], kinds: readonly TrialResult['kind'][]): TrialRow[] {
+  const rows = listRows(trials, kinds);
   const isPassedRead = (row: TrialRow): boolean =>
     findStatement(row)?.isRead === true && row.trials.every((trial) => (trial?.verdict ?? 'passed') === 'passed');
   const folded = rows.filter(isPassedRead);
@@ -73,7 +80,10 @@ function listStatementRows(trials: readonly TrialResult[]): TrialRow[] {
     group.map((row, index) => ({ ...row, name: drawBracket(index, group.length) + row.name })),
   );
   if (shown === rows) return grouped;
-  return [...grouped, { name: `and ${plural(folded.length, 'read')}, which passed`, trials: [undefined, undefined] }];
+  return [
+    ...grouped,
+    { name: `and ${plural(folded.length, 'read')}, which passed`, trials: kinds.map(() => undefined) },
+  ];
 }
 
 function drawBracket(index: number, length: number): string {
@@ -112,16 +122,19 @@ export function listHeadlines({ trials, requests, isComplete }: RehearsalResult)
       'recovery',
       describe(
         healthProblems,
-        hasFaults ? 'works again after each trial' : 'works again after each cut; no fault was held',
+        hasFaults ? 'works again after each trial' : 'works again after each trial; no fault was held',
       ),
     ],
   ];
 }
 
 export function listTrialTables({ trials }: RehearsalResult): readonly TrialTable[] {
+  const has = (family: string): boolean => trials.some(({ kind }) => trialKinds[kind].family === family);
+  const atStatements = [...(has('cut') ? cutKinds : []), ...(has('race') ? listTrialKinds('race') : [])];
+  const toTitle = (kind: TrialResult['kind']): string => trialKinds[kind].title;
   const tables = [
-    { titles: ['statement', 'cut before', 'answer lost'], rows: listStatementRows(trials) },
-    { titles: ['server', 'outage', 'demotion', 'black hole'], rows: listRows(trials, relayFaults) },
+    { titles: ['statement', ...atStatements.map(toTitle)], rows: listStatementRows(trials, atStatements) },
+    { titles: ['server', ...relayFaults.map(toTitle)], rows: listRows(trials, relayFaults) },
   ];
   return tables.filter(({ rows }) => rows.length > 0);
 }
@@ -148,15 +161,34 @@ const differenceLabels: Readonly<Record<WriteDifference['kind'], string>> = {
   unobserved: 'not seen',
 };
 
-function listDifferenceFacts({ data }: TrialResult): Fact[] {
-  const serious = data?.differences.filter(({ weight }) => weight !== 'harmless') ?? [];
-  const facts = serious
-    .slice(0, maxDifferencesShown)
-    .map(({ kind, statement }): Fact => [differenceLabels[kind], clip(statement, 100)]);
-  if (serious.length > facts.length) facts.push(['and', `${serious.length - facts.length} more`]);
-  if (serious.some(({ kind }) => kind === 'missing'))
-    facts.push(['stored', clip(data?.committed.join(', ') ?? '', 300)]);
+/** Returns a text such as `stock.sold  clean +1  cut +2`, or the statement if no row shows the difference. */
+export function formatDifference({ target, rows, statement }: WriteDifference, isRace = false): string {
+  if (rows === undefined) return clip(statement, 100);
+  const name = rows.column === null ? target : `${target}.${rows.column}`;
+  return isRace
+    ? `${name}  in sequence ${rows.clean}  race ${rows.trial}`
+    : `${name}  clean ${rows.clean}  cut ${rows.trial}`;
+}
+
+function listDifferenceFacts({ data, kind }: TrialResult): Fact[] {
+  const serious = data === undefined ? [] : listDecisive(data);
+  const labels = new Map(serious.map((item) => [formatDifference(item, kind === 'race'), differenceLabels[item.kind]]));
+  const facts = [...labels].slice(0, maxDifferencesShown).map(([text, label]): Fact => [label, text]);
+  if (labels.size > facts.length) facts.push(['and', `${labels.size - facts.length} more`]);
+  if (data?.result === 'partial') facts.push(['stored', clip(data.committed.join(', '), 160)]);
   return facts;
+}
+
+/** Returns the line for the project file that turns these trials' differences into notes. */
+function formatAcceptance(trials: readonly TrialResult[]): string {
+  const judged = trials.filter(
+    ({ outcome, data }) => outcome === 'unverified' || (isDamaged(data) && outcome === data.result),
+  );
+  const serious = judged.flatMap(({ data }) => data?.differences.filter(({ weight }) => weight !== 'harmless') ?? []);
+  const names = new Set(
+    serious.map(({ target }) => (/^[a-z_][\w.]*$/i.test(target) ? target : JSON.stringify(target))),
+  );
+  return names.size === 0 ? '' : `rehearse: { accept: [${[...names].join(', ')}] }`;
 }
 
 export function toTrialProblem(trial: TrialResult): TrialProblem {
@@ -168,29 +200,46 @@ export function toTrialProblem(trial: TrialResult): TrialProblem {
     ['id', lostIds.length + duplicatedIds.length === 0 ? (trial.writeId ?? '') : ''],
     ['check', trial.check?.why ?? ''],
     ['error', why ?? ''],
+    ['note', trial.needsEarlierTrials ? 'This trial passes alone, so the failure needs the earlier cuts too.' : ''],
     ...fixes.map((text) => ['fix', text] as const),
   ];
   return { title: describeTrial(trial), facts: facts.filter(([, text]) => text !== ''), output, repeat };
 }
 
-/** Trials with the same damage have one cause. */
-function identifyCause({ id, outcome, data }: TrialResult): string {
-  const serious = data?.differences.filter(({ weight }) => weight !== 'harmless') ?? [];
-  return serious.length === 0 ? id : JSON.stringify([outcome, serious]);
+/** A summary of one screen has a row for each problem, where the tables have one for each statement. */
+export function listProblemRows({ trials }: RehearsalResult) {
+  return groupTrials(trials).flatMap((group) =>
+    group.slice(0, 1).map((trial) => {
+      const [first, ...others] = trial.data && trial.health === 'working' ? listDecisive(trial.data) : [];
+      const place = nameStatement(trial) || systemTitle(trial.system);
+      const damage = first
+        ? formatDifference(first, trial.kind === 'race')
+        : `${trialKinds[trial.kind].title}: ${place}`;
+      return {
+        trial,
+        count: group.length,
+        text: others.length === 0 ? damage : `${damage}, and ${others.length} more`,
+      };
+    }),
+  );
 }
 
-/** Failures come first. One cause often fails many trials, so it, a fix and the application's output are shown once. */
+/** The worst comes first. One cause often fails many trials, so it, a fix and the application's output are shown once. */
 export function listTrialProblems({ trials }: RehearsalResult): readonly TrialProblem[] {
-  const ordered = ['failed', 'inconclusive'].flatMap((wanted) => trials.filter(({ verdict }) => verdict === wanted));
   const shown: TrialResult[] = [];
   const problems: TrialProblem[] = [];
-  for (const [trial, ...alike] of Map.groupBy(ordered, identifyCause).values()) {
+  for (const [trial, ...alike] of groupTrials(trials)) {
     if (trial === undefined) continue;
     const fixes = (trial.fixes ?? []).filter((text) => !shown.some((other) => other.fixes?.includes(text)));
     const output = shown.some((other) => other.output !== undefined) ? [] : (trial.output ?? []);
     const problem = toTrialProblem({ ...trial, fixes, output });
-    const others: Fact[] = alike.length === 0 ? [] : [['also in', alike.map(({ id }) => id).join(', ')]];
-    problems.push({ ...problem, facts: [...problem.facts, ...others] });
+    const ids = alike.slice(0, maxIdsShown).map(({ id }) => id);
+    if (alike.length > ids.length) ids.push(`and ${alike.length - ids.length} more`);
+    const ofGroup: Fact[] = [
+      ['also in', ids.join(', ')],
+      ['to accept', formatAcceptance([trial, ...alike])],
+    ];
+    problems.push({ ...problem, facts: [...problem.facts, ...ofGroup.filter(([, text]) => text !== '')] });
     shown.push(trial);
   }
   return problems;
@@ -225,5 +274,9 @@ export function listRemarks({ trials, remarks, idPrefix, requests }: RehearsalRe
   const testData = requests
     ? [`The data of up to ${plural(requests, 'test request')} stays in the database${ids}`]
     : [];
-  return [...listHarmlessDifferences(trials), ...remarks, ...testData].map((text) => joinSentences([text]));
+  const accepting =
+    formatAcceptance(trials) === '' ? [] : ['If a difference does no harm, add its "to accept" line to .paws-top.yaml'];
+  return [...listHarmlessDifferences(trials), ...accepting, ...remarks, ...testData].map((text) =>
+    joinSentences([text]),
+  );
 }

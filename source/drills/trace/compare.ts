@@ -1,69 +1,55 @@
-/**
- * The judge of traces. It is pure.
- *
- *     clean requests ── learnWrites ──► expected writes ─┐
- *                                                        ├─ matchWrites ──► differences ──► result
- *     a request that was cut ─────────► stored writes ───┘
- */
+/** Counts a request's statements, for the writes whose effect the rows cannot show. It is pure. */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { ExpectedWrite } from './expected.ts';
-import { differsBySteps, hasUsualValues, type Matching, matchWrites } from './match.ts';
-import {
-  areEqual,
-  isInDoubt,
-  isStored,
-  listAllValues,
-  listStoredWrites,
-  listWrites,
-  type RequestTrace,
-  type Write,
-} from './stored.ts';
-import { isShortened } from './values.ts';
+import { type ExpectedWrite, recordsActivity } from './expected.ts';
+import { judgeLoop } from './loops.ts';
+import { hasUsualValues, type Matching, matchWrites } from './match.ts';
+import { findPurposeByName, isErrorLog } from './purpose.ts';
+import { areEqual, isInDoubt, isStored, listAllValues, listWrites, type RequestTrace, type Write } from './stored.ts';
 
-const maxStatementColumns = 200;
+export const maxStatementColumns = 200;
+
+export type StatementFinding = {
+  readonly difference: WriteDifference;
+  /** As a clean request made it, unless none does. */
+  readonly write: Write;
+  readonly expected?: ExpectedWrite;
+  /** Another write to its target may have taken its place, or taken it back. */
+  readonly isReplaced: boolean;
+};
 
 type Kind = WriteDifference['kind'];
 type Weight = Pick<WriteDifference, 'weight' | 'reason'>;
-const harmless: Weight = { weight: 'harmless' };
 
 function toDifference({ statement, target }: Write, kind: Kind, weight: Weight): WriteDifference {
   return { kind, ...weight, system: statement.system, target, statement: clip(statement.summary, maxStatementColumns) };
 }
 
-function weigh({ example, purpose, isJudged }: ExpectedWrite, ifVisible: Weight['weight'] = 'damage'): Weight {
+function weigh({ purpose, isJudged }: ExpectedWrite, isCertain: boolean): Weight {
   if (!isJudged && purpose !== 'data') return { weight: 'harmless', reason: purpose };
-  return example.action === 'opaque' ? { weight: 'unknown', reason: 'opaque' } : { weight: ifVisible };
+  return isCertain ? { weight: 'damage' } : { weight: 'unknown', reason: 'opaque' };
 }
 
-const toOutline = (value: string): string => value.replace(/-?\d[\d.]*|^(t|f|true|false|\0|\x01)$/gi, '0');
-
-/** Whether `longer` is `shorter` with text inserted in any places, and perhaps with other numbers. */
-function isExtensionOf(longer: string, shorter: string): boolean {
-  const wanted = [...toOutline(shorter)];
-  let found = 0;
-  for (const character of toOutline(longer)) if (character === wanted[found]) found++;
-  return longer.length > shorter.length && found === wanted.length;
-}
-
-/** Whether `later` looks calculated from `earlier`, as a number, a switch or a list does, unlike a new token. */
-function buildsOn(later: string, earlier: string): boolean {
-  if (later === earlier) return false;
-  // Too little is left of a long document to tell how it has changed.
-  if (/^[[{]/.test(later) && [later, earlier].some(isShortened)) return true;
-  return toOutline(later) === toOutline(earlier) || isExtensionOf(later, earlier) || isExtensionOf(earlier, later);
-}
-
-/** Whether the second run of a write changed the data again. */
-function hasSecondEffect(first: Write, second: Write, expected: ExpectedWrite, { statements }: RequestTrace): boolean {
-  if (second.action !== 'set' || !areEqual(first.selector, second.selector)) return true;
-  // An ORM's object keeps the new value, so a retry can apply the step again without a read.
-  if (differsBySteps(second, first, expected, 1)) return true;
-  const hasReadAgain = statements.some(
-    ({ number, role, rows }) =>
-      number > first.statement.number && number < second.statement.number && role !== 'end' && (rows ?? 0) > 0,
+/** A function may write nothing, but a command that has counted its rows does. */
+const toMissing = (expected: ExpectedWrite, isCertain = true): WriteDifference => {
+  const { example } = expected;
+  return toDifference(
+    example,
+    'missing',
+    weigh(expected, isCertain && (example.action !== 'opaque' || example.isCounted)),
   );
-  return hasReadAgain && second.values.some((value, index) => buildsOn(value, first.values[index] ?? ''));
+};
+
+const haveEqualValues = (runs: readonly Write[]): boolean =>
+  runs.every((run) => areEqual(listAllValues(run), listAllValues(runs[0] ?? run)));
+
+function toRepeated(expected: ExpectedWrite, areEqualRuns: boolean): WriteDifference {
+  const { example } = expected;
+  if (example.action === 'set' && areEqualRuns)
+    return toDifference(example, 'repeated', { weight: 'harmless', reason: 'same-result' });
+  const isCertain =
+    example.action === 'adjust' ? areEqualRuns : example.action === 'add' || example.action === 'remove';
+  return toDifference(example, 'repeated', weigh(expected, isCertain));
 }
 
 /** Returns how many times over the write is stored. A batch may be stored row by row, and then only in part. */
@@ -72,41 +58,41 @@ function countCopies({ example, rows, isRegular }: ExpectedWrite, runs: readonly
   return runs.reduce((sum, run) => sum + (run.rows ?? rows), 0) / rows;
 }
 
-/** Where even clean requests differ in their number of runs, only a copy of one that was cut is a repetition. */
-function selectComparableRuns(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace): readonly Write[] {
-  if (expected.isRegular) return runs;
-  const cutTransaction = trace.statements.find(({ cut }) => cut !== null)?.transaction;
-  const cut = runs.find(({ statement }) => statement.transaction === cutTransaction);
-  if (cut === undefined) return runs.slice(0, 1);
-  const later = runs.filter(({ statement }) => statement.transaction > cut.statement.transaction);
-  return [cut, ...later.filter((run) => areEqual(listAllValues(run), listAllValues(cut)))];
+function findLoopDifference(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace) {
+  const found = judgeLoop(expected.loop, runs, trace);
+  if (found === null) return null;
+  if (!found.isCertain) return toDifference(expected.example, found.kind, weigh(expected, false));
+  return found.kind === 'missing'
+    ? toMissing(expected)
+    : toRepeated(expected, !expected.loop.isAtomic || expected.example.action !== 'set');
 }
 
 function findDifference(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace): WriteDifference | null {
   const { example, isRequired, isRegular, purpose } = expected;
-  const [first, ...repetitions] = runs;
+  const [first] = runs;
   const copies = countCopies(expected, runs);
-  if (first === undefined || copies < 1) return isRequired ? toDifference(example, 'missing', weigh(expected)) : null;
+  if (first === undefined || copies < 1) return isRequired ? toMissing(expected) : null;
+  if (!isRegular) return findLoopDifference(expected, runs, trace);
+  if (copies > 1 && runs.length > 1) return toRepeated(expected, haveEqualValues(runs));
 
-  const isRepeated = copies > 1 && repetitions.length > 0;
-  if (isRepeated && repetitions.some((run) => hasSecondEffect(first, run, expected, trace)))
-    return toDifference(example, 'repeated', weigh(expected));
-
-  const last = repetitions.at(-1) ?? first;
-  const isComparable = isRegular && last.statement.text === example.statement.text && last.rows === example.rows;
-  if (isComparable && expected.isJudged && example.action !== 'opaque' && !hasUsualValues(last, expected))
-    return toDifference(example, 'changed', weigh(expected, 'unknown'));
-  if (isRepeated) return toDifference(example, 'repeated', { weight: 'harmless', reason: 'same-result' });
+  const isComparable = first.statement.text === example.statement.text && first.rows === example.rows;
+  if (isComparable && expected.isJudged && example.action !== 'opaque' && !hasUsualValues(first, expected))
+    return toDifference(example, 'changed', { weight: 'unknown' });
 
   // A job whose delivery is lost leaves no sign if its worker stores nothing.
   const isDeliveryLost = purpose === 'transient' && first.action === 'remove' && first.statement.cut === 'answer-lost';
   return isDeliveryLost && expected.isJudged ? toDifference(example, 'unobserved', { weight: 'unknown' }) : null;
 }
 
-/** A write that no clean request makes is usually a log of the error, unless it changes the request's own data. */
-function weighUnexpected(write: Write, expected: readonly ExpectedWrite[]): Weight {
-  const isOnData = expected.some(({ isJudged, example }) => isJudged && example.target === write.target);
-  return isOnData && write.action !== 'set' ? { weight: 'unknown' } : harmless;
+/** A write that no clean request makes may be a wrong compensation. */
+function weighUnexpected(write: Write, expected: readonly ExpectedWrite[], accepted: readonly string[]): Weight {
+  const related = expected.filter(({ example }) => example.target === write.target);
+  const traits = { isExpiringCopy: write.expires === true, isCounter: false };
+  const isData =
+    related.length > 0
+      ? related.some(({ isJudged }) => isJudged)
+      : !isErrorLog(write.target) && findPurposeByName({ ...write, name: write.target }, accepted, traits) === 'data';
+  return { weight: isData && !recordsActivity(write) ? 'unknown' : 'harmless' };
 }
 
 /** A job or a lock that stays, and does not expire, may have its effect long after the rehearsal. */
@@ -118,73 +104,51 @@ function isLeftOver(removal: ExpectedWrite, { runs }: Matching): boolean {
   return stored.length > 0 && !stored.some(({ action, expires }) => action === 'remove' || expires);
 }
 
-function listDifferences(
-  expected: readonly ExpectedWrite[],
-  matching: Matching,
-  trace: RequestTrace,
-): WriteDifference[] {
-  const inDoubt = matchWrites(expected, listWrites(trace).filter(isInDoubt)).runs;
-  const ofExpected = [...matching.runs].map(([write, runs]) => {
-    if (isLeftOver(write, matching)) return toDifference(write.example, 'left', { weight: 'unknown' });
-    const difference = findDifference(write, selectComparableRuns(write, runs, trace), trace);
-    const isOpen = Boolean(inDoubt.get(write)?.length) && difference?.kind !== 'repeated';
-    return isOpen ? toDifference(write.example, 'unobserved', weigh(write, 'unknown')) : difference;
-  });
-  return [
-    ...ofExpected.filter((difference) => difference !== null),
-    ...matching.takenBack.map((write) => toDifference(write, 'taken-back', harmless)),
-    ...matching.unexpected.map((write) => toDifference(write, 'unexpected', weighUnexpected(write, expected))),
-  ];
-}
+function isReplaced({ example, purpose }: ExpectedWrite, kind: Kind, { runs, unexpected }: Matching): boolean {
+  if (purpose === 'transient') return false;
+  if (unexpected.some(({ target }) => target === example.target)) return true;
+  const onTarget = [...runs].filter(([other]) => other.example.target === example.target);
+  const isRepeated = (action: Write['action']): boolean =>
+    onTarget.some(([other, stored]) => other.example.action === action && stored.length > 1);
+  if (kind === 'repeated' && isRepeated('add') && isRepeated('remove')) return true;
 
-/** A function may have written nothing, and a foreign key may have removed a row together with one that was taken back. */
-function isCertainlyLeft(write: Write, { takenBack }: Matching): boolean {
-  const mayHaveCascaded = takenBack.some(
-    ({ verb, target, statement }) =>
-      verb === 'INSERT' && write.verb === verb && write.target !== target && statement.number < write.statement.number,
+  // Runs of one statement are told apart by their values, which a cut can change.
+  const alike = onTarget.filter(([other]) => other.example.key === example.key);
+  const hasUnusualRun = alike.some(
+    ([other, stored]) => stored.length > 1 && !haveEqualValues(stored) && other.isRegular,
   );
-  return write.action !== 'opaque' && !mayHaveCascaded;
+  return hasUnusualRun && alike.flatMap(([, stored]) => stored).length === alike.length;
 }
 
-/** The client of a failed request expects nothing, so a missing write matters only beside one that is stored. */
-function excuseFailedRequest(differences: readonly WriteDifference[], left: readonly Write[], matching: Matching) {
-  const isProven = left.some((write) => isCertainlyLeft(write, matching));
-  return differences.map((difference): WriteDifference => {
-    if (difference.kind === 'changed') return { ...difference, ...harmless };
-    if (difference.kind !== 'missing' || difference.weight === 'harmless' || isProven) return difference;
-    return left.length === 0 ? { ...difference, ...harmless } : { ...difference, weight: 'unknown', reason: 'opaque' };
-  });
+export function listFindings(matching: Matching, trace: RequestTrace, accepted: readonly string[]): StatementFinding[] {
+  const all = [...matching.runs.keys()];
+  const inDoubt = matchWrites(all, listWrites(trace).filter(isInDoubt)).runs;
+  const findings: StatementFinding[] = [];
+  for (const [expected, runs] of matching.runs) {
+    const write = expected.example;
+    let difference = findDifference(expected, runs, trace);
+    if (isLeftOver(expected, matching)) difference = toDifference(write, 'left', { weight: 'unknown' });
+    else if (inDoubt.get(expected)?.length && difference?.kind !== 'repeated')
+      difference = toDifference(write, 'unobserved', weigh(expected, false));
+    if (difference === null) continue;
+
+    const isOpen = isReplaced(expected, difference.kind, matching);
+    if (isOpen && difference.weight === 'damage') difference = { ...difference, ...weigh(expected, false) };
+    findings.push({ difference, write, expected, isReplaced: isOpen });
+  }
+  for (const write of matching.unexpected) {
+    const difference = toDifference(write, 'unexpected', weighUnexpected(write, all, accepted));
+    findings.push({ difference, write, isReplaced: false });
+  }
+  return findings;
 }
 
-function decideResult(differences: readonly WriteDifference[], isAcknowledged: boolean, isEmpty: boolean) {
+export function decideResult(differences: readonly WriteDifference[], isAcknowledged: boolean, isEmpty: boolean) {
   const damage = differences.filter(({ weight }) => weight === 'damage');
   if (damage.some(({ kind }) => kind === 'repeated')) return 'repeated';
   if (damage.length > 0) return isAcknowledged ? 'dropped' : 'partial';
   if (differences.some(({ weight }) => weight === 'unknown')) return 'unknown';
   return isEmpty ? 'nothing' : 'all';
-}
-
-/** Judges one request. Unless it is known to be acknowledged, it may store nothing. */
-export function compareWrites(
-  expected: readonly ExpectedWrite[],
-  trace: RequestTrace,
-  isAcknowledged = false,
-): WriteComparison {
-  const matching = matchWrites(expected, listStoredWrites(trace));
-  const stored = expected.filter((write) => matching.runs.get(write)?.length);
-  // What only some requests write, such as a periodic clean-up, is no part of this one's work.
-  const left = stored.filter(({ isJudged, isRequired }) => isJudged && isRequired);
-  const leftWrites = left.flatMap((write) => matching.runs.get(write) ?? []);
-
-  const found = listDifferences(expected, matching, trace);
-  const differences = isAcknowledged ? found : excuseFailedRequest(found, leftWrites, matching);
-  const isEmpty = expected.some(({ isJudged }) => isJudged) ? leftWrites.length === 0 : stored.length === 0;
-  const committed = stored.map(({ example }) => `${example.verb} ${example.target}`);
-  return {
-    result: decideResult(differences, isAcknowledged, isEmpty),
-    committed: [...new Set(committed)],
-    differences,
-  };
 }
 
 /**
@@ -216,9 +180,9 @@ export function compareTotals(
     const atLeast = Math.min(stored.length, countCopies(first, stored));
     const perRequest = expected.filter(({ example }) => example.key === key).length;
     if (atMost < acknowledged * writes.length && (action !== 'remove' || atMost === 0))
-      differences.push(toDifference(first.example, 'missing', weigh(first)));
+      differences.push(toMissing(first));
     else if ((action === 'add' || action === 'adjust') && atLeast > traces.length * perRequest)
-      differences.push(toDifference(first.example, 'repeated', weigh(first)));
+      differences.push(toDifference(first.example, 'repeated', weigh(first, true)));
   }
   return { result: decideResult(differences, true, false), committed: [], differences };
 }

@@ -1,12 +1,17 @@
 /** Learns from clean requests which writes a request makes, which of their values are constant, and what they are for. */
-import { computedValue, timeValue } from '../../systems/kit/relay/effects.ts';
-import { idValue, listAllValues, listStoredWrites, nameObject, type RequestTrace, type Write } from './stored.ts';
 
-/**
- * Only a difference in `data` fails a trial. `bookkeeping` records when something was last used. A `transient` write is
- * removed by the same request, as a job or a lock is, and is judged by the data that it leads to.
- */
-export type WritePurpose = 'data' | 'accepted' | 'bookkeeping' | 'cache' | 'transient';
+import { computedValue, timeValue } from '../../systems/kit/relay/effects.ts';
+import { type Loop, learnLoop } from './loops.ts';
+import {
+  findPurposeByName,
+  holdsJobResults,
+  holdsLogins,
+  isActivityColumn,
+  maxRateWindowMs,
+  type WritePurpose,
+} from './purpose.ts';
+import { areEqual, listAllValues, listStoredWrites, nameObject, type RequestTrace, type Write } from './stored.ts';
+import { idValue } from './values.ts';
 
 export type ExpectedWrite = {
   readonly example: Write;
@@ -19,39 +24,25 @@ export type ExpectedWrite = {
   readonly isRegular: boolean;
   /** The selector, and then the values. Null where they vary. */
   readonly constants: readonly (string | null)[];
-  /** By how much each value changed from the first clean request to the second; NaN if it is no number. */
-  readonly steps: readonly number[];
+  readonly loop: Loop;
   /** Null if the number varies. */
   readonly rows: number | null;
   /** Its transaction carries the id, so that a late repetition can be told from the next request. */
   readonly isTraceable: boolean;
 };
 
-const activityName = /updat|modif|last|seen|touch|access|activity|heartbeat/i;
-/** A gap in a Redis counter such as `user:next_id` does no more harm than one in a sequence. */
-const sequenceName = /(^|[^a-z]|next)(ids?|seq|sequence)$/;
-/** A counter that lives longer is no rate limit. */
-const maxRateWindowSeconds = 3_600;
-
-/** A pattern is a table or a key, in which `*` stands for any text. A table also matches without its schema. */
-function isAccepted({ target, exactKey }: Write, patterns: readonly string[]): boolean {
-  const names = [target, exactKey ?? target.replace(/^.*\./, '')];
-  return patterns.some((pattern) => {
-    const source = pattern.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*');
-    return names.some((name) => new RegExp(`^${source}$`, 'is').test(name));
-  });
-}
-
 /** Whether it sets nothing but times such as `last_seen`. */
 export const recordsActivity = ({ action, columns, values }: Write): boolean =>
   action === 'set' &&
   columns.length > 0 &&
   values.length > 0 &&
-  columns.every((column) => activityName.test(column)) &&
+  columns.every(isActivityColumn) &&
   values.every((value) => value === timeValue);
 
+/** An ORM may write a session's or a token's whole row to record its use. */
 function isBookkeeping(write: Write, isConstant: boolean): boolean {
-  if (recordsActivity(write) || (write.verb === 'INCR' && sequenceName.test(write.target))) return true;
+  if (recordsActivity(write)) return true;
+  if (!holdsLogins(write.target)) return false;
   if (write.action !== 'set' || !write.values.some((value) => value.includes(timeValue))) return false;
   return isConstant && !listAllValues(write).some((value) => value.includes(idValue) || value === computedValue);
 }
@@ -64,8 +55,14 @@ function isTransient(writes: readonly Write[]): boolean {
   // A worker's blocking command is sent before the job that it receives.
   const isByWorker = removed.statement.connection !== added.statement.connection;
   if (isByWorker && removed.exactKey !== undefined) return true;
+  const countRows = (wanted: Write['action']): number =>
+    writes.filter(({ action }) => action === wanted).reduce((sum, { rows }) => sum + (rows ?? 1), 0);
+  if (removed.exactKey === undefined && countRows('add') > countRows('remove')) return false;
   // A request that adds its own row and removes another one, such as the oldest, leaves data.
-  const isSameItem = isByWorker || removed.statement.carriesId === added.statement.carriesId;
+  const isSameField =
+    added.selector.length > 1 &&
+    writes.some((write) => write.action === 'remove' && areEqual(write.selector, added.selector));
+  const isSameItem = isByWorker || isSameField || removed.statement.carriesId === added.statement.carriesId;
   return isSameItem && removed.statement.number > added.statement.number;
 }
 
@@ -74,16 +71,29 @@ function isExpiringCopy(writes: readonly Write[]): boolean {
   const expiry = writes.find(({ expires }) => expires);
   if (expiry === undefined || writes.some(({ action }) => action === 'add')) return false;
   if (!writes.some(({ action }) => action === 'adjust')) return true;
-  const seconds = Number(expiry.values[0]) / (expiry.verb === 'PEXPIRE' ? 1_000 : 1);
-  return seconds <= maxRateWindowSeconds && !expiry.statement.carriesId;
+  return Number(expiry.values[0]) * (expiry.verb === 'PEXPIRE' ? 1 : 1_000) <= maxRateWindowMs;
 }
 
-function findPurpose(write: Write, request: readonly Write[], isConstant: boolean): WritePurpose {
+type PurposeContext = { readonly accepted: readonly string[]; readonly ofTables: ReadonlyMap<string, WritePurpose> };
+
+function findPurpose(
+  write: Write,
+  request: readonly Write[],
+  isConstant: boolean,
+  context: PurposeContext,
+): WritePurpose {
   const related = request.filter((other) => nameObject(other) === nameObject(write));
+  const object = { name: write.target, exactKey: write.exactKey && write.selector[0] };
+  const traits = { isExpiringCopy: isExpiringCopy(related), isCounter: write.verb === 'INCR' };
+  const byName = findPurposeByName(object, context.accepted, traits);
+  const byRows = (write.statement.tables ?? []).map((tableId) => context.ofTables.get(tableId) ?? byName);
+  const purpose = byRows.includes('data') ? 'data' : (byRows[0] ?? byName);
+  if (byName === 'accepted' || purpose === 'accepted') return 'accepted';
+
   const isPoll =
     write.action !== 'add' && related.some(({ key, statement }) => key === write.key && statement.deliversJob);
   if (isPoll || isTransient(related)) return 'transient';
-  if (isExpiringCopy(related) || /(^|[^a-z])cache([^a-z]|$)/i.test(write.target)) return 'cache';
+  if (purpose !== 'data') return purpose;
   return isBookkeeping(write, isConstant) ? 'bookkeeping' : 'data';
 }
 
@@ -93,7 +103,6 @@ function describeSamples(example: Write, samples: readonly Write[]) {
   const isConstant = (value: string, index: number): boolean => valueLists.every((list) => list[index] === value);
   return {
     constants: listAllValues(example).map((value, index) => (isConstant(value, index) ? value : null)),
-    steps: example.values.map((value, index) => Number(samples[1]?.values[index]) - Number(value)),
     rows: samples.every(({ rows }) => rows === example.rows) ? example.rows : null,
   };
 }
@@ -111,8 +120,19 @@ type LearnedWrite = Omit<ExpectedWrite, 'isJudged'>;
 function leadsToData({ example }: LearnedWrite, writes: readonly LearnedWrite[]): boolean {
   const related = writes.filter((other) => nameObject(other.example) === nameObject(example));
   const delivery = related.find((other) => other.example.statement.deliversJob) ?? related[0];
-  const later = writes.slice(delivery === undefined ? 0 : writes.indexOf(delivery));
+  const later = writes
+    .slice(delivery === undefined ? 0 : writes.indexOf(delivery))
+    .filter((write) => !holdsJobResults(write.example.target));
   return later.some(({ purpose, isRequired }) => isRequired && (purpose === 'data' || purpose === 'accepted'));
+}
+
+/** Beside its queue, a worker may note the jobs in progress in other keys, as Celery does in `unacked`. */
+function tracksDelivery({ example }: LearnedWrite, writes: readonly LearnedWrite[]): boolean {
+  const deliveries = writes
+    .map((write) => write.example)
+    .filter(({ action, statement }) => action === 'remove' && statement.deliversJob);
+  const isField = example.exactKey !== undefined && /^[HZ]/.test(example.verb);
+  return isField && deliveries.length > 0 && deliveries.every(({ target }) => target !== example.target);
 }
 
 function markJudged(writes: readonly LearnedWrite[]): ExpectedWrite[] {
@@ -121,14 +141,19 @@ function markJudged(writes: readonly LearnedWrite[]): ExpectedWrite[] {
   );
   const judged = judgedPurposes.slice(0, Math.max(0, last) + 1).flat();
   function isJudged(write: LearnedWrite): boolean {
-    if (write.purpose === 'transient' && write.isRegular) return !leadsToData(write, writes);
+    if (write.purpose === 'transient' && write.isRegular)
+      return !leadsToData(write, writes) && !tracksDelivery(write, writes);
     return write.purpose !== 'accepted' && judged.includes(write.purpose);
   }
   return writes.map((write) => ({ ...write, isJudged: isJudged(write) }));
 }
 
-/** The first two traces should be consecutive. Returns the writes in the order in which they were first seen. */
-export function learnWrites(traces: readonly RequestTrace[], accepted: readonly string[] = []): ExpectedWrite[] {
+/** `ofTables` has the purposes that the rows have shown. Returns the writes in the order in which they were first seen. */
+export function learnWrites(
+  traces: readonly RequestTrace[],
+  accepted: readonly string[],
+  ofTables: PurposeContext['ofTables'],
+): ExpectedWrite[] {
   const requests = traces.map(listStoredWrites);
   const requestsByKey = requests.map((writes) => Map.groupBy(writes, ({ key }) => key));
   const carriers = traces.flatMap(({ statements }) => statements.filter(({ carriesId }) => carriesId));
@@ -140,15 +165,16 @@ export function learnWrites(traces: readonly RequestTrace[], accepted: readonly 
     const isRegular = lists.every(({ length }) => length === lists[0]?.length);
     const isRequired = lists.every(({ length }) => length > 0);
     const request = requests[lists.findIndex(({ length }) => length > 0)] ?? [];
+    const loop = learnLoop(lists);
     const examples = isRegular ? (lists[0] ?? []) : lists.flat().slice(0, 1);
 
     for (const [position, example] of examples.entries()) {
       const samples = isRegular ? lists.map((list) => list[position] ?? example) : lists.flat();
       const described = describeSamples(example, samples);
       const isConstant = samples.length > 1 && !described.constants.includes(null);
-      const purpose = isAccepted(example, accepted) ? 'accepted' : findPurpose(example, request, isConstant);
+      const purpose = findPurpose(example, request, isConstant, { accepted, ofTables });
       const isTraceable = traceable.has(example.statement.transaction);
-      learned.push({ ...described, example, purpose, isRequired, isRegular, isTraceable });
+      learned.push({ ...described, example, purpose, isRequired, isRegular, isTraceable, loop });
     }
   }
   const positions = new Map(requests.flat().map((write, position) => [write, position]));

@@ -9,6 +9,8 @@ import { normalizeValues } from './values.ts';
 export type TraceListener = {
   /** Returns whether to cut the connection before the statement reaches the server. */
   onRequest(statement: TracedStatement, relayed: RelayedStatement, bytes: Buffer): boolean;
+  /** Called after `onRequest`. The statement is held back until the promise resolves. */
+  findDelay?(statement: TracedStatement): Promise<void> | null;
   /** Called for each part of an answer. Returns whether to lose the answer. A queued command is answered by EXEC. */
   onAnswer(statement: TracedStatement, bytes: Buffer, hasData: boolean): boolean;
   onCopyData?(statement: TracedStatement, bytes: Buffer): void;
@@ -86,6 +88,10 @@ export function recordStatements(relays: readonly Relay[], listener: TraceListen
         const traced = begin(relay, relayed, bytes);
         if (listener.onRequest(traced, relayed, bytes)) traced.cut = 'cut-before';
         return traced.cut !== null;
+      },
+      findDelay(relayed) {
+        const traced = entries.get(relayed)?.traced;
+        return (traced && listener.findDelay?.(traced)) ?? null;
       },
       shouldLoseAnswer(relayed, bytes, hasData) {
         const traced = entries.get(relayed)?.traced;

@@ -1,5 +1,7 @@
 /** Lists what one request has stored, from its statements. */
+
 import type { TracedChange, TracedStatement } from './types.ts';
+import { hideId } from './values.ts';
 
 export type RequestTrace = {
   /** The unique value that the request carried, if any. */
@@ -13,19 +15,15 @@ export type Write = TracedChange & {
   readonly statement: TracedStatement;
 };
 
-export const idValue = '{id}';
-
 /** Lists every write that was sent, with the request's id replaced by `idValue`. */
 export function listWrites({ id, statements }: RequestTrace): Write[] {
-  const hideId = (value: string): string =>
-    id === undefined ? value : value.replaceAll(id, idValue).replaceAll(id.replaceAll('-', ''), idValue);
-
+  const hide = (value: string): string => hideId(value, id);
   return statements.flatMap((statement) =>
     statement.changes.map((change) => ({
       ...change,
       key: [statement.server, change.action, change.verb, change.target, ...change.columns.toSorted()].join(' '),
-      selector: change.selector.map(hideId),
-      values: change.values.map(hideId),
+      selector: change.selector.map(hide),
+      values: change.values.map(hide),
       statement,
     })),
   );

@@ -26,6 +26,8 @@ export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'>
   carriesId?: boolean;
   /** It is a worker's poll, and has found the job of a test request. */
   deliversJob?: boolean;
+  /** Of the tables that changed or could not be read when it ran, those that it can reach. See `toTableId`. */
+  tables?: readonly string[];
 };
 
 /** It is the same for each execution of a statement. */

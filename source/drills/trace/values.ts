@@ -31,7 +31,12 @@ function normalize(value: string, nowMs: number): string {
   return `${beginning}…${crc32(text)}`;
 }
 
-export const isShortened = (normalized: string): boolean => normalized.length > maxValueLength;
+export const idValue = '{id}';
+
+export const hideId = (text: string, id: string | undefined): string =>
+  id ? text.replaceAll(id, idValue).replaceAll(id.replaceAll('-', ''), idValue) : text;
+
+export const hideUuids = (text: string): string => text.replace(/[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}/gi, '{uuid}');
 
 export const normalizeValues = (values: readonly string[], nowMs = Date.now()): readonly string[] =>
   values.slice(0, maxValues).map((value) => normalize(value, nowMs));

@@ -9,12 +9,23 @@ const maxLineLength = 300;
 /** Longer lines are left out, because they are data and not messages. */
 const maxRedactedLength = 4_000;
 
+/** Node.js prints this for an `error` event without a listener, but not for a rejected promise (lib/events.js). */
+export const isUnheardError = (line: string): boolean => line.includes("Emitted 'error' event");
+
 /** Keeps the last error too, which a long stack trace or Node's dump of its fields would push out. */
 function chooseLines(lines: readonly string[], count: number): readonly string[] {
   const error = findLastError(lines.filter((line) => line.length <= maxLineLength));
   const last = lines.slice(-count);
   if (error === null || last.some((line) => sanitizeLine(line).includes(error))) return last;
-  return [error, '…', ...last.slice(2)];
+  const cause = [
+    error,
+    ...lines
+      .slice(0, 3 - count)
+      .filter(isUnheardError)
+      .slice(-1),
+    '…',
+  ];
+  return [...cause, ...last.slice(cause.length)];
 }
 
 export function createOutputTail() {

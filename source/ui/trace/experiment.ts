@@ -1,6 +1,6 @@
 /** One cut: waits for its statement, watches what follows, and pairs that with a clean run. */
 import { plural } from '../../base/format.ts';
-import type { ArmedCut, LiveStatement } from '../../drills/attach/types.ts';
+import type { ArmedCut, LiveStatement, LiveTrace } from '../../drills/attach/types.ts';
 import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
 import { maxTracedStatements, type TraceBuffer } from './buffer.ts';
 import { type CutFinding, listCutFindings } from './findings.ts';
@@ -38,6 +38,8 @@ const byValuesNote: CutFinding = {
   text: 'the statement runs often, so only its transaction and repeats with the same values are compared',
 };
 
+export type AddRows = NonNullable<LiveTrace['addRows']>;
+
 export class CutExperiment {
   readonly statement: LiveStatement;
   readonly cut: ArmedCut;
@@ -48,6 +50,7 @@ export class CutExperiment {
   findings: readonly CutFinding[] = [];
 
   readonly #buffer: TraceBuffer;
+  readonly #addRows: AddRows;
   /** The statement of the clean run by which its request is recognised. */
   readonly #anchor: LiveStatement;
   readonly #lastNumberBefore: number;
@@ -60,7 +63,12 @@ export class CutExperiment {
   /** On the screen's clock, which may differ from the relay's. */
   #dueAt = Infinity;
 
-  constructor(kind: CutKind, statement: LiveStatement, buffer: TraceBuffer) {
+  constructor(
+    kind: CutKind,
+    statement: LiveStatement,
+    buffer: TraceBuffer,
+    addRows: AddRows = (statements) => ({ statements }),
+  ) {
     const listed = buffer.listed();
     const distinctive = findDistinctive(listed, statement);
     const clean = findCleanRun(listed, distinctive);
@@ -68,6 +76,7 @@ export class CutExperiment {
     this.statement = statement;
     this.cut = distinctive.number < statement.number ? { ...cut, after: distinctive.text } : cut;
     this.#buffer = buffer;
+    this.#addRows = addRows;
     this.#anchor = clean ?? distinctive;
     this.#lastNumberBefore = buffer.recent().at(-1)?.number ?? 0;
     this.cleanRun = clean === undefined ? [] : selectCleanRequest(listed, clean);
@@ -150,6 +159,6 @@ export class CutExperiment {
     const text = `${plural(leftOut, 'statement')} of work that also runs without this request`;
     const notes: CutFinding[] = leftOut === 0 ? [] : [{ level: 'note', label: 'left out', text }];
     if (this.#isAmongOthers) notes.push(byValuesNote);
-    this.findings = [...listCutFindings(this.cleanRun, this.cutRun), ...notes];
+    this.findings = [...listCutFindings(this.#addRows(this.cleanRun), this.#addRows(this.cutRun)), ...notes];
   }
 }

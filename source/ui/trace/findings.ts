@@ -1,8 +1,9 @@
 /** Words the judge's comparison for a request whose answer to its user is unknown. */
 import { formatList } from '../../base/format.ts';
-import type { LiveStatement } from '../../drills/attach/types.ts';
-import { compareWrites } from '../../drills/trace/compare.ts';
-import { learnWrites } from '../../drills/trace/expected.ts';
+import { formatDifference } from '../../drills/report/rehearsal-view.ts';
+import { compareRequest } from '../../drills/rows/judge.ts';
+import { learnProfile } from '../../drills/rows/profile.ts';
+import type { ObservedRequest } from '../../drills/rows/types.ts';
 import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
 
 export type CutFinding = {
@@ -33,12 +34,14 @@ const reasonTexts: Readonly<Record<NonNullable<WriteDifference['reason']>, strin
   opaque: 'the trace cannot show the whole effect; check the data',
 };
 
-function describeDifference({ kind, weight, reason, statement }: WriteDifference): CutFinding {
+function describeDifference(difference: WriteDifference): CutFinding {
+  const { kind, weight, reason, rows, statement } = difference;
+  const text = rows === undefined ? statement : formatDifference(difference);
   const label = kind === 'repeated' && weight === 'damage' ? 'applied twice' : kindLabels[kind];
   return {
     level: levels[weight],
     label: weight === 'harmless' ? label : label.toUpperCase(),
-    text: reason === undefined ? statement : `${statement} (${reasonTexts[reason]})`,
+    text: reason === undefined ? text : `${text} (${reasonTexts[reason]})`,
   };
 }
 
@@ -52,14 +55,13 @@ function describeResult({ result, committed }: WriteComparison): readonly CutFin
 }
 
 /** The most serious finding comes first. */
-export function listCutFindings(clean: readonly LiveStatement[], cut: readonly LiveStatement[]): readonly CutFinding[] {
-  const expected = learnWrites([{ statements: clean }]);
-  if (expected.length === 0)
+export function listCutFindings(clean: ObservedRequest, cut: ObservedRequest): readonly CutFinding[] {
+  const profile = learnProfile([clean]);
+  if (profile.writes.length === 0)
     return [{ level: 'note', label: 'NO WRITES', text: 'the clean run stored nothing to compare' }];
 
-  const comparison = compareWrites(expected, { statements: cut });
-  // One clean run does not tell which values differ between any two requests.
-  const differences = comparison.differences.filter(({ kind }) => kind !== 'changed').map(describeDifference);
+  const comparison = compareRequest(profile, cut);
+  const differences = comparison.differences.map(describeDifference);
   const distinct = new Map(differences.map((finding) => [`${finding.label} ${finding.text}`, finding]));
   const findings = [...describeResult(comparison), ...distinct.values()];
   return findings.sort((a, b) => levelOrder.indexOf(a.level) - levelOrder.indexOf(b.level));

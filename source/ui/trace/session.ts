@@ -11,7 +11,7 @@ import type {
 import type { CutKind, RelayFault } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { Clock } from '../frame/use-view.ts';
 import { TraceBuffer } from './buffer.ts';
-import { CutExperiment } from './experiment.ts';
+import { type AddRows, CutExperiment } from './experiment.ts';
 import { TraceFigures } from './figures.ts';
 
 const figuresPeriodMs = 1_000;
@@ -40,6 +40,7 @@ export class TraceSession {
   readonly #cancelling = new AbortController();
   /** Null if attaching failed. */
   readonly #trace: Promise<LiveTrace | null>;
+  #addRows: AddRows | undefined;
   #cancelTimer = (): void => {};
 
   constructor(plan: AttachPlan, controller: AttachController, clock: Clock, listener: SessionListener) {
@@ -55,7 +56,7 @@ export class TraceSession {
 
   /** @throws StackError */
   async armCut(kind: CutKind, statement: LiveStatement): Promise<void> {
-    const experiment = new CutExperiment(kind, statement, this.buffer);
+    const experiment = new CutExperiment(kind, statement, this.buffer, this.#addRows);
     this.experiment = experiment;
     try {
       await (await this.#trace)?.armCut(experiment.cut);
@@ -94,6 +95,7 @@ export class TraceSession {
 
   async #attach(controller: AttachController): Promise<LiveTrace | null> {
     const listener: TraceListener = {
+      readsRows: true,
       onStep: (text) => {
         this.note = text;
         this.#listener.onChange();
@@ -103,6 +105,7 @@ export class TraceSession {
     };
     try {
       const trace = await controller.attach(this.plan, listener, this.#cancelling.signal);
+      this.#addRows = trace.addRows?.bind(trace);
       if (this.stage === 'attaching') {
         this.stage = 'attached';
         this.#startPeriod();

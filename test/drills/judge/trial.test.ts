@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { formatRehearsalText } from '../../../source/commands/drill/rehearsal-text.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import type { RehearsedFault } from '../../../source/drills/judge/rehearsal.ts';
-import { listHeadlines, listTrialTables } from '../../../source/drills/report/rehearsal-view.ts';
+import { listHeadlines, listTrialProblems, listTrialTables } from '../../../source/drills/report/rehearsal-view.ts';
 import type { Trial, WriteComparison } from '../../../source/systems/kit/drills/rehearsal-types.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 
@@ -38,6 +39,9 @@ const fault: RehearsedFault = {
   uncutWrites: [],
   lateWrites: [],
   backgroundTargets: [],
+  unreadTables: [],
+  unfedQueues: [],
+  hasRaces: false,
   negligibleTrials: 0,
   unusedServers: [],
   expectsAllServers: true,
@@ -131,4 +135,30 @@ test('a long headline keeps its end, and shortens only its statement', () => {
   const { verdict, rehearsal } = judge({ trials: [{ ...trial, statement, ...data('dropped') }] });
   const text = formatRehearsalText({ verdict } as DrillReport, rehearsal, { width: 80, color: false, ascii: false });
   expect(text.split('\n  data')[0]).toMatch(/^FAILED[^…]*INSERT[^…]*…\s+is\s+lost$/);
+});
+
+function losing(number: number, result: WriteComparison['result'], ...tables: string[]): Trial {
+  const rows = { column: null, clean: '3 rows', trial: '1' };
+  const common = { kind: 'missing', weight: 'damage', system: 'postgres', statement: 'INSERT', rows } as const;
+  const differences = tables.map((target) => ({ ...common, target }));
+  const statement = { number, text: 'COMMIT', tables: ['orders'] };
+  return { ...trial, id: `commit-${number}`, statement, data: { result, committed: [], differences } };
+}
+
+test('one bug is one entry, the worst is first, and the summary fits a screen', () => {
+  const smaller = Array.from({ length: 40 }, (_, number) => losing(number, 'partial', 'stats'));
+  const trials = [
+    ...smaller,
+    losing(40, 'partial', 'lines', 'stats'),
+    losing(41, 'partial', 'mail:?'),
+    losing(42, 'dropped', 'stats'),
+  ];
+  const { verdict, rehearsal } = judge({ trials });
+  const problems = listTrialProblems(rehearsal);
+  const accepted = problems.map(({ facts }) => parse(Object.fromEntries(facts)['to accept'] ?? '').rehearse.accept);
+  expect(accepted).toEqual([['stats'], ['lines', 'stats'], ['mail:?']]);
+  expect(problems[0]?.title).toContain('COMMIT of orders');
+
+  const text = formatRehearsalText({ verdict } as DrillReport, rehearsal, { width: 80, color: false, ascii: false });
+  expect(text.split('\n').slice(0, 12).join('\n')).toMatch(/41 +lines +clean 3 rows +cut 1/);
 });

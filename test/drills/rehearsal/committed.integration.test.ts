@@ -1,4 +1,4 @@
-/** Rehearsals that rest on the trace alone, and the ways to describe their request. */
+/** Rehearsals that rest on the trace and the rows alone, and the ways to describe their request. */
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
@@ -18,8 +18,15 @@ const psql = join(postgresBin, 'psql');
 /** `ORIGIN` in a flag stands for the shop's. */
 async function run(name: string, version: 'buggy' | 'correct', flags = ['--app-write', 'ORIGIN'], only = quick) {
   const systems = name === 'redis-queue' ? (['postgres', 'redis'] as const) : (['postgres'] as const);
-  const { start, origin, command } = await prepareShop(servers, { name, systems }, version);
-  return rehearse([...start, ...flags.map((flag) => flag.replace('ORIGIN', origin)), ...only, '--', ...command]);
+  const { start, origin, command, query } = await prepareShop(servers, { name, systems }, version);
+  const result = await rehearse([
+    ...start,
+    ...flags.map((flag) => flag.replace('ORIGIN', origin)),
+    ...only,
+    '--',
+    ...command,
+  ]);
+  return { ...result, query };
 }
 
 describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, () => {
@@ -37,18 +44,18 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
 
   test('names the id of a dropped write, and finds those that an outage drops', async ({ expect }) => {
     const only = ['--only', 'writes,outage', '--timeout', '3s'];
-    const { trials } = await run('swallowed-error', 'buggy', ['--app-write', 'ORIGIN/{id}'], only);
+    const { trials, query } = await run('swallowed-error', 'buggy', ['--app-write', 'ORIGIN/{id}'], only);
     expect(trials).toMatchObject([
       { outcome: 'dropped', isConfirmed: true },
       { outcome: 'stored' },
       { outcome: 'dropped' },
     ]);
-    expect(await servers.postgres.query(`select from orders where id = '${trials[0]?.writeId}'`, 'shop')).toEqual([]);
+    expect(await query(`select from orders where id = '${trials[0]?.writeId}'`)).toEqual([]);
   });
 
   test('does not pass an application that dies while retries are awaited', async ({ expect }) => {
     const { code, trials } = await rehearseShop(servers, { name: 'late-crash' }, 'buggy', ['--only', 'answer-lost']);
-    expect({ code, trials }).toMatchObject({ code: 1, trials: [{ outcome: 'exited' }] });
+    expect({ code, trials }).toMatchObject({ code: 1, trials: [{ outcome: 'exited', fixes: [] }] });
   });
 
   test('does not pass a write whose text varies', async ({ expect }) => {
@@ -58,8 +65,14 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
   });
 
   test('follows a counter that the read returns', async ({ expect }) => {
-    const { findings } = await run('hidden-counter', 'buggy', ['--app-write', 'ORIGIN', '--app-read', 'ORIGIN']);
-    expect(findings).toEqual(['DO answer-lost check-failed']);
+    const { findings, trials } = await run('hidden-counter', 'buggy', [
+      '--app-write',
+      'ORIGIN',
+      '--app-read',
+      'ORIGIN',
+    ]);
+    expect(findings).toEqual(['DO answer-lost repeated']);
+    expect(trials.map(({ check }) => check?.result)).toEqual(['passed', 'failed']);
   });
 
   test('is not run if each write replaces the id before it', async ({ expect }) => {
@@ -87,18 +100,32 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
     expect(stdout).toContain('accounts (accepted)');
   });
 
+  test("takes an address with --config, a command's text, and a setup that is silent at first", async ({ expect }) => {
+    const { start, origin, command } = await prepareShop(servers, { name: 'transfer' }, 'buggy');
+    const file = join(await mkdtemp(join(servers.postgres.folder, 'project')), 'other.yaml');
+    await writeFile(file, JSON.stringify({ rehearse: { setup: `curl -s ${origin}/login | cat` } }));
+    const write = `curl -s -w '%{http_code}' -H 'authorization: {setup}' -d a=1 ${origin}/private | cat`;
+    const flags = ['--config', file, '--app-write', write, '--app-text', '200', ...quick];
+    const { findings, report } = await rehearse([...start, ...flags, '--', ...command]);
+    expect(findings, report.why).toEqual(['UPDATE answer-lost partial', 'UPDATE cut-before partial']);
+  });
+
   test.for([
     ['', null, ['DO answer-lost unverified']],
     ['', 'a check', ['DO answer-lost check-failed']],
     [', key', 'a check', []],
   ] as const)(
-    'rehearses a script that hides its write of id%s, with %s',
+    'rehearses a script whose write of id%s cannot be read, with %s',
     async ([key, check, expected], { expect }) => {
+      const { urls, query } = await servers.createSite();
+      await query(
+        'alter table orders enable row level security, force row level security; create policy a on orders using (true)',
+      );
       const values = key === '' ? "''{id}''" : "''{id}'', ''{id}''";
       const write = `${psql} -Xc "DO 'BEGIN INSERT INTO orders (id${key}) VALUES (${values}) ON CONFLICT DO NOTHING; END'"`;
-      const verify = `${psql} ${servers.urls.postgres} -Xc "SELECT (SELECT 1 FROM orders WHERE id = '{id}')"`;
+      const verify = `${psql} ${urls.postgres} -Xc "SELECT (SELECT 1 FROM orders WHERE id = '{id}')"`;
       const flags = ['--app-write', `${write} || ${write}`, ...(check === null ? [] : ['--app-verify', verify])];
-      const { findings, trials, report } = await rehearse(['rehearse', servers.urls.postgres, ...flags]);
+      const { findings, trials, report } = await rehearse(['rehearse', urls.postgres, ...flags]);
       expect({ findings, trials: trials.length }, report.why).toEqual({ findings: expected, trials: 2 });
     },
   );

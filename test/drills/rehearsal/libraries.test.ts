@@ -26,6 +26,7 @@ test.each<[string, Record<string, string>, string[]]>([
     ['pg-promise'],
   ],
   ['node shop.js', { 'shop.js': "import knex from 'knex'", 'requirements.txt': 'django' }, ['Knex']],
+  ['make', { 'requirements.txt': 'sqlalchemy\nasyncpg' }, []],
   ['./missing /dev/zero .', {}, []],
 ])('the libraries of %s (%#)', async (command, files, names) => {
   const previous = process.cwd();

@@ -51,20 +51,21 @@ describe.concurrent('paws-top rehearse', { timeout: 300_000 }, () => {
   });
 
   test.for(plantedBugs)('finds the bug of $name at its statement', async (shop, { expect }) => {
-    const { code, findings, trials, report } = await rehearseShop(servers, shop, 'buggy', [
+    const { code, findings, trials, report, query } = await rehearseShop(servers, shop, 'buggy', [
       ...onlyCuts,
       '--timeout',
       '8s',
     ]);
     expect({ code, findings }, report.why).toEqual({ code: 1, findings: shop.findings });
+    if (shop.name === 'unheard-error') expect(trials[0]?.fixes?.join()).toContain("on('error'");
     expect(JSON.stringify(report)).not.toContain(shopPassword);
     for (const id of trials.flatMap(({ lostIds }) => lostIds))
-      expect(await servers.postgres.query(`select from orders where id = '${id}'`, 'shop')).toEqual([]);
+      expect(await query(`select from orders where id = '${id}'`)).toEqual([]);
   });
 
   test('prints a command that repeats one point, and writes the report files', async ({ expect }) => {
-    const { start, checks, command } = await prepareShop(servers, orders, 'buggy');
-    const env = { DATABASE_URL: servers.urls.postgres };
+    const { start, checks, command, urls } = await prepareShop(servers, orders, 'buggy');
+    const env = { DATABASE_URL: urls.postgres };
     const text = await runCli([...start, ...checks, '--only=answer-lost', '--', ...command], { env });
     const repeat = /^ +repeat +paws-top (.*)/m.exec(text.stdout)?.[1];
     const file = join(servers.postgres.folder, 'report');
@@ -79,15 +80,15 @@ describe.concurrent('paws-top rehearse', { timeout: 300_000 }, () => {
   });
 
   test('is inconclusive if the application bypasses the relay', async ({ expect }) => {
-    const { start, checks, command } = await prepareShop(servers, orders, 'buggy');
-    const direct = ['env', `DATABASE_URL=${servers.urls.postgres}`, ...command];
+    const { start, checks, command, urls } = await prepareShop(servers, orders, 'buggy');
+    const direct = ['env', `DATABASE_URL=${urls.postgres}`, ...command];
     const { code, report } = await rehearse([...start, ...checks, '--', ...direct]);
     expect({ code, codes: report.codes }).toEqual({ code: 3, codes: ['drill.relay-bypassed'] });
   });
 
   test('is inconclusive if only a side effect of the write uses the relay', async ({ expect }) => {
-    const { start, checks, command } = await prepareShop(servers, { name: 'second-pool' }, 'buggy');
-    const direct = ['env', `ORDERS_URL=${servers.urls.postgres}`, ...command];
+    const { start, checks, command, urls } = await prepareShop(servers, { name: 'second-pool' }, 'buggy');
+    const direct = ['env', `ORDERS_URL=${urls.postgres}`, ...command];
     const { code, report } = await rehearse([...start, ...checks, ...onlyCuts, '--', ...direct]);
     expect({ code, codes: report.codes }).toEqual({ code: 3, codes: ['drill.relay-bypassed'] });
   });

@@ -157,6 +157,19 @@ const shops = {
     write: (id) => pool.query('UPDATE accounts SET token = $1 WHERE id = 1', [id]),
     read: async (id) => (await pool.query('SELECT FROM accounts WHERE token = $1', [id])).rowCount,
   }),
+  'read-and-add': () => ({
+    write: () =>
+      transaction(async (client) => {
+        const { rows } = await client.query(`SELECT balance FROM accounts WHERE id = 1 ${isBuggy ? '' : 'FOR UPDATE'}`);
+        await client.query('UPDATE accounts SET balance = $1 WHERE id = 1', [rows[0].balance + 1]);
+      }),
+  }),
+  'check-and-insert': () => ({
+    async write(id) {
+      const { rows } = await pool.query(count, [id]);
+      if (rows[0].count === '0') await pool.query(isBuggy ? insert : 'INSERT INTO orders VALUES ($1, $1)', [id]);
+    },
+  }),
   'ten-statements'() {
     async function work(client, id) {
       for (let step = 0; step < 7; step++) await client.query(`SELECT now() AS step_${step}`);

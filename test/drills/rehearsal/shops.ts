@@ -21,13 +21,27 @@ export async function startShopServers() {
     insert into accounts values (1), (2);
     create function transfer(int) returns void language sql as 'update accounts set balance = balance + $1 where id = 1'`;
   await postgres.query(`set role shop; ${accounts}`, 'shop');
+  await postgres.query('create database empty_shop template shop');
+  const redisServers = [redis];
+  let databases = 0;
+
+  /** Rehearsals that run at the same time would read each other's rows. */
+  async function createSite(hasRedis = false) {
+    const database = `shop_${++databases}`;
+    await postgres.query(`create database ${database} template empty_shop owner shop`);
+    const ownRedis = hasRedis ? await startRedis() : redis;
+    if (hasRedis) redisServers.push(ownRedis);
+    return { urls: formatUrls(database, ownRedis.port), query: (sql: string) => postgres.query(sql, database) };
+  }
+  const formatUrls = (database: string, redisPort: number) => ({
+    postgres: `postgres://shop:${shopPassword}@127.0.0.1:${postgres.port}/${database}`,
+    redis: `redis://127.0.0.1:${redisPort}`,
+  });
   return {
     postgres,
-    urls: {
-      postgres: `postgres://shop:${shopPassword}@127.0.0.1:${postgres.port}/shop`,
-      redis: `redis://127.0.0.1:${redis.port}`,
-    },
-    stop: () => Promise.all([postgres.stop(), redis.kill()]),
+    urls: formatUrls('shop', redis.port),
+    createSite,
+    stop: () => Promise.all([postgres.stop(), ...redisServers.map((server) => server.kill())]),
   };
 }
 
@@ -52,11 +66,14 @@ export const plantedBugs: readonly (Shop & { readonly findings: readonly string[
 export const onlyCuts = ['--only', 'cut-before,answer-lost'];
 
 /** Returns the parts of the command line. */
-export async function prepareShop({ urls }: ShopServers, shop: Shop, version: 'buggy' | 'correct') {
+export async function prepareShop({ createSite }: ShopServers, shop: Shop, version: 'buggy' | 'correct') {
   const port = await freePort();
   const origin = `http://127.0.0.1:${port}`;
   const { systems = ['postgres'] } = shop;
+  const { urls, query } = await createSite(systems.includes('redis'));
   return {
+    urls,
+    query,
     origin,
     start: ['rehearse', ...systems.map((system) => urls[system]), '--settle', '3s'],
     checks: ['--app-write', `${origin}/{id}`, '--app-read', `${origin}/{id}`],
@@ -81,6 +98,6 @@ export async function rehearseShop(
   version: 'buggy' | 'correct',
   flags: readonly string[] = [],
 ) {
-  const { start, checks, command } = await prepareShop(servers, shop, version);
-  return rehearse([...start, ...checks, ...flags, '--', ...command]);
+  const { start, checks, command, query } = await prepareShop(servers, shop, version);
+  return { ...(await rehearse([...start, ...checks, ...flags, '--', ...command])), query };
 }

@@ -122,8 +122,11 @@ export async function rehearseSimulatedShop(shop: Shop, settings: Partial<Rehear
     limitMs: 10_000,
     settleMs: 65_000,
     workerDelayMs: 0,
+    hasRaces: false,
     ...settings,
     relays: [relay],
+    // No rows can be read, so the statements decide.
+    rowSources: [{ system: 'postgres', open: null }],
     areRelaysNamed: true,
     launcher,
     argv: [],

@@ -37,6 +37,8 @@ function rehearse(write: AppRequest, changes: object) {
     settleMs: 0,
     workerDelayMs: 0,
     relays: [],
+    rowSources: [],
+    hasRaces: false,
     areRelaysNamed: false,
     startsProcess: true,
     argv: [],

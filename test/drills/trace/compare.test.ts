@@ -1,18 +1,23 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { compareTotals, compareWrites } from '../../../source/drills/trace/compare.ts';
-import { learnWrites } from '../../../source/drills/trace/expected.ts';
+import { compareRequest } from '../../../source/drills/rows/judge.ts';
+import { learnProfile } from '../../../source/drills/rows/profile.ts';
+import { compareTotals } from '../../../source/drills/trace/compare.ts';
 import { normalizeValues } from '../../../source/drills/trace/values.ts';
-import { transaction } from '../../ui/trace/statements.ts';
-import { cases, judgeRecording, type Recording, recordingsPath } from './programs.ts';
+import { cases, judgeRecording, type Recording, recordingsPath, withoutRows } from './programs.ts';
 
 const lines = readFileSync(recordingsPath, 'utf8').trim().split('\n');
 const load = (name: string): Recording => lines.map((line) => JSON.parse(line)).find((found) => found.name === name);
 
+function loadStatements(name: string): Recording {
+  const recording = load(name);
+  return { ...recording, clean: recording.clean.map(withoutRows), cut: withoutRows(recording.cut) };
+}
+
 test.each(cases)('%s', (name, _program, _cut, expected) => {
   const recording = load(name);
   expect(judgeRecording(recording)).toBe(expected);
-  expect(compareTotals(learnWrites(recording.clean), recording.clean, 3).result).toBe('all');
+  expect(compareTotals(learnProfile(recording.clean).writes, recording.clean, 3).result).toBe('all');
   for (const cut of recording.clean) expect(judgeRecording({ ...recording, cut, isAcknowledged: true })).toBe('all');
 });
 
@@ -25,9 +30,9 @@ test.each([
 });
 
 test('a write whose answer the relay never saw is unknown', () => {
-  const recording = load('a transfer fails after both writes');
+  const recording = loadStatements('a transfer fails after both writes');
   for (const change of recording.cut.statements[1]?.changes ?? []) change.fate = 'unknown';
-  expect(judgeRecording(recording)).toBe('unknown; unobserved accounts');
+  expect(judgeRecording(recording)).toBe('unknown; unobserved accounts opaque');
 });
 
 test('a write that one clean request omits may be missing', () => {
@@ -37,45 +42,58 @@ test('a write that one clean request omits may be missing', () => {
 
 test('overlapping requests are judged by their sum', () => {
   const { clean, cut } = load('a debit is repeated');
-  const expected = learnWrites(clean);
+  const expected = learnProfile(clean).writes;
   const withFailure = [...clean, { statements: [] }];
   expect(compareTotals(expected, withFailure, 3).result).toBe('all');
   expect(compareTotals(expected, withFailure, 4).result).toBe('dropped');
   expect(compareTotals(expected, [...clean, cut], 4).result).toBe('repeated');
 });
 
-test.each([
-  ['{"items":["pen"],"total":5}', '{"items":["pen","pen"],"total":10}', 'repeated'],
-  ['{red,green,blue}', '{green,blue}', 'repeated'],
-  ['{"token":"kqzvw"}', '{"token":"hbxrtm"}', 'all'],
-])('a value that is read again, and goes from %s to %s, is judged as %s', (first, second, result) => {
-  const save = (value: string) => transaction(0, 'SELECT doc FROM carts', `UPDATE carts SET doc = '${value}'`);
-  const expected = learnWrites([{ statements: save('a') }, { statements: save('b') }]);
-  expect(compareWrites(expected, { statements: [...save(first), ...save(second)] }, true).result).toBe(result);
-});
-
-test('a long document is written back twice', () => {
-  const save = (items: string) => {
-    const [value] = normalizeValues([`{"items":[${items}],"note":"${'lorem '.repeat(60)}"}`]);
-    return transaction(0, 'SELECT doc FROM carts', `UPDATE carts SET doc = '${value}'`);
-  };
-  const expected = learnWrites([{ statements: save('') }, { statements: save('7') }]);
-  expect(compareWrites(expected, { statements: [...save('7,7'), ...save('7,7,7')] }, true).result).toBe('repeated');
-});
+test.each(cases.filter(([name]) => !name.includes('trigger')))(
+  'without rows, nothing is guessed: %s',
+  (name, _program, _cut, expected) => {
+    const isPass = (text: string): boolean => /^(all|nothing)/.test(text);
+    const result = judgeRecording(loadStatements(name));
+    if (!isPass(expected)) expect(isPass(result), result).toBe(false);
+    // Only the server knows that a counter expires, or that a later write replaces a lost one.
+    else if (!/rate limit|progress/.test(name)) expect(result).toMatch(/^(all|nothing|unknown)/);
+  },
+);
 
 test.each([
-  [960, 'repeated'],
-  [970, 'all'],
-])('a retry that stores a balance of %i after 970, without reading it again, is judged as %s', (second, result) => {
-  const save = (balance: number) => transaction(0, `UPDATE accounts SET balance = ${balance}`);
-  const expected = learnWrites([{ statements: save(990) }, { statements: save(980) }]);
-  expect(compareWrites(expected, { statements: [...save(970), ...save(second)] }, true).result).toBe(result);
+  'a transfer stops half-way',
+  'a failed credit is ignored',
+  'a debit is repeated',
+  'a rolled-back transfer is retried',
+  'a COPY is repeated',
+  'MULTI is repeated',
+])('without rows, plain statements keep their verdict: %s', (name) => {
+  expect(judgeRecording(loadStatements(name)).split(';')[0]).toBe(judgeRecording(load(name)).split(';')[0]);
+});
+
+test("a repetition does not pass if a trigger's table cannot be read", () => {
+  const recording = load('a trigger counts an upsert twice');
+  recording.cut.rows?.unread.push({ server: 0, system: 'postgres', table: 'stock', why: 'permission denied' });
+  expect(judgeRecording(recording)).toMatch(/^unknown/);
+});
+
+test('a difference is shown as data', () => {
+  const { clean, cut } = load('a trigger counts an upsert twice');
+  expect(compareRequest(learnProfile(clean), cut, true).differences).toMatchObject([
+    { target: 'stock', rows: { column: 'sold', clean: '+1', trial: '+2' } },
+  ]);
+});
+
+test('a failed request is partly stored if it leaves a row with its id, which only some clean requests had by then', () => {
+  const recording = load('an event outlives its failed request');
+  recording.clean[0] = { ...load('a transaction is not committed').clean[0], statements: [] };
+  expect(judgeRecording(recording)).toMatch(/^partial/);
 });
 
 test('a comparison contains no values', () => {
-  const { clean, cut } = load('a cache entry is dropped');
+  const { clean, cut } = load('an expiring token is dropped');
   expect(JSON.stringify(cut.statements)).toContain('70617773');
-  expect(JSON.stringify(compareWrites(learnWrites(clean), cut))).not.toContain('70617773');
+  expect(JSON.stringify(compareRequest(learnProfile(clean), cut))).not.toContain('70617773');
 });
 
 test('times become their distance from the present, in days', () => {

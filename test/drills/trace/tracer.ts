@@ -23,7 +23,9 @@ export async function startTracer({ urls }: ShopServers) {
   const listenAt = { host: '127.0.0.1', port: 0 };
   const relays = await openRelays([urls.postgres, urls.redis], { env: {}, listenAt, allowsRemote: false });
   const [url = '', redisUrl = ''] = relays.map((relay) => relay.url);
-  const log = new RequestLog(idPrefix);
+  const rowSources = relays.map(({ system, target }) => ({ system, open: target.openRowReader }));
+  const log = new RequestLog(idPrefix, rowSources);
+  await log.rows.resume();
   recordStatements(relays, log);
   let postgres: pg.Client | null = null;
   let redisClient: Redis | null = null;
@@ -50,18 +52,23 @@ export async function startTracer({ urls }: ShopServers) {
     const [{ status }] = await Promise.allSettled([program({ id: request.id, url, sql, redis })]);
     request.isAcknowledged = status === 'fulfilled';
     log.close();
+    await log.rows.catchUp();
     if (cutAt === null && !request.isAcknowledged) throw new Error('a clean request failed');
     if (cutAt !== null && request.cut === null) throw new Error(`not reached: ${cutAt}`);
     return request;
   }
 
   return {
+    variables: relays[0]?.variables,
     async learn(program: Program) {
+      // As in a rehearsal, the first request is no sample: it may create what the others update.
+      await send(program);
       const clean = [await send(program), await send(program), await send(program)];
       return { clean, points: listPoints(selectRegularStatements(clean.map(({ logged }) => [...logged]))) };
     },
     cut: (program: Program, point: CutPoint | undefined) => send(program, point?.trigger ?? 'no such point'),
     close(): void {
+      log.rows.close();
       for (const relay of relays) relay.close();
     },
   };

@@ -26,7 +26,7 @@ test('the screen finds an order that is stored twice, records no statement, and 
   await terminal.waitFor(/db +INSERT INTO orders[\s\S]*cache +SET last/i);
   await press('/insert\rx\r', /Repeat the action/);
   await shop.request('web', 'order/second-value');
-  await terminal.waitFor(/APPLIED TWICE +INSERT INTO orders/);
+  await terminal.waitFor(/APPLIED TWICE +orders +clean 1 row +cut 2/);
   expect(await shop.request('web', 'count/second-value')).toBe('2');
   await press('qe', /Insert on orders/);
   await press('qqb', /traced, only web[\s\S]*INSERT INTO orders/);

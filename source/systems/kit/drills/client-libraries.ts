@@ -17,6 +17,8 @@ export type ClientLibrary = {
   readonly source: string;
   /** Matches its name in a script or a manifest, or the name that it gives a server. */
   readonly sign: RegExp;
+  /** Matches a driver or a framework with which no test has shown that the changes work. */
+  readonly untestedWith?: RegExp;
   /** For Go: the text to look for in a compiled program. */
   readonly importPath?: string;
   /** Says in words where each place is. */

@@ -1,16 +1,17 @@
 /** What a report of `paws-top rehearse` adds to that of a drill. */
+import { listTrialKinds, type TrialKind } from './trial-kinds.ts';
 
-export const relayFaults = ['outage', 'demotion', 'blackhole'] as const;
+export const relayFaults = listTrialKinds('fault');
 export type RelayFault = (typeof relayFaults)[number];
-export const cutKinds = ['cut-before', 'answer-lost'] as const;
+export const cutKinds = listTrialKinds('cut');
 export type CutKind = (typeof cutKinds)[number];
 
-/** A trial is one cut at one statement, or one fault. */
+/** A trial is one cut or race at one statement, or one fault. */
 export type TrialSubject = {
   /** The value for `--only`. */
   readonly id: string;
   readonly system: string;
-  readonly kind: CutKind | RelayFault;
+  readonly kind: TrialKind;
   /** Absent for a fault. `number` is its place among the statements of one write, and `text` has no values. */
   readonly statement?: {
     readonly number: number;
@@ -20,6 +21,8 @@ export type TrialSubject = {
     /** The statements of one transaction have the same number. */
     readonly transaction?: number;
     readonly isRead?: boolean;
+    /** For a COMMIT, or a statement that begins with WITH: the tables that it writes. */
+    readonly tables?: readonly string[];
   };
 };
 
@@ -54,19 +57,21 @@ export type WriteDifference = {
   /** The table, function or key. */
   readonly target: string;
   readonly statement: string;
+  /** Present if the rows show it. The amounts are texts such as `+1` or `3 rows`. */
+  readonly rows?: { readonly column: string | null; readonly clean: string; readonly trial: string };
 };
 
 /** What the servers committed, compared with a clean request. */
 export type WriteComparison = {
-  readonly result: 'all' | 'nothing' | 'partial' | 'dropped' | 'repeated' | 'unknown';
+  readonly result: 'all' | 'nothing' | 'partial' | 'dropped' | 'repeated' | 'raced' | 'unknown';
   /** Such as `INSERT orders`. */
   readonly committed: readonly string[];
   readonly differences: readonly WriteDifference[];
 };
 
-type DamagedData = WriteComparison & { readonly result: 'partial' | 'dropped' | 'repeated' };
+type DamagedData = WriteComparison & { readonly result: 'partial' | 'dropped' | 'repeated' | 'raced' };
 export const isDamaged = (data: WriteComparison | null | undefined): data is DamagedData =>
-  data?.result === 'partial' || data?.result === 'dropped' || data?.result === 'repeated';
+  ['partial', 'dropped', 'repeated', 'raced'].includes(data?.result ?? '');
 
 /** The result of `--app-verify`, or of a read of a counter. `skipped`: an earlier trial had already made it fail. */
 export type TrialCheck = { readonly result: 'passed' | 'failed' | 'unknown' | 'skipped'; readonly why?: string };
@@ -77,11 +82,13 @@ type TrialData = {
   /** For a cut: the statement was sent again, and committed. */
   readonly isResent?: boolean;
   readonly data?: WriteComparison;
-  /** For damaged data: a second run of the trial damaged it too. */
+  /** For damaged data: a second run of this trial, or of one with the same damage, damaged it too. */
   readonly isConfirmed?: boolean;
   /** For data that the relay cannot judge: the read can. */
   readonly isCoveredByRead?: boolean;
   readonly check?: TrialCheck;
+  /** The application stopped storing, but did not when the trial ran again after a restart. */
+  readonly needsEarlierTrials?: boolean;
 };
 
 export type TrialReadBack = {
@@ -107,6 +114,8 @@ export type TrialOutcome =
   | 'stored'
   | 'error'
   | 'recovered'
+  | 'serialized'
+  | 'refused'
   | 'unaffected';
 
 export type TrialResult = Trial & {

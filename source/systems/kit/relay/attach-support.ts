@@ -1,6 +1,8 @@
 /** What a system asks its members before a relay is attached to one of their clients. */
+
 import type { ErrorCode } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
+import type { RowReader } from './rows.ts';
 
 export type ClientLogin = { readonly user: string | null; readonly database: string | null };
 
@@ -16,4 +18,6 @@ export type AttachSupport = {
   findObstacle(access: MemberAccess, client: KnownClient): Promise<{ code: ErrorCode; why: string } | null>;
   /** Returns what the reader must know of the server, as data for JSON. */
   readFacts(access: MemberAccess, client: KnownClient): Promise<unknown>;
+  /** Returns null unless the member accepts writes, because a replica shows them late. */
+  findRowSource(access: MemberAccess, client: KnownClient): Promise<(() => RowReader) | null>;
 };

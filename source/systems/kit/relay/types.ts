@@ -1,8 +1,10 @@
 /** What a system provides so that a relay can stand between an application and its server. */
+
 import type { Socket } from 'node:net';
 import type { ClusterSearch } from '../../find/discovery-types.ts';
 import type { AttachSupport } from './attach-support.ts';
 import type { CommandResult, StatementEffect } from './effects.ts';
+import type { RowReader } from './rows.ts';
 
 /** An SQL statement or a command, as one execution of it passes through the relay. */
 export type RelayedStatement = {
@@ -20,6 +22,8 @@ export type RelayedStatement = {
 /** `bytes` are the beginning of a message, and valid only during the call. */
 export type StatementObserver = {
   shouldCutBefore(statement: RelayedStatement, bytes: Buffer): boolean;
+  /** Called after `shouldCutBefore`. Nothing more reaches the server on this connection until the promise resolves. */
+  findDelay?(statement: RelayedStatement): Promise<void> | null;
   /** Called for each part of an answer. `hasData` is false for a part such as "no rows". */
   shouldLoseAnswer(statement: RelayedStatement, bytes: Buffer, hasData: boolean): boolean;
   onCopyData?(statement: RelayedStatement, bytes: Buffer): void;
@@ -61,6 +65,7 @@ export type RelayTarget = {
   startSession(link: RelayLink): RelaySession;
   /** `bytes` are those that `shouldCutBefore` got with the statement. */
   describe(text: string, bytes: Buffer): StatementEffect;
+  openRowReader(): RowReader;
   /** Returns the URL and the variables that lead a client to the relay. An undefined variable must be unset. */
   describeAccess(relay: HostAndPort): { url: string; variables: NodeJS.ProcessEnv };
 };

@@ -89,6 +89,8 @@ export const postgresLibraries: readonly ClientLibrary[] = [
   {
     name: 'SQLAlchemy',
     sign: /sqlalchemy/i,
+    // These do not use libpq, and reject its options.
+    untestedWith: /asyncpg|pg8000/i,
     notes: suggestLifetime('pool_recycle=2'),
     runtime: 'python',
     source: 'docs.sqlalchemy.org/en/20/core/pooling.html',

@@ -1,8 +1,11 @@
 /** What PostgreSQL is asked before a relay is attached to one of its clients. */
+import type { MemberAccess } from '../../../model/access.ts';
 import type { AttachSupport, KnownClient } from '../../kit/relay/attach-support.ts';
 import { findHbaRejection, type HbaRule, mayReadHbaRulesSql, readHbaRules } from '../inspection/hba.ts';
-import { withMonitoringClient } from '../query-once.ts';
+import { isPostgresWritable } from '../markers.ts';
+import { withMonitoringClient, withPostgresClient } from '../query-once.ts';
 import { harmlessNamesSql } from './effect.ts';
+import { PostgresRowReader } from './rows/reader.ts';
 
 const timeoutMs = 5_000;
 /** These identify the process that connects, which would be the relay. */
@@ -24,6 +27,12 @@ export function rejectsOnlyRelay(rules: readonly HbaRule[], { addresses, logins 
     .some((client) => findHbaRejection(rules, client) === null && findHbaRejection(forRelay, client) !== null);
 }
 
+/** Each database has its own functions and tables. */
+function withClientDatabase(access: MemberAccess, { logins }: KnownClient): MemberAccess {
+  const database = logins.find((login) => login.database)?.database;
+  return access.postgres && database ? { ...access, postgres: { ...access.postgres, database } } : access;
+}
+
 export const postgresAttachSupport: AttachSupport = {
   findObstacle: (access, client) =>
     withMonitoringClient(access, timeoutMs, async (server) => {
@@ -43,11 +52,14 @@ export const postgresAttachSupport: AttachSupport = {
       };
     }),
 
-  async readFacts(access, { logins }) {
-    // Each database has its own functions.
-    const database = logins.find((login) => login.database)?.database;
-    const postgres = access.postgres && { ...access.postgres, database: database ?? access.postgres.database };
-    const rows = await withMonitoringClient({ ...access, postgres }, timeoutMs, (server) =>
+  async findRowSource(access, client) {
+    const own = withClientDatabase(access, client);
+    const isWritable = await withPostgresClient(own, timeoutMs, isPostgresWritable);
+    return isWritable ? () => new PostgresRowReader(own) : null;
+  },
+
+  async readFacts(access, client) {
+    const rows = await withMonitoringClient(withClientDatabase(access, client), timeoutMs, (server) =>
       server.query<{ name: string }>(harmlessNamesSql),
     );
     return rows.map(({ name }) => name);

@@ -1,6 +1,5 @@
-/** Reads from an SQL command which tables it changes, and how. What it cannot tell is `opaque`. */
+/** Reads from an SQL command which tables it changes, and how. Any but the plainest form is `opaque`. */
 import { type Change, type ChangeAction, computedValue, timeValue } from '../../kit/relay/effects.ts';
-import { classifyAssignment } from './assignments.ts';
 import { flatten, isName, isSyntax, readClause, readQualifiedName, splitAt, type Terms } from './sql-terms.ts';
 
 export type SqlContext = {
@@ -11,9 +10,6 @@ export type SqlContext = {
 
 const writingVerbs = ['insert', 'update', 'delete', 'merge'];
 const clocks = /^(now|current_(timestamp|date|time)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$/;
-const generators = /^(default|nextval|random|gen_random_\w+|uuid_generate_v[14]\w*|uuidv[47])$/;
-/** Optimistic locking counts the updates of a row, so its column differs after any harmless repetition. */
-const lockColumn = /^(lock_?|row_?)?version$/i;
 
 export function createChange(action: ChangeAction, verb: string, target: string): Change {
   const isCounted = action !== 'opaque';
@@ -60,7 +56,7 @@ function readWith(terms: Terms, context: SqlContext): readonly Change[] {
   const nested = queries.flatMap(({ content }) => readChanges(content, context));
   const hidden = nested.map((change): Change => ({ ...change, action: 'opaque', isCounted: false }));
   const main = readChanges(terms.slice(queries.length), context);
-  return [...hidden, ...main.map((change) => applyChoice(change, queries))];
+  return [...hidden, ...main];
 }
 
 /** Lists the functions that may write. */
@@ -95,48 +91,46 @@ function listValues(terms: Terms, { parameters }: SqlContext): string[] {
 const listNames = (terms: Terms = []): string[] => terms.filter(isName).map(({ text }) => text);
 const listAssignedColumns = (assignment: Terms): string[] => listNames(flatten(assignment.slice(0, 1)));
 
-function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'action' | 'columns' | 'values'> {
-  const all = splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
-  const withoutLock = all.filter(([column]) => !lockColumn.test(column?.text ?? ''));
-  const assignments = withoutLock.length > 0 ? withoutLock : all;
-  const columns = assignments.flatMap(listAssignedColumns);
-  const actions = new Set<ChangeAction>();
-  const values: string[] = [];
-  for (const assignment of assignments) {
-    const names = listAssignedColumns(assignment);
-    const otherColumns = columns.filter((column) => !names.includes(column));
-    const expression = readClause(assignment, '=');
-    const mayWrite = listCalls(expression, context).length > 0;
-    actions.add(mayWrite ? 'opaque' : classifyAssignment(names, expression, otherColumns));
-    values.push(...listValues(expression, context));
-  }
-  const action = (['adjust', 'opaque'] as const).find((candidate) => actions.has(candidate)) ?? 'set';
-  return { action, columns, values };
+/** Whether it consists of constants, clocks and columns of an upsert's proposed row, perhaps with casts. */
+function isGiven(expression: Terms): boolean {
+  return flatten(expression).every((term, index, terms) => {
+    const isProposed =
+      term.text === 'excluded' || (isSyntax(terms[index - 1], '.') && terms[index - 2]?.text === 'excluded');
+    const isKeyword = isSyntax(term, 'true', 'false', 'null') || clocks.test(term.text);
+    return !isName(term) || isProposed || isKeyword || isSyntax(terms[index - 1], ':');
+  });
 }
 
-/**
- * A query that chooses the rows, as in "the first free coupon", finds others in a second run if it reads what the UPDATE
- * sets. With LIMIT alone, it may.
- */
-function applyChoice(update: Change, choice: Terms): Change {
-  const query = readClause(flatten(choice), 'select');
-  if (update.action !== 'set' || update.verb !== 'UPDATE') return update;
-  const isLimited = query.some((term) => isSyntax(term, 'limit', 'fetch', 'min', 'max'));
-  const filtersByColumn = readClause(query, 'where').some((term) => isName(term) && update.columns.includes(term.text));
-  if (isLimited && filtersByColumn) return { ...update, action: 'adjust' };
-  return isLimited || filtersByColumn ? { ...update, action: 'opaque' } : update;
+/** Knows `n = 1` and `n = n + 1`. A minus before a string removes a key from jsonb. */
+function classifyAssignment(assignment: Terms): ChangeAction {
+  const expression = flatten(readClause(assignment, '='));
+  if (isGiven(expression)) return 'set';
+  const [column, operator, amount, ...rest] = expression.slice(isSyntax(expression[1], '.') ? 2 : 0);
+  const isAmount = (amount?.kind === 'number' || amount?.kind === 'parameter') && isGiven(rest);
+  return column?.text === assignment[0]?.text && isSyntax(operator, '+', '-') && isAmount ? 'adjust' : 'opaque';
+}
+
+function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'action' | 'columns' | 'values'> {
+  const assignments = splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
+  const actions = assignments.map(classifyAssignment);
+  return {
+    action: (['adjust', 'opaque'] as const).find((action) => actions.includes(action)) ?? 'set',
+    columns: assignments.flatMap(listAssignedColumns),
+    values: assignments.flatMap((assignment) => listValues(readClause(assignment, '='), context)),
+  };
 }
 
 function readUpdate(terms: Terms, context: SqlContext): Change {
-  const conditions = splitAt(readClause(terms, 'where', ['returning']), 'and');
-  const selecting = conditions.filter((condition) => !condition.some(({ text }) => lockColumn.test(text)));
-  const choice = [...readClause(terms, 'from', ['where']), ...selecting.flat()];
+  const joined = readClause(terms, 'from', ['where']);
+  const choice = [...joined, ...readClause(terms, 'where', ['returning'])];
   const update = {
     ...createChange('set', 'update', readQualifiedName(terms.slice(1))),
     ...readAssignments(terms, context),
     selector: listValues(choice, context),
   };
-  return applyChoice(update, choice);
+  // A query, such as "the first free coupon", may choose other rows in a second run.
+  const hasQuery = joined.length > 0 || flatten(choice).some((term) => isSyntax(term, 'select'));
+  return hasQuery && update.action === 'set' ? { ...update, action: 'opaque' } : update;
 }
 
 function readInsert(terms: Terms, context: SqlContext): Change {
@@ -145,23 +139,14 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   const conflict = readClause(terms, 'conflict');
   if (!conflict.some((term) => isSyntax(term, 'update'))) return insert;
 
-  // The tag of an upsert does not say whether it inserted or updated, so the row is told by its key.
+  // The tag of an upsert does not say whether it inserted. A second run conflicts only if the statement gives the key.
   const table = readClause(terms, 'into', ['values', 'select']);
   const columns = listNames(table.find(({ kind }) => kind === 'group')?.content);
-  const firstRow = splitAt(readClause(source, 'values')[0]?.content ?? [], ',');
   const keyColumns = listNames(conflict[0]?.content);
-  const givenKey = keyColumns.flatMap((name) => firstRow[columns.indexOf(name)] ?? []);
-  // Without a list of columns, the first is taken for the key.
-  const key = columns.length === 0 ? (firstRow[0] ?? []) : givenKey;
-  // A key that the server generates never conflicts.
-  if (flatten(key).some(({ kind, text }) => kind === 'word' && generators.test(text))) return insert;
-  const isKeyOmitted =
-    columns.length > 0 &&
-    keyColumns.length > 0 &&
-    !flatten(conflict.slice(0, 1)).some(({ text }) => columns.includes(text));
-  if (isKeyOmitted) return { ...insert, action: 'opaque' };
-
+  const rows = readClause(source, 'values', ['on']);
+  const hasKey = keyColumns.length > 0 && keyColumns.every((name) => columns.includes(name));
   const assignments = readAssignments(conflict, context);
-  const selector = key.length > 0 ? listValues(key, context) : insert.values.slice(0, 1);
-  return { ...insert, ...assignments, selector, values: [...insert.values, ...assignments.values] };
+  const isPlain = assignments.action === 'adjust' || (hasKey && rows.length > 0 && isGiven(rows));
+  const values = [...insert.values, ...assignments.values];
+  return { ...insert, action: isPlain ? assignments.action : 'opaque', columns: assignments.columns, values };
 }

@@ -19,6 +19,7 @@ group by proname having bool_and(provolatile <> 'v' or lanname in ('internal', '
 union select word from pg_catalog.pg_get_keywords()`;
 
 const maxCachedStatements = 200;
+const maxInserts = 2_000;
 
 function findRole(commands: readonly Terms[]): StatementEffect['role'] {
   const [first, second] = commands.at(-1) ?? [];
@@ -43,12 +44,32 @@ function parseStatement(sql: string) {
   return { text, summary, commands, role: findRole(commands), hasHiddenEnd: isTruncated && !isPlain };
 }
 
+/** The order of an INSERT's columns, and the number of its rows, may differ in each call, as in Prisma's createMany. */
+function identifyInsert(text: string): string | null {
+  const [, start, columns = '', rest = ''] = /^(insert into [^(]+)\(([^()]+)\) ?values ?(.*)/i.exec(text) ?? [];
+  if (start === undefined) return null;
+  const names = columns.split(',').map((name) => name.trim());
+  return [start, ...names.sort(), rest.replace(/^(?:[(), ?]|default)+/i, '')].join();
+}
+
 export function createSqlDescriber(harmlessNames: ReadonlySet<string>): RelayTarget['describe'] {
   const cache = new Map<string, ReturnType<typeof parseStatement>>();
   const isHarmless = (name: string): boolean => harmlessNames.has(name);
 
+  const firstInserts = new Map<string, Pick<StatementEffect, 'text' | 'summary'>>();
+
+  /** Each form of an INSERT gets the text of the first, so that the ids of trials stay as they are for a constant one. */
+  function parse(sql: string): ReturnType<typeof parseStatement> {
+    const parsed = parseStatement(sql);
+    const identity = identifyInsert(parsed.text);
+    if (identity === null) return parsed;
+    const first = firstInserts.get(identity) ?? { text: parsed.text, summary: parsed.summary };
+    if (firstInserts.size < maxInserts) firstInserts.set(identity, first);
+    return { ...parsed, ...first };
+  }
+
   return (sql, bytes) => {
-    const parsed = cache.get(sql) ?? parseStatement(sql);
+    const parsed = cache.get(sql) ?? parse(sql);
     if (cache.size >= maxCachedStatements) cache.clear();
     cache.set(sql, parsed);
 

@@ -1,6 +1,6 @@
 /**
- * Reads the parameters of a Bind message as text. The message does not name their types, so those of binary values are
- * guessed. That is enough to compare two executions of one statement.
+ * Reads the parameters of a Bind message, to tell whether two executions of a statement have the same. The message does
+ * not name their types, so a binary value is not interpreted, unless it can be a time near the present.
  */
 import { findStringEnd, headerBytes } from './wire.ts';
 
@@ -8,28 +8,12 @@ const maxParameters = 256;
 /** A binary timestamp counts microseconds from this time (src/include/datatype/timestamp.h). */
 const postgresEpochMs = Date.UTC(2000, 0, 1);
 const plausibleTimeMs = 10 * 365 * 86_400_000;
-const negativeSign = 0x4000;
-
-/** The header has the number of digits, the weight of the first, and the sign. The base is 10,000 (numeric_send). */
-function decodeNumeric(bytes: Buffer): string {
-  let value = 0;
-  const weight = bytes.readInt16BE(2);
-  for (let digit = 0; digit < bytes.readUInt16BE(0); digit++)
-    value += bytes.readUInt16BE(8 + 2 * digit) * 10_000 ** (weight - digit);
-  return String(bytes.readUInt16BE(4) === negativeSign ? -value : value);
-}
+const uuidBytes = 16;
 
 function decodeBinary(bytes: Buffer): string {
-  const { length } = bytes;
-  if (length === 2 || length === 4) return String(bytes.readIntBE(0, length));
-  if (length === 8) {
-    const number = bytes.readBigInt64BE();
-    const timeMs = postgresEpochMs + Number(number / 1_000n);
-    return Math.abs(timeMs - Date.now()) < plausibleTimeMs ? new Date(timeMs).toISOString() : String(number);
-  }
-  if (length > 8 && length === 8 + 2 * bytes.readUInt16BE(0)) return decodeNumeric(bytes);
-  const isUuid = length === 16;
-  return bytes.toString(isUuid ? 'hex' : 'latin1');
+  const timeMs = bytes.length === 8 ? postgresEpochMs + Number(bytes.readBigInt64BE() / 1_000n) : 0;
+  if (Math.abs(timeMs - Date.now()) < plausibleTimeMs) return new Date(timeMs).toISOString();
+  return bytes.toString(bytes.length <= uuidBytes ? 'hex' : 'latin1');
 }
 
 /** `bind` may be only the beginning of the message. */

@@ -35,6 +35,7 @@ const resultAnswers: readonly AnswerType[] = ['DataRow', 'CommandComplete', 'Emp
 const maxNames = 2_000;
 const maxNameBytes = 256;
 const unknownStatement = 'EXECUTE';
+const beginsTransaction = /^\s*(begin|start\s+transaction)\b/i;
 
 function readString(head: Buffer, start: number, maxBytes: number): string {
   return head.toString('utf8', start, Math.min(findStringEnd(head, start), start + maxBytes));
@@ -71,6 +72,9 @@ export class PostgresRelaySession implements RelaySession {
   #executeRound: number | null = null;
   #transaction: object = {};
   #lastGuardedRound = -1;
+  #rowsInAnswer = 0;
+  /** The portal that was executed last, until the next Bind. */
+  #running: { readonly portal: string; readonly statement: RelayedStatement } | null = null;
   #isInGuardAnswer = false;
   /** The connection is cut once the server has ended the rounds before this one. */
   #cutRound: number | null = null;
@@ -173,13 +177,22 @@ export class PostgresRelaySession implements RelaySession {
     const { before, bind } = this.#demotion.changeBind(name, text, head);
     this.#sendGuard(before);
     this.#lastBind = head;
+    this.#running = null;
     this.#sent.step++;
     return bind;
   }
 
   #handleExecute(head: Buffer): Buffer | null {
-    const text = this.#portals.get(readString(head, headerBytes, maxNameBytes)) ?? unknownStatement;
-    if (!this.#admit(text, this.#lastBind ?? head, this.#sent.step)) return null;
+    const portal = readString(head, headerBytes, maxNameBytes);
+    if (this.#running?.portal === portal && this.#pending.length === 0) {
+      // It fetches further rows of the same statement.
+      this.#pending.push({ ...this.#sent, statement: this.#running.statement });
+    } else {
+      const text = this.#portals.get(portal) ?? unknownStatement;
+      const statement = this.#admit(text, this.#lastBind ?? head, this.#sent.step);
+      if (statement === null) return null;
+      this.#running = { portal, statement };
+    }
     this.#lastBind = null;
     this.#executeRound = this.#sent.round;
     this.#sent.step++;
@@ -201,18 +214,18 @@ export class PostgresRelaySession implements RelaySession {
     }
   }
 
-  /** Returns whether the statement may go to the server. */
-  #admit(text: string, bytes: Buffer, step: number | null): boolean {
+  /** Returns null if the statement must not go to the server. */
+  #admit(text: string, bytes: Buffer, step: number | null): RelayedStatement | null {
     const { round } = this.#sent;
     const statement = { text, isQueued: false, transaction: this.#transaction, connection: this, results: [] };
     if (this.#link.shouldCutBefore(statement, bytes)) {
       this.#commits.abandon(statement, 'rolled-back');
       this.#cutAtRound(round);
-      return false;
+      return null;
     }
     if (this.#pending.length < maxPendingStatements) this.#pending.push({ round, step, statement });
     else this.#commits.abandon(statement, 'unknown');
-    return true;
+    return statement;
   }
 
   #endSentRound(): void {
@@ -278,7 +291,10 @@ export class PostgresRelaySession implements RelaySession {
     }
 
     if (type === 'ErrorResponse') this.#commits.fail(statement, readSqlState(head));
+    // A portal that has reached its limit of rows sends no tag, as after asyncpg's fetchrow.
+    else if (type === 'PortalSuspended') this.#commits.complete(statement, `SUSPENDED ${this.#rowsInAnswer}`);
     else if (commandEnds.includes(type)) this.#commits.complete(statement, readString(head, headerBytes, maxNameBytes));
+    this.#rowsInAnswer = type === 'DataRow' ? this.#rowsInAnswer + 1 : 0;
   }
 
   #handleReady(head: Buffer): null {
@@ -294,7 +310,9 @@ export class PostgresRelaySession implements RelaySession {
     while ((this.#guardSteps[0]?.round ?? round) < round) this.#guardSteps.shift();
     const isIdle = head[headerBytes] === 'I'.charCodeAt(0);
     this.#commits.endRound(isIdle);
-    if (isIdle) this.#transaction = {};
+    // Npgsql sends DISCARD ALL, BEGIN and the first command at once (NpgsqlConnector.cs), so the next has begun already.
+    const hasBegunNext = this.#pending.some(({ statement }) => beginsTransaction.test(statement.text));
+    if (isIdle && !hasBegunNext) this.#transaction = {};
 
     // It is forwarded here, so that it precedes a cut.
     if (!this.#isLosingAnswer) this.#link.toClient(head);

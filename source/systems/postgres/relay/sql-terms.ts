@@ -64,8 +64,12 @@ export const flatten = (terms: Terms): Terms =>
 
 /** Reads the name with which the terms begin. It keeps any schema but the default one. */
 export function readQualifiedName(terms: Terms): string {
-  const [first, dot, second] = terms.filter((term) => !isSyntax(term, 'only', 'table'));
+  const [first, ...rest] = terms.filter((term) => !isSyntax(term, 'only', 'table'));
   if (!isName(first)) return '?';
-  const name = isSyntax(dot, '.') && isName(second) ? `${first?.text}.${second?.text}` : `${first?.text}`;
-  return name.replace(/^public\./, '');
+  const parts = [first?.text];
+  for (let at = 0; isSyntax(rest[at], '.') && isName(rest[at + 1]); at += 2) parts.push(rest[at + 1]?.text);
+  return parts
+    .slice(-2)
+    .join('.')
+    .replace(/^public\./, '');
 }

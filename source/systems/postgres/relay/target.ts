@@ -15,6 +15,7 @@ import { isPostgresWritable } from '../markers.ts';
 import { withPostgresClient } from '../query-once.ts';
 import type { PreparedTransactions } from './commits.ts';
 import { createSqlDescriber, harmlessNamesSql } from './effect.ts';
+import { PostgresRowReader } from './rows/reader.ts';
 import { PostgresRelaySession } from './session.ts';
 
 const loginTimeoutMs = 10_000;
@@ -64,6 +65,7 @@ async function openServer(member: ListedMember, source: RelaySource): Promise<Re
     connect: (onSocket) => openPostgresSocket(login.endpoint, ssl.mode !== 'disable', onSocket),
     startSession: (link) => new PostgresRelaySession(link, allowed, prepared, account),
     describe: createSqlDescriber(harmlessNames),
+    openRowReader: () => new PostgresRowReader({ ...access, postgres: login }),
     describeAccess: (relay) => describeAccess(source.text, login, relay),
   };
 }

@@ -33,6 +33,7 @@ export const redisLibraries: readonly ClientLibrary[] = [
   {
     name: 'redis-py',
     sign: /^(redis-py|import redis$|from redis\b|redis *([=>~]=|$))/m,
+    untestedWith: /celery|kombu/i,
     runtime: 'python',
     source: 'github.com/redis/redis-py',
     places: { options: 'as an argument of Redis' },

@@ -32,6 +32,8 @@ export type RedisClient = ProbeConnection & {
   send(commands: readonly RedisCommand[]): Promise<readonly (unknown | Error)[]>;
   /** After subscribing, only PING can be sent. `onEnd` is called when the connection ends and messages stop. */
   subscribe(pattern: string, onMessage: (channel: string, message: string) => void, onEnd: () => void): Promise<void>;
+  /** Subscribes to the keys that CLIENT TRACKING reports. Null stands for all keys, as after FLUSHDB. */
+  followChangedKeys?(onChanged: (keys: readonly string[] | null) => void): Promise<void>;
   /** Calls the listener when the server or the network closes the connection. */
   onEnd(listener: () => void): void;
   readonly heldBack?: ConnectionSlot['heldBack'];
@@ -181,6 +183,13 @@ export function openRedisClient(
       redis.on('pmessage', (_pattern: string, channel: string, message: string) => onMessage(channel, message));
       redis.once('end', onEnd);
       await slot.track('psubscribe', () => redis.psubscribe(pattern));
+    },
+    async followChangedKeys(onChanged) {
+      connected ??= slot.track(loginRequest, connect);
+      await connected;
+      // This message is a list, which only the event for buffers passes on unchanged.
+      redis.on('messageBuffer', (_channel, keys: unknown) => onChanged(Array.isArray(keys) ? keys.map(String) : null));
+      await slot.track('subscribe', () => redis.subscribe('__redis__:invalidate'));
     },
     onEnd: (listener) => void redis.once('end', listener),
     heldBack: () => slot.heldBack(),

@@ -36,10 +36,19 @@ export function formatCommand(name: string, args: readonly string[]): string {
   return Buffer.from(text, 'latin1').toString();
 }
 
-/** Keeps only the parts of a key that are plain words, since the others may be ids or tokens. */
-export function hideIds(key: string): string {
+/** Keeps only the parts of a key that are plain words, since the others may be ids or tokens. The ids of trials depend on it. */
+function hideIds(key: string): string {
   const parts = key.split(':').map((part) => (/^[a-z_.{}-]{0,24}$/.test(part) ? part : '?'));
   return parts.join(':');
+}
+
+const uuid = /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/gi;
+const isWord = (text: string): boolean => text.length <= 24 && /^(\?|[a-z]*|[a-z]{3,}([A-Z][a-z]{3,})+)$/.test(text);
+
+/** Names a key in reports. Unlike `hideIds`, it keeps long prefixes, as in `celery-task-meta-?` and `productCache::?`. */
+export function nameKey(key: string): string {
+  const parts = key.slice(0, maxWordLength).replace(uuid, '?').split(':');
+  return parts.map((part) => (part.split(/[-_.{}]/).every(isWord) ? part : '?')).join(':');
 }
 
 export function toCommandShape(command: string): string {

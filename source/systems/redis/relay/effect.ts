@@ -1,6 +1,6 @@
 /** Describes one execution of a Redis command (redis.io/docs/latest/commands). */
 import type { Change, ChangeAction, StatementEffect } from '../../kit/relay/effects.ts';
-import { hideIds, type IsWrite, isScript, toCommandShape } from './commands.ts';
+import { type IsWrite, isScript, nameKey, toCommandShape } from './commands.ts';
 import { readWords } from './wire.ts';
 
 const maxWords = 64;
@@ -43,7 +43,7 @@ function readChanges(name: string, args: readonly string[]): readonly Change[] {
   const change: Change = {
     action,
     verb: name,
-    target: hideIds(key),
+    target: nameKey(key),
     exactKey: key,
     columns: [],
     selector: [key, ...selector],
@@ -55,7 +55,7 @@ function readChanges(name: string, args: readonly string[]): readonly Change[] {
   const [destination = ''] = rest;
   return [
     change,
-    { ...change, action: 'add', target: hideIds(destination), exactKey: destination, selector: [destination] },
+    { ...change, action: 'add', target: nameKey(destination), exactKey: destination, selector: [destination] },
   ];
 }
 

@@ -13,6 +13,7 @@ import { openRedisMemberClient } from '../drills/ledger.ts';
 import { type RedisCommand, translateRedisError } from '../probes/client.ts';
 import { parseWriteCommands } from './commands.ts';
 import { describeCommand } from './effect.ts';
+import { RedisKeyReader } from './key-reader.ts';
 import { RedisRelaySession } from './session.ts';
 
 const timeoutMs = 10_000;
@@ -51,6 +52,7 @@ export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTa
     },
     startSession: (link) => new RedisRelaySession(link, isWrite),
     describe: (text, bytes) => describeCommand(text, bytes, isWrite),
+    openRowReader: () => new RedisKeyReader(access),
     describeAccess(relay) {
       const login = formatUrlLogin(credentials.username, credentials.password);
       const url = redirectUrl(source.text.includes('://') ? source.text : 'redis://', relay, { login });

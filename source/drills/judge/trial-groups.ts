@@ -1,0 +1,70 @@
+/** One bug fails many trials. This groups them by their damage, so that it is confirmed and reported once. It is pure. */
+import type { TrialOutcome, TrialResult, WriteComparison } from '../../systems/kit/drills/rehearsal-types.ts';
+import { removeSchema } from '../../systems/kit/relay/rows.ts';
+
+/** A wrong amount or a silent loss is worse than an error that the user has seen. */
+const worstFirst: readonly TrialOutcome[] = [
+  'duplicated',
+  'repeated',
+  'lost',
+  'dropped',
+  'raced',
+  'partial',
+  'check-failed',
+  'exited',
+  'stalled',
+  'hanging',
+  'failing',
+];
+
+/** Lists the differences on which the result rests. */
+export function listDecisive({ result, differences }: WriteComparison) {
+  return differences.filter(({ weight }) => weight === (result === 'unknown' ? 'unknown' : 'damage'));
+}
+
+function listDamagedTables(data: WriteComparison | null | undefined): ReadonlySet<string> {
+  const decisive = data ? listDecisive(data) : [];
+  return new Set(decisive.map(({ system, target }) => (system === 'postgres' ? removeSchema(target) : target)));
+}
+
+/**
+ * The later a request stops, the less it loses, so a trial joins one with the same result whose damage includes its own.
+ * Each group begins with its largest damage.
+ */
+export function groupByDamage<Item>(
+  items: readonly Item[],
+  readData: (item: Item) => WriteComparison | null | undefined,
+): Item[][] {
+  const described = items.map((item) => ({
+    item,
+    result: readData(item)?.result,
+    tables: listDamagedTables(readData(item)),
+  }));
+  described.sort((a, b) => b.tables.size - a.tables.size);
+  const groups = Map.groupBy(described, ({ result, tables }) =>
+    described.find(
+      (other) =>
+        (tables.size === 0 || other.result === result) && [...tables].every((table) => other.tables.has(table)),
+    ),
+  );
+  return [...groups.values()].map((group) => group.map(({ item }) => item));
+}
+
+/** Each fault has a fix of its own for an application that does not recover. */
+const identifyProblem = ({ id, outcome, statement, health }: TrialResult): string =>
+  statement === undefined && health !== 'working' ? id : outcome;
+
+/** A write locates the code better than a read or a BEGIN does. */
+const isVague = ({ statement }: TrialResult): boolean =>
+  statement === undefined || statement.isRead === true || /^(begin|start|multi)\b/i.test(statement.text);
+
+/** Groups the trials that did not pass, with the worst first. */
+export function groupTrials(trials: readonly TrialResult[]): TrialResult[][] {
+  const rank = ({ outcome }: TrialResult): number =>
+    worstFirst.includes(outcome) ? worstFirst.indexOf(outcome) : worstFirst.length;
+  const problems = trials.filter(({ verdict }) => verdict !== 'passed');
+  problems.sort((a, b) => rank(a) - rank(b) || Number(isVague(a)) - Number(isVague(b)));
+  return [...Map.groupBy(problems, identifyProblem).values()].flatMap((alike) =>
+    groupByDamage(alike, ({ health, data }) => (health === 'working' ? data : null)),
+  );
+}

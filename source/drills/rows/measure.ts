@@ -1,0 +1,145 @@
+/** Turns a request's net change into numbers, which can be compared with those of another request. It is pure. */
+import { countsAttempts, isActivityColumn } from '../trace/purpose.ts';
+import { type Cell, generalize, listCells, listSteps, parseTime } from './cells.ts';
+import { type OnServer, type StoredChange, toTableId } from './types.ts';
+
+/**
+ * | quantity | amount |
+ * | --- | --- |
+ * | `added`, `removed` | rows |
+ * | `up`, `down` | the sum of a number's steps in that direction |
+ * | `grown` | the characters by which a text has grown |
+ * | `postponed` | the seconds by which a time has moved |
+ * | `updated` | existing rows in which the cell has changed |
+ * | `set` | those of them in which it now has `value` |
+ * | `linked` | those of them in which it now has the key of an added row |
+ * | `filled` | added rows in which the cell is neither null, empty nor 0 |
+ * | `initial` | added rows in which it has `value` |
+ * | `distinct` | its different values in the added rows |
+ */
+export const quantities = [
+  'added',
+  'removed',
+  'up',
+  'down',
+  'grown',
+  'postponed',
+  'updated',
+  'set',
+  'linked',
+  'filled',
+  'initial',
+  'distinct',
+] as const;
+export type Quantity = (typeof quantities)[number];
+
+/** `cell` and `value` may contain the application's data. */
+export type Measure = OnServer & {
+  readonly table: string;
+  readonly column: string | null;
+  /** Identifies the table, the column, the field and, if each request updates the same one, the row. */
+  readonly cell: string;
+  readonly quantity: Quantity;
+  readonly value: string | null;
+  readonly amount: number;
+};
+export type Measures = ReadonlyMap<string, Measure>;
+
+/** A time that moves by less has followed the clock. */
+const minPostponedSeconds = 60;
+const emptyValues = [null, '', '0'];
+
+export const toRowId = (change: StoredChange): string => `${toTableId(change)} ${change.key}`;
+export const toMeasureId = (cell: string, quantity: Quantity, value: string | null = null): string =>
+  JSON.stringify([cell, quantity, value]);
+
+class Measurement {
+  readonly measures = new Map<string, Measure>();
+  readonly #id: string | undefined;
+  readonly #fixedRows: ReadonlySet<string>;
+  readonly #addedKeys: ReadonlySet<string | null>;
+  readonly #counted = new Set<string>();
+
+  constructor(changes: readonly StoredChange[], id: string | undefined, fixedRows: ReadonlySet<string>) {
+    this.#id = id;
+    this.#fixedRows = fixedRows;
+    this.#addedKeys = new Set(changes.filter(({ before, key }) => !before && key !== null).map(({ key }) => key));
+    for (const change of changes) {
+      if (change.after === null) this.#add(change, null, 'removed');
+      else if (change.before === null) this.#measureAddition(change);
+      else this.#measureUpdate(change);
+    }
+  }
+
+  #measureAddition(change: StoredChange): void {
+    this.#add(change, null, 'added');
+    for (const cell of listCells(change.after).values()) {
+      if (countsAttempts(cell.column)) continue;
+      const value = cell.value && generalize(cell.value, this.#id);
+      this.#add(change, cell, 'initial', 1, value);
+      if (!emptyValues.includes(value)) this.#add(change, cell, 'filled');
+      const isFirst = this.#isFirst(toTableId(change), cell.column, cell.field, cell.value);
+      if (isFirst && !value?.includes('{time}')) this.#add(change, cell, 'distinct');
+    }
+  }
+
+  #measureUpdate(change: StoredChange): void {
+    const before = listCells(change.before);
+    const after = listCells(change.after);
+    for (const [name, cell] of new Map([...before, ...after])) {
+      const earlier = before.get(name)?.value ?? null;
+      const value = after.get(name)?.value ?? null;
+      if (earlier !== value && !countsAttempts(cell.column)) this.#measureCell(change, { ...cell, value }, earlier);
+    }
+  }
+
+  #measureCell(change: StoredChange, cell: Cell, earlier: string | null): void {
+    const time = parseTime(cell.value);
+    const earlierTime = parseTime(earlier);
+    if (time !== null && earlierTime !== null) {
+      const seconds = Math.round(time - earlierTime);
+      if (seconds >= minPostponedSeconds) this.#add(change, cell, 'postponed', seconds);
+      return;
+    }
+    if (time !== null && isActivityColumn(cell.column + cell.field)) return;
+
+    const value = cell.value && generalize(cell.value, this.#id);
+    if (change.key === null || this.#isFirst(toRowId(change), cell.column, cell.field)) {
+      this.#add(change, cell, 'updated');
+      this.#add(change, cell, 'set', 1, value);
+      if (this.#addedKeys.has(cell.value)) this.#add(change, cell, 'linked');
+    }
+    if (earlier !== null && cell.value !== null)
+      this.#measureSteps(change, cell, generalize(earlier, undefined), generalize(cell.value, undefined));
+  }
+
+  #measureSteps(change: StoredChange, cell: Cell, before: string, after: string): void {
+    const steps = listSteps(before, after);
+    if (steps === null && after.length > before.length) this.#add(change, cell, 'grown', after.length - before.length);
+    for (const step of steps ?? []) if (step !== 0) this.#add(change, cell, step > 0 ? 'up' : 'down', Math.abs(step));
+  }
+
+  #isFirst(...parts: readonly (string | null)[]): boolean {
+    const { size } = this.#counted;
+    return this.#counted.add(JSON.stringify(parts)).size > size;
+  }
+
+  #add(change: StoredChange, place: Cell | null, quantity: Quantity, amount = 1, value: string | null = null): void {
+    const { server, system, table } = change;
+    const row = place !== null && this.#fixedRows.has(toRowId(change)) ? toRowId(change) : toTableId(change);
+    // A field's name may be an id.
+    const field = generalize(place?.field ?? '', this.#id).replace(/[^.]*\d[^.]*/g, '?');
+    const column = place?.column ?? null;
+    const cell = [row, column, field].join('\0');
+    const id = toMeasureId(cell, quantity, value);
+    const sum = Number((amount + (this.measures.get(id)?.amount ?? 0)).toFixed(6));
+    this.measures.set(id, { server, system, table, column, cell, quantity, value, amount: sum });
+  }
+}
+
+/** `changes` are net changes. Each of `fixedRows` is measured alone, and the other rows of a table together. */
+export const measureChanges = (
+  changes: readonly StoredChange[],
+  id: string | undefined,
+  fixedRows: ReadonlySet<string>,
+): Measures => new Measurement(changes, id, fixedRows).measures;

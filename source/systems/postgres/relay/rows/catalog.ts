@@ -1,0 +1,104 @@
+/** Lists a database's tables, and finds those that a statement can reach. */
+import { removeSchema, type WritingStatement } from '../../../kit/relay/rows.ts';
+
+export type Table = {
+  readonly oid: number;
+  /** Quoted for SQL. */
+  readonly identifier: string;
+  /** A partition has the name of its root. */
+  readonly name: string;
+  /** TRUNCATE and other rewrites give the table a new file. */
+  readonly file: number;
+  /** Null while the table is locked exclusively. */
+  readonly bytes: number | null;
+  /** The number of rows ever written. Sessions report it up to 10 s late (PGSTAT_IDLE_INTERVAL in pgstat.c). */
+  readonly writes: string;
+  readonly obstacle: string | null;
+};
+
+const isUserSchema = "n.nspname !~ '^pg_' and n.nspname <> 'information_schema'";
+
+/** pg_relation_size would wait for an exclusive lock. */
+export const tablesSql = `select c.oid, format('%I.%I', n.nspname, c.relname) as identifier, c.relfilenode as file,
+  concat(nullif(n.nspname, 'public') || '.', case when c.relispartition
+    then (select relname from pg_class where oid = pg_partition_root(c.oid)) else c.relname end) as name,
+  case when c.oid not in (select relation from pg_locks where locktype = 'relation' and mode = 'AccessExclusiveLock'
+    and database = (select oid from pg_database where datname = current_database()))
+    then pg_relation_size(c.oid)::float8 end as bytes,
+  pg_stat_get_tuples_inserted(c.oid) + pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid) as writes,
+  case when c.relkind = 'f' then 'it is a foreign table'
+    when not (has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select')) then 'permission denied'
+    when row_security_active(c.oid) then 'row security may hide rows' end as obstacle
+from pg_class c join pg_namespace n on n.oid = c.relnamespace
+where c.relkind in ('r', 'f') and ${isUserSchema}`;
+
+/** A use of `name` may lead to whatever `text` names. A `cascade` applies only to a deletion. */
+export type Link = { readonly kind: 'function' | 'table' | 'cascade'; readonly name: string; readonly text: string };
+
+export const linksSql = `select 'function' as kind, proname::text as name,
+  case when prosrc = '' then pg_get_functiondef(p.oid) else prosrc end as text
+from pg_proc p join pg_namespace n on n.oid = pronamespace join pg_language l on l.oid = prolang
+where ${isUserSchema} and provolatile = 'v' and lanname not in ('internal', 'c')
+union all select 'table', relname, proname from pg_trigger
+  join pg_class c on c.oid = tgrelid join pg_proc p on p.oid = tgfoid where not tgisinternal
+union all select 'table', relname, refobjid::regclass::text from pg_rewrite r
+  join pg_class c on c.oid = ev_class join pg_namespace n on n.oid = relnamespace
+  join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid and refclassid = 'pg_class'::regclass
+  where ${isUserSchema}
+union all select 'table', relname, inhrelid::regclass::text from pg_inherits join pg_class c on c.oid = inhparent
+union all select 'table', relname, pg_partition_root(oid)::text from pg_class where relispartition and relkind = 'r'
+union all select 'cascade', relname, conrelid::regclass::text from pg_constraint
+  join pg_class c on c.oid = confrelid where confdeltype in ('c', 'n', 'd')`;
+
+const maxCachedStatements = 2_000;
+
+function listWords(text: string): string[] {
+  const lowerCase = text.toLowerCase();
+  const quoted = [...lowerCase.matchAll(/"([^"]+)"/g)].map(([, name = '']) => name);
+  return [...(lowerCase.match(/[\p{L}\d_$]+/gu) ?? []), ...quoted];
+}
+
+const toWord = (table: string): string => removeSchema(table).toLowerCase();
+
+/** It errs towards too many tables: a function reaches each table that its source mentions. */
+export class TableReach {
+  readonly #links: ReadonlyMap<string, readonly Link[]>;
+  readonly #wordsByText = new Map<string, ReadonlySet<string>>();
+
+  constructor(links: readonly Link[]) {
+    this.#links = Map.groupBy(links, ({ name }) => name.toLowerCase());
+  }
+
+  mentions(statement: WritingStatement, table: string): boolean {
+    return this.#collectWords(statement).has(toWord(table));
+  }
+
+  /** Whether it runs SQL whose text is unknown, and which can therefore change any table. */
+  isDynamic(statement: WritingStatement): boolean {
+    const isHidden = statement.changes.some(({ verb }) => verb === 'DO' || verb === 'EXECUTE');
+    return isHidden || this.#collectWords(statement).has('execute');
+  }
+
+  #collectWords({ text, changes }: WritingStatement): ReadonlySet<string> {
+    const known = this.#wordsByText.get(text);
+    if (known !== undefined) return known;
+
+    const isFunction = (word: string) => this.#links.get(word)?.some(({ kind }) => kind === 'function');
+    const calls = listWords(text).filter((word) => word === 'delete' || isFunction(word));
+    const words = new Set([...changes.map(({ target }) => toWord(target)), ...calls]);
+    this.#follow(words, ['function', 'table']);
+    if (words.has('delete')) this.#follow(words, ['function', 'table', 'cascade']);
+
+    if (this.#wordsByText.size >= maxCachedStatements) this.#wordsByText.clear();
+    this.#wordsByText.set(text, words);
+    return words;
+  }
+
+  /** The loop also visits the words that it adds. */
+  #follow(words: Set<string>, kinds: readonly Link['kind'][]): void {
+    for (const word of words) {
+      const links = this.#links.get(word)?.filter(({ kind }) => kinds.includes(kind)) ?? [];
+      for (const next of links.flatMap(({ text }) => listWords(text))) words.add(next);
+    }
+  }
+}

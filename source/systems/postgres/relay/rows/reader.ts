@@ -1,0 +1,149 @@
+/**
+ * Reads the rows that have changed, with an ordinary login. Two connections take turns: one still holds the snapshot of
+ * the last reading while the other takes a new one.
+ */
+import { StackError } from '../../../../base/errors.ts';
+import type { MemberAccess } from '../../../../model/access.ts';
+import { noEndpointError, toSocketError } from '../../../kit/failures.ts';
+import {
+  type ListStatements,
+  maxChangedRows,
+  type RowChange,
+  type RowReader,
+  type RowReading,
+  readingTimeoutMs,
+  type UnreadTable,
+  type WritingStatement,
+} from '../../../kit/relay/rows.ts';
+import { withMemberTimeout } from '../../../kit/timeout.ts';
+import { classifyPostgresError, openPostgresClient } from '../../client.ts';
+import { type Table, TableReach } from './catalog.ts';
+import { type RowVersion, Snapshot } from './snapshot.ts';
+
+/** A table up to this size is scanned in every reading. A larger one is scanned if a statement can reach it. */
+const smallTableBytes = 128 * 1_024;
+const maxTableMegabytes = 128;
+
+function findObstacle({ obstacle, bytes }: Table): string | null {
+  if (bytes === null) return 'it was locked';
+  return obstacle ?? (bytes > maxTableMegabytes * 2 ** 20 ? `it is larger than ${maxTableMegabytes} MB` : null);
+}
+
+const isSmall = (table: Table): boolean => findObstacle(table) === null && (table.bytes ?? 0) <= smallTableBytes;
+
+function pairVersions(removed: readonly RowVersion[], added: readonly RowVersion[]): RowChange[] {
+  const changes = new Map<unknown, RowChange>();
+  const identify = (version: RowVersion) => (version.key === null ? version : `${version.table.name} ${version.key}`);
+  for (const version of removed)
+    changes.set(identify(version), { table: version.table.name, key: version.key, before: version.row, after: null });
+  for (const version of added) {
+    const before = changes.get(identify(version))?.before ?? null;
+    changes.set(identify(version), { table: version.table.name, key: version.key, before, after: version.row });
+  }
+  return [...changes.values()];
+}
+
+export class PostgresRowReader implements RowReader {
+  readonly #name: string;
+  /** The tables that a statement has mentioned, which explains any later rise of their counters. */
+  readonly #mentioned = new Set<number>();
+  /** The tables whose counters rose without that, as through dynamic SQL. */
+  readonly #changing = new Set<number>();
+  #snapshots: readonly [earlier: Snapshot, later: Snapshot];
+  #tables: ReadonlyMap<number, Table> | null = null;
+  #fingerprints: ReadonlyMap<number, string | null> = new Map();
+  #reach = new TableReach([]);
+
+  constructor({ member, postgres }: Pick<MemberAccess, 'member' | 'postgres'>) {
+    if (!postgres?.endpoint) throw noEndpointError(member.name);
+    const { endpoint } = postgres;
+    const open = () => new Snapshot(openPostgresClient(endpoint, postgres));
+    this.#name = member.name;
+    this.#snapshots = [open(), open()];
+  }
+
+  async read(listStatements: ListStatements): Promise<RowReading> {
+    try {
+      return await withMemberTimeout(this.#advance(listStatements), readingTimeoutMs, this.#name);
+    } catch (error) {
+      if (error instanceof StackError || error instanceof TypeError) throw error;
+      throw classifyPostgresError(error, this.#name) ?? toSocketError(this.#name, error);
+    }
+  }
+
+  mayChange(statement: WritingStatement, table: string): boolean {
+    return this.#reach.mentions(statement, table) || this.#reach.isDynamic(statement);
+  }
+
+  close(): void {
+    for (const snapshot of this.#snapshots) snapshot.close();
+  }
+
+  async #advance(listStatements: ListStatements): Promise<RowReading> {
+    const [earlier, later] = this.#snapshots;
+    await later.begin();
+    const tables = await later.listTables();
+    if (tables.length !== this.#tables?.size) this.#reach = new TableReach(await later.listLinks());
+    const small = tables.filter(isSmall);
+    const fingerprints = await later.readFingerprints(small.filter(({ bytes }) => bytes !== 0));
+    for (const { oid, bytes } of small) if (bytes === 0) fingerprints.set(oid, null);
+
+    let reading: RowReading = { changes: [], unread: [] };
+    if (this.#tables !== null) {
+      reading = await this.#compare(this.#selectTables(tables, fingerprints, await listStatements()));
+      await earlier.end();
+    }
+    this.#snapshots = [later, earlier];
+    this.#tables = new Map(tables.map((table) => [table.oid, table]));
+    this.#fingerprints = fingerprints;
+    return reading;
+  }
+
+  /** Divides the tables that may have changed into those that can be read, and the others. */
+  #selectTables(
+    tables: readonly Table[],
+    fingerprints: ReadonlyMap<number, string | null>,
+    statements: readonly WritingStatement[],
+  ) {
+    const readable: Table[] = [];
+    const unread: UnreadTable[] = [];
+    for (const table of tables) {
+      const { oid, name, file } = table;
+      // An earlier snapshot sees a rewritten table as empty (PostgreSQL manual, "Caveats" of MVCC).
+      const isRewritten = file !== (this.#tables?.get(oid)?.file ?? file);
+      const mayHaveChanged = fingerprints.has(oid)
+        ? fingerprints.get(oid) !== this.#fingerprints.get(oid)
+        : this.#isSuspected(table, statements);
+      if (!mayHaveChanged && !isRewritten) continue;
+
+      const why = isRewritten ? 'it was truncated or rewritten' : findObstacle(table);
+      if (why === null) readable.push(table);
+      else unread.push({ table: name, why });
+    }
+    return { readable, unread };
+  }
+
+  #isSuspected({ oid, name, writes }: Table, statements: readonly WritingStatement[]): boolean {
+    if (statements.some((statement) => this.#reach.mentions(statement, name))) {
+      this.#mentioned.add(oid);
+      return true;
+    }
+    if (!this.#mentioned.has(oid) && writes !== this.#tables?.get(oid)?.writes) this.#changing.add(oid);
+    const isDynamic = statements.some((statement) => this.#reach.isDynamic(statement));
+    return this.#changing.has(oid) || (isDynamic && this.#mentioned.has(oid));
+  }
+
+  async #compare({ readable, unread }: { readable: Table[]; unread: UnreadTable[] }): Promise<RowReading> {
+    const [earlier, later] = this.#snapshots;
+    const [marked, recent] = await Promise.all([earlier.findMarked(readable), later.findRecent(readable, earlier)]);
+    const [gone, created] = await Promise.all([later.selectInvisible(marked), earlier.selectInvisible(recent)]);
+    const [removed, added] = await Promise.all([earlier.readRows(gone), later.readRows(created)]);
+
+    const changes: RowChange[] = [];
+    for (const [table, rows] of Map.groupBy(pairVersions(removed, added), (change) => change.table)) {
+      if (rows.length > maxChangedRows) unread.push({ table, why: `more than ${maxChangedRows} rows changed` });
+      else changes.push(...rows);
+    }
+    return { changes, unread };
+  }
+}
