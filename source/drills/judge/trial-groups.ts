@@ -54,9 +54,11 @@ export function groupByDamage<Item>(
 const identifyProblem = ({ id, outcome, statement, health }: TrialResult): string =>
   statement === undefined && health !== 'working' ? id : outcome;
 
-/** A write locates the code better than a read or a BEGIN does. */
+/** A write locates the code better than a read, a BEGIN or an empty COMMIT does. */
 const isVague = ({ statement }: TrialResult): boolean =>
-  statement === undefined || statement.isRead === true || /^(begin|start|multi)\b/i.test(statement.text);
+  statement === undefined ||
+  statement.isRead === true ||
+  (!statement.tables && /^(begin|start|multi|commit|rollback)\b/i.test(statement.text));
 
 /** Groups the trials that did not pass, with the worst first. */
 export function groupTrials(trials: readonly TrialResult[]): TrialResult[][] {
