@@ -117,7 +117,7 @@ test('no screen or dialog shows a secret', async () => {
   };
   // Match both the top and the bottom, because a frame may be only partly drawn.
   const hasNoDialog = (screen: string) =>
-    /1 Containers ── [\s\S]*\n ↑↓ move .*$/.test(screen) &&
+    /1 Containers ── [\s\S]*\n.* ↑↓ move .*$/.test(screen) &&
     !/(Actions|Profiles|Connection strings|Back up database|Failure drills) ── /.test(screen);
   /** Opens a dialog, scans it for secrets once it is visible, and closes it. */
   const visit = async (key: string, shows: RegExp, behind: RegExp | typeof hasNoDialog = hasNoDialog) => {

@@ -158,7 +158,7 @@ function drawFooterLine(model: ScreenModel, row: SelectedRow): string {
   const scopes = activeKeyScopes(state);
   const isActionRunning = actionRunStatus(model.actions?.progress ?? null) === 'running';
   const canChoose = hasChoices(state.layers.at(-1));
-  const hasProfiles = view?.report.profile !== null || view.report.project !== undefined;
+  const hasProfiles = view?.report.profile !== null || (view.report.project?.profiles.length ?? 0) > 0;
   const hasFinding = state.layers.length === 0 && (view?.report.verdict.level ?? 'ok') !== 'ok';
 
   const isUseful = ({ intent, scope }: KeyBinding): boolean => {

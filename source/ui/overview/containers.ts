@@ -92,13 +92,13 @@ const matchText = (row: Row): string =>
 export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
 /** The order of the rows if not all fit. A cluster's members are also in the cluster's pane. */
-const ranks = { failing: 0, withErrors: 1, application: 2, server: 3, clusterMember: 4, inactive: 5 };
+const ranks = { failing: 0, withErrors: 1, published: 2, application: 3, server: 4, clusterMember: 5, inactive: 6 };
 
 function rankRow(row: Row, report: Report): number {
   if (row.isFailing) return ranks.failing;
   if (row.errorCount > 0) return ranks.withErrors;
   if (row.isNotStarted || isFinishedJob(row)) return ranks.inactive;
-  if (row.role === null || row.role === 'backend') return ranks.application;
+  if (row.role === null || row.role === 'backend') return row.ports ? ranks.published : ranks.application;
   return (report[row.role]?.members.length ?? 0) > 1 ? ranks.clusterMember : ranks.server;
 }
 

@@ -11,10 +11,10 @@ import { type LayoutOptions, layOutPanes, type PaneLayout, type PaneSlot } from 
 import { buildPage, type Page } from './page.ts';
 import { isActivityPane } from './panes.ts';
 
-/** Draws the stack's panes. They get their expected size even before the first data arrives. */
+/** Draws the stack's panes. */
 export function drawOverview(model: ScreenModel, body: AreaSize): RenderedScreen {
   const { view, state } = model;
-  // The default panes are those of the included stack, so they would be wrong for members that are given by address.
+  // Members that are given by address have neither containers nor logs.
   if (view === null && state.isByAddress)
     return { lines: Array<string>(body.lines).fill(' '.repeat(body.columns)), layout: emptyLayout };
 

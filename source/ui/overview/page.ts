@@ -62,14 +62,11 @@ function measureNeed(
   content: PaneContent | null,
   view: StackView | null,
 ): PaneNeed {
-  if (content === null || view === null)
-    return {
-      pane: id,
-      kind: classifyPane(id, typicalLines),
-      lines: typicalLines,
-      essentialLines: 0,
-      hasProblem: false,
-    };
+  if (content === null || view === null) {
+    // Which systems the stack has is not known yet.
+    const lines = id === 'containers' ? typicalLines : 0;
+    return { pane: id, kind: classifyPane(id, 0), lines, essentialLines: lines, hasProblem: false };
+  }
 
   const { sections, level, essentialRows = 0 } = content;
   const rowCount = sections.reduce((sum, { keys }) => sum + keys.length, 0);

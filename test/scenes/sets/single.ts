@@ -97,9 +97,9 @@ export const single = defineSet(start, {
       takePicture(shell, {
         name: 'overview',
         project,
-        rows: 36,
+        rows: 40,
         description:
-          "Beside the servers, the screen lists each client's link, the busiest statements and recent errors. One UPDATE is blocked, and one query names a column that does not exist.",
+          "The screen lists every service with its ports and links, then the log, recent errors and the busiest statements. One UPDATE is blocked, and one query names a column that does not exist.",
         async play({ waitFor, watch }) {
           await waitFor(/blocked/, 60_000);
           await waitFor(/does not exist/, 60_000);

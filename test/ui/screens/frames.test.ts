@@ -64,7 +64,7 @@ test('shows that the engine connection is lost and how old the data is', async (
   await expect(`${screen.text()}\n`).toMatchFileSnapshot('engine-lost-120x40.txt');
 });
 
-test('the frame has its final layout before any data arrives', async () => {
+test('the frame names no system before any data arrives', async () => {
   const screen = await openScreen({ view: null });
   await expect(`${screen.text()}\n`).toMatchFileSnapshot('nothing-yet-120x40.txt');
 });
