@@ -51,14 +51,18 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
     if (isBusy) return;
 
     isBusy = true;
-    setState(withoutStatusMessage(state()));
+    const command = typeof kind === 'string' ? null : kind.name;
+    setState(command === null ? withoutStatusMessage(state()) : withStatusMessage(state(), `starting ${command} …`));
     const focusAtRequest = identifyFocus(state());
     try {
       const foundConsole = await service.find(kind, subject);
-      if (identifyFocus(state()) !== focusAtRequest) return; // the user has switched to another view in the meantime
+      if (identifyFocus(state()) !== focusAtRequest) {
+        if (command !== null) showNote(`${command} was not run, because you opened another view`);
+        return;
+      }
       await handOver(async (terminal) => {
         const message = await runConsoleInTerminal(foundConsole, terminal);
-        if (message !== null) showNote(message);
+        if (message !== null || command !== null) showNote(message ?? `${foundConsole.title} finished`);
         // The user may request the next console while the screen is still being redrawn.
         isBusy = false;
       });

@@ -64,7 +64,7 @@ export function drawHeader(view: StackView | null, options: HeaderOptions, theme
 
   const verdict = levelSpans(report.verdict.level);
   const stack: Spans = [span(sanitizeText(options.title ?? report.stack), 'strong')];
-  const profile: Spans = report.profile === null ? [] : [span(sanitizeText(report.profile))];
+  const profile: Spans = [span(sanitizeText(nameProfiles(report)))];
   const fullLabel = joinSpans([stack, profile, [span(describeStackSize(report))]], ' · ');
   const right = [...marks, isProvisional ? [] : usageSpans(report), time];
 
@@ -139,6 +139,11 @@ function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readon
     [...label, ...joinSpans(drawEntries(''), '  ')],
     [...label, ...joinSpans(drawEntries(''), ' ')],
   ];
+}
+
+function nameProfiles({ profile, project }: Report): string {
+  const profiles = project?.profiles ?? [];
+  return profile ?? profiles.join(', ');
 }
 
 function usageSpans({ containers, engine }: Report): Spans {

@@ -99,7 +99,7 @@ export const single = defineSet(start, {
         project,
         rows: 40,
         description:
-          "The screen lists every service with its ports and links, then the log, recent errors and the busiest statements. One UPDATE is blocked, and one query names a column that does not exist.",
+          'The screen lists every service with its ports and links, then the log, recent errors and the busiest statements. One UPDATE is blocked, and one query names a column that does not exist.',
         async play({ waitFor, watch }) {
           await waitFor(/blocked/, 60_000);
           await waitFor(/does not exist/, 60_000);
