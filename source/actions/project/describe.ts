@@ -61,12 +61,19 @@ function describeImages({ facts, calls }: Draft): readonly string[] {
   return sentences;
 }
 
+/** The screen cuts a sentence off at 2,000 characters, so a long list of containers gets several. */
+export function splitForSentences<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
+  return [...Map.groupBy(items, (_, index) => Math.floor(index / namesPerSentence)).values()];
+}
+
+const namesPerSentence = 15;
+
 /** Containers that undergo the same change share a sentence. */
 function describeChanges({ changes }: Draft): readonly string[] {
   const groups = Map.groupBy(changes, (change) => describeChange(change, ''));
-  return [...groups.values()].map((group) =>
-    describeChange(group[0] as PlannedChange, formatFullList(group.map(({ container }) => container))),
-  );
+  return [...groups.values()]
+    .flatMap(splitForSentences)
+    .map((group) => describeChange(group[0] as PlannedChange, formatFullList(group.map(({ container }) => container))));
 }
 
 function describeChange({ kind, outcome, differences }: PlannedChange, names: string): string {
@@ -148,7 +155,7 @@ function describeLosses({ selection }: Draft, created: readonly ServiceFacts[]):
   );
   if (synced.length > 0)
     sentences.push(
-      `Files that docker compose watch has copied into ${formatNames(synced)} are lost. Rebuild instead to keep your edits.`,
+      `If docker compose watch has copied files into ${formatNames(synced)}, they are lost. Rebuild instead to keep your edits.`,
     );
 
   for (const { name, abandonedVolumes } of created.filter((service) => service.abandonedVolumes.length > 0))

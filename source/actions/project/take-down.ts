@@ -1,4 +1,5 @@
 /** Removes a project's containers and networks. It works from their labels, so the files may be broken or gone. */
+
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines } from '../../base/run.ts';
@@ -17,6 +18,7 @@ import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { listMovableSystems } from '../operable-systems.ts';
 import { remember } from './apply.ts';
 import { nonCoreContainers, servicesInEveryProfile } from './core-services.ts';
+import { splitForSentences } from './describe.ts';
 import type { LeadershipMover } from './leadership-mover.ts';
 
 export const downArgs = ['down', '--remove-orphans'] as const;
@@ -64,8 +66,8 @@ export async function planTakeDown(
   const byFolder = Map.groupBy(services, ({ origin }) => origin.folder);
 
   const effects: string[] = [];
-  if (containers.length > 0)
-    effects.push(`Stops and removes ${plural(containers.length, 'container')}: ${formatNames(containers)}.`);
+  for (const names of splitForSentences(containers.map(({ container }) => container.name).sort()))
+    effects.push(`Stops and removes ${plural(names.length, 'container')}: ${formatFullList(names)}.`);
   if (oneOffs.length > 0) effects.push(`That includes ${formatNames(oneOffs)}, which docker compose run has started.`);
   const [folder] = byFolder.keys();
   // A worktree's project may have the same name.

@@ -164,8 +164,11 @@ test.each([
 });
 
 test('a large plan names every container', async () => {
-  const { effects } = await plan(Array.from({ length: 60 }, (_, index) => serviceWith(`s${index}`, [])));
-  expect(effects.join().match(/shop-s\d+-1/g)).toHaveLength(60);
+  const { effects } = await plan(
+    Array.from({ length: 60 }, (_, index) => serviceWith(`${'s'.repeat(50)}${index}`, [])),
+  );
+  const shown = effects.map((sentence) => sentence.slice(0, 2_000));
+  expect(shown.join().match(/shop-s+\d+-1/g)).toHaveLength(60);
 });
 
 const replacement: PlannedChange = {

@@ -128,6 +128,10 @@ test.each([
   expect(Object.fromEntries(deviating.map(({ name, value }) => [name, value]))).toEqual(expected);
 });
 
+test('a variable that is passed through, and that the container lacks, is known to have been unset', () => {
+  expect(observeVariables({ environment: ['A'] }, containerWith({}), {})).toEqual({ visible: ['A'], deviating: [] });
+});
+
 test.each([
   ['ended by itself', '', 0, 'ended-by-itself', 9e9, true],
   ['was stopped, and exited with 0', '', 0, 'stopped', 1, false],

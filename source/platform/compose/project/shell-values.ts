@@ -56,6 +56,10 @@ export function observeVariables(
     for (const name of listVariableNames(setting.template)) visible.add(name);
     deviating.push(...solution);
   }
+
+  // A variable that is only passed through was unset if the container lacks it.
+  for (const [name, template] of Object.entries(toEnvironmentMap(service.environment)))
+    if (template === `$${name}` && !(name in details.env)) visible.add(name);
   return { visible: [...visible], deviating };
 }
 
