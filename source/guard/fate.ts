@@ -66,13 +66,17 @@ const dataDirectoryVariable = /^(PGDATA|(PATRONI_POSTGRESQL|POSTGRESQL|ETCD|REDI
 /** Where databases that paws-top does not monitor keep their files, such as /var/lib/mysql and /data/db. */
 const customaryDataPath = /^\/(var\/lib|var\/opt|bitnami)\/|data\b|\/(db|storage)(\/|$)/i;
 
+const fileExtension = /\.\w{1,5}$/;
+
+export const isCustomaryDataPath = (path: string): boolean => customaryDataPath.test(path) && !fileExtension.test(path);
+
 /** Says why a container's replacement would not find its data; null if it would. `data` is absent for an unknown program. */
 export function findDetachedData(
   { remounts = [], changedVariables = [] }: ContainerChange,
   data: MemberData | undefined,
 ): string | null {
   function hidesData({ path, from }: Remount): boolean {
-    if (data?.places === undefined) return from !== null && customaryDataPath.test(path) && !/\.\w{1,5}$/.test(path);
+    if (data?.places === undefined) return from !== null && isCustomaryDataPath(path);
     return data.places.some(({ directory, mount }) => isWithinFolder(directory, path) && isWithinFolder(path, mount));
   }
 

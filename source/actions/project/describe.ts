@@ -184,6 +184,10 @@ function describeWhatStays({ facts, request, selection }: Draft, created: readon
   if (jobs.length > 0)
     sentences.push(`Does not repeat ${formatNames(jobs)}. "Run again" or up --service repeats a job that has ended.`);
 
+  const failed = jobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
+  if (failed.length > 0)
+    sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
+
   const newImages = [...selection.rebuilt].map(({ image }) => image.name);
   const sharing = facts.services.filter(
     (service) =>

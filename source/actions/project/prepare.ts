@@ -22,6 +22,7 @@ import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/l
 import type { ContainerDetails } from '../../platform/container.ts';
 import { toServiceFacts } from './facts.ts';
 import { type DryRun, type DryRunAnswer, planProjectChange } from './plan.ts';
+import { findDataInUse } from './shared-data.ts';
 import type { Blocker, ProjectFacts, ProjectPlan, ProjectRequest } from './types.ts';
 
 /** A plan with what it takes to apply it. Unlike the plan, it holds secrets. */
@@ -73,7 +74,13 @@ export async function prepareChange(
   ]);
   const facts = toFacts(differences);
   const plan = await planProjectChange(facts, request, dryRun);
-  const blockers = [...plan.blockers, ...(await findTakenPorts(engine, plan, services, all))];
+  const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
+  const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
+  const blockers = [
+    ...plan.blockers,
+    ...findDataInUse(starting, all, launch.orphans),
+    ...(await findTakenPorts(engine, plan, services, all)),
+  ];
   return { plan: { ...plan, blockers }, request, facts, engine, launch, inputs, plannedAt };
 }
 

@@ -168,7 +168,7 @@ async function review(context: Context, change: PreparedChange, removed: readonl
   const effects = [...plan.effects, ...(await describeInterruptions(change))];
   if (removed.length > 0)
     effects.push(`Stops and removes ${formatFullList(removed)}, which the profile does not have.`);
-  else if (plan.changes.length === 0) effects.unshift('Changes nothing: the services run as their files define them.');
+  else if (plan.changes.length === 0) effects.unshift('Changes no container.');
 
   if (context.dryRun) printPlan(context.stdout, effects, formatCalls(plan));
   else printPlan(context.stderr, effects);
@@ -271,11 +271,17 @@ async function waitForVerdict(context: Context, change: PreparedChange): Promise
   return isHealthy;
 }
 
-async function printResult(context: Context, { facts, request }: PreparedChange): Promise<void> {
+async function printResult(context: Context, { facts, request, plan }: PreparedChange): Promise<void> {
   if (request.services !== null) return;
   const amount = await countContainers(
     context,
     facts.services.map(({ name }) => name),
   );
-  context.stderr.write(`${context.project.name} is up: ${amount}\n`);
+  const unchanged = facts.services.filter(({ name }) => !plan.changes.some(({ service }) => service === name));
+  const failed = unchanged.filter(
+    ({ isJob, containers }) => isJob && containers.some(({ exitCode }) => Boolean(exitCode)),
+  );
+  const caveat =
+    failed.length === 0 ? '' : `, but the last run of ${formatFullList(failed.map(({ name }) => name))} failed`;
+  context.stderr.write(`${context.project.name} is up: ${amount}${caveat}\n`);
 }

@@ -160,6 +160,18 @@ test('a database that would get another volume needs consent', async () => {
   });
 });
 
+test('no second server starts on the data of a renamed service, or of another profile', async () => {
+  const db = await database();
+  const project = projectWith({ db, next: { ...db, profiles: ['next'] } });
+  await project.compose('up -d');
+  for (const line of ['up . --service next --yes', 'up . --yes --allow-data-loss']) {
+    const { result, events } = await project.watch(() => project.paws(line));
+    expect([result.code, events]).toEqual([1, {}]);
+    expect(result.stderr).toContain(`stop ${project.name}-db-1`);
+    project.edit('compose.yaml', '  db:', '  postgres:');
+  }
+});
+
 test('a changed network stops no neighbour', async () => {
   const project = projectWith({ api: server, web: { ...server, depends_on: ['api'] } });
   await project.compose('up -d');
