@@ -188,6 +188,11 @@ function describeWhatStays({ facts, request, selection }: Draft, created: readon
   if (failed.length > 0)
     sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
 
+  const repeated = request.repeatsJobs && !request.builds ? selection.targets.filter(({ isJob }) => isJob) : [];
+  const stale = repeated.filter(({ image }) => image.isBuilt && image.exists);
+  if (stale.length > 0)
+    sentences.push(`Does not build ${formatNames(stale)} again. To run the current code, use "Rebuild" or --build.`);
+
   const newImages = [...selection.rebuilt].map(({ image }) => image.name);
   const sharing = facts.services.filter(
     (service) =>

@@ -9,7 +9,13 @@ import { readLogLines } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { type ChangeProgress, OutputError } from './progress.ts';
 
-export type AwaitedContainer = { readonly id: string; readonly name: string; readonly mustComplete: boolean };
+export type AwaitedContainer = {
+  readonly id: string;
+  readonly name: string;
+  readonly mustComplete: boolean;
+  /** It was running before the change, which may be what cures it. */
+  readonly mayRecover?: boolean;
+};
 
 const intervalMs = 150;
 /** A job or a health check's start period may be long, and the user can cancel the wait. */
@@ -18,6 +24,8 @@ const timeoutMs = 3_600_000;
 const settleMs = { first: 1_000, afterCrash: 5_000 };
 /** An application may crash a few times until its database is up. The engine's delays add up to 13 s by then. */
 const maxRestarts = 7;
+/** Twice the default interval of a health check, and the longest delay of a restart policy. */
+const recoveryMs = 65_000;
 const logLineCount = 8;
 
 /** Returns why a container has failed, or null. Pure. */
@@ -31,8 +39,8 @@ function findFailure({ container }: ContainerDetails): string | null {
 
 function isReady({ container }: ContainerDetails, mustComplete: boolean, now: number): boolean {
   const { state, health, restarts, startedAt } = container;
-  if (state === 'exited') return true;
-  if (mustComplete || state !== 'running' || health === 'starting') return false;
+  if (state === 'exited') return container.exitCode === 0;
+  if (mustComplete || state !== 'running' || health === 'starting' || health === 'unhealthy') return false;
   return health === 'healthy' || now - (startedAt ?? 0) >= (restarts === 0 ? settleMs.first : settleMs.afterCrash);
 }
 
@@ -61,6 +69,7 @@ export async function waitForContainers(
 ): Promise<void> {
   if (awaited.length === 0) return;
   const deadline = performance.now() + timeoutMs;
+  const recoveryEndsAt = performance.now() + recoveryMs;
   const { ms: skewMs } = await platform.skew();
 
   async function findPending(containers: readonly AwaitedContainer[]): Promise<readonly AwaitedContainer[]> {
@@ -71,7 +80,11 @@ export async function waitForContainers(
       return details;
     });
     const current = await Promise.all(inspections);
-    await assertNoneFailed(platform, current);
+    const isRecoveryOver = performance.now() > recoveryEndsAt;
+    const judged = current.filter(
+      ({ container }, index) => isRecoveryOver || !containers[index]?.mayRecover || container.state === 'exited',
+    );
+    await assertNoneFailed(platform, judged);
     return containers.filter(
       ({ mustComplete }, index) => !isReady(current[index] as ContainerDetails, mustComplete, Date.now() + skewMs),
     );

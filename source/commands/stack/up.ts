@@ -14,7 +14,7 @@ import {
 } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import type { ProgressOutput } from '../../actions/project/progress.ts';
-import { waitForContainers } from '../../actions/project/readiness.ts';
+import { type AwaitedContainer, waitForContainers } from '../../actions/project/readiness.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
 import {
   bringUp,
@@ -250,10 +250,10 @@ async function startProject(context: Context): Promise<boolean> {
 }
 
 /** "Is up" also speaks for the containers that were running already. */
-function listUnchangedTargets({ launch, plan, request }: PreparedChange) {
+function listUnchangedTargets({ launch, plan, request }: PreparedChange): readonly AwaitedContainer[] {
   const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
   const all = targets.flatMap(({ containers, isJob }) =>
-    containers.map(({ container }) => ({ ...container, mustComplete: isJob })),
+    containers.map(({ container }) => ({ ...container, mustComplete: isJob, mayRecover: plan.changes.length > 0 })),
   );
   return all.filter(
     ({ name, state }) =>

@@ -153,6 +153,15 @@ test('a service that crashes at its start is a failure, with its log and without
   expect(await expectChange(project, 'up .', { 'web-1': created }, 1)).toContain('rejected ***');
 });
 
+test('an unhealthy service gets time to recover when what it needs is started', async () => {
+  const volumes = ['./shared:/shared'];
+  const web = { ...server, volumes, healthcheck: { test: 'test -e /shared/ready', interval: '1s', retries: 1 } };
+  const store = { ...server, volumes, command: ['sh', '-c', 'sleep 2; touch /shared/ready; exec sleep 1000'] };
+  const project = projectOf({ 'compose.yaml': { services: { web, store } }, 'shared/empty': '' });
+  await expect(project.compose('up --wait web')).rejects.toThrow('unhealthy');
+  await expectChange(project, 'up .', { 'store-1': created });
+});
+
 test('watching fetches no remote file', async () => {
   const project = projectOf({
     'compose.yaml': { services: { cache: { image: 'paws-top/redis', command: 'redis-server' } } },
