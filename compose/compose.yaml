@@ -64,6 +64,8 @@ x-etcd-env: &etcd-env
   ETCD_SNAPSHOT_COUNT: "5000"
   ETCD_QUOTA_BACKEND_BYTES: "268435456"
   ETCD_LOG_LEVEL: info
+  # Compose gives every container the proxies in Docker's config.json, and etcd would use them to reach its peers.
+  NO_PROXY: "*"
 
 x-patroni: &patroni
   <<: *service

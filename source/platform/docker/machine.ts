@@ -138,12 +138,25 @@ async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'net
 
 const podmanMachineSocketPattern = /\/podman\/(machine\/|[^/]+-api\.sock$)/;
 
-const isDesktopProduct = (address: string, { Name = '', OperatingSystem = '' }: EngineInfoResponse): boolean =>
-  /Desktop|OrbStack/.test(OperatingSystem) || /^(co)?lima/.test(Name) || podmanMachineSocketPattern.test(address);
+/**
+ * With Docker compatibility, a Podman machine is behind /var/run/docker.sock (podman-desktop/podman-desktop#18888). Only
+ * Podman reports `Rootless`, and its machines have no host name of their own, unlike a server whose socket is forwarded.
+ */
+const isPodmanMachine = (address: string, { Name, Rootless }: EngineInfoResponse): boolean =>
+  podmanMachineSocketPattern.test(address) ||
+  (process.platform === 'darwin' &&
+    defaultSocketPattern.test(address) &&
+    Rootless !== undefined &&
+    Name === 'localhost.localdomain');
+
+const isDesktopProduct = (address: string, info: EngineInfoResponse): boolean =>
+  /Desktop|OrbStack/.test(info.OperatingSystem ?? '') ||
+  /^(co)?lima/.test(info.Name ?? '') ||
+  isPodmanMachine(address, info);
 
 /** Detects an engine in a desktop VM. Its published ports are on the loopback address, except from within a container. */
 function isDesktop(address: string, info: EngineInfoResponse): boolean {
-  if (existsSync('/.dockerenv')) return false;
+  if (process.platform === 'linux' && existsSync('/.dockerenv')) return false;
   if (podmanMachineSocketPattern.test(address)) return true;
 
   const isDefaultAddress = defaultSocketPattern.test(address) || address.startsWith('npipe:');
