@@ -65,6 +65,8 @@ function suggestContainerFix(row: ContainerRow, allowsActions: boolean, isShippe
   const { name, service, state, health } = row;
   const withShortcut = (key: string, command: string) =>
     allowsActions ? `press ${key} on its row, or run ${command}` : command;
+  // `docker start` ignores dependencies, and starts nothing that waits for a job.
+  if (row.waitsFor !== undefined || row.isJob) return null;
   switch (state) {
     case 'paused':
       return withShortcut('x', `docker unpause ${name}`);

@@ -8,6 +8,8 @@ export type Incident = {
   readonly from: number;
   /** End time; null while the incident is ongoing. */
   readonly to: number | null;
+  /** It ended because the project was stopped, and not with a recovery. */
+  readonly hasEndedWithProject?: true;
   /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
   readonly symptom?: string;
   /** The cause, or null if unknown. It has either the `code` of the causing event or the `system` of a failed dependency. */

@@ -33,11 +33,15 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
     seriesByProject.set(project, { since: continues ? series.since : since, lastAt: at });
   }
 
+  function forgetOldSignals(now: number): void {
+    for (const [id, at] of signalledAt) if (now - at > maxShutdownMs) signalledAt.delete(id);
+  }
+
   function recordEvent({ containerId, name, type, at, signal }: ContainerEvent): void {
-    if (type === 'started' || type === 'removed') {
-      signalledAt.delete(containerId);
-      exitedAt.delete(containerId);
-    }
+    if (type === 'started') signalledAt.delete(containerId);
+    if (type === 'started' || type === 'removed') exitedAt.delete(containerId);
+    // A removed container keeps its row until the next discovery, so its signal is forgotten only later.
+    if (type === 'removed') forgetOldSignals(at);
     if (type === 'exited') exitedAt.set(containerId, at);
     if (type !== 'signalled' || (signal !== undefined && !terminatingSignals.has(signal))) return;
 

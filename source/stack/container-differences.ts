@@ -14,7 +14,7 @@ type ComparedContainer = Pick<
   ContainerRow,
   'id' | 'name' | 'service' | 'replica' | 'role' | 'state' | 'health' | 'exitCode' | 'restarts' | 'startedAt'
 > &
-  Partial<Pick<Container, 'project' | 'network' | 'isNotStarted'>>;
+  Partial<Pick<Container, 'project' | 'network' | 'isNotStarted' | 'isJob'>>;
 
 /** Returns events for containers that appeared, disappeared, or changed state or health. */
 export function containerDifferences(
@@ -172,6 +172,9 @@ function stateDifference(old: ComparedContainer, row: ComparedContainer): Change
     const isRestart = row.restarts > old.restarts || hasRestarted(old, row);
     return isRestart ? [{ ...event('warning', 'restarted'), isRepeatable: true }] : [];
   }
+
+  const routine = describeRoutineChange(old, row);
+  if (routine !== null) return [containerEvent(row, 'info', routine, ...listImpliedFacts(row))];
   switch (row.state) {
     case 'running':
       if (old.state === 'paused') return [event('good', 'resumed')];
@@ -186,11 +189,17 @@ function stateDifference(old: ComparedContainer, row: ComparedContainer): Change
     case 'restarting':
       return [event('warning', { code: 'restarting', text: `restarting${exitSuffix(row.exitCode)}` })];
     case 'missing':
-      if (row.isNotStarted) return [containerEvent(row, 'info', 'removed', ...listImpliedFacts(row))];
       return [event('bad', { code: 'missing', text: 'was removed and is now missing' })];
     default:
       return [event('info', { code: row.state, text: `is in state "${row.state}"` })];
   }
+}
+
+/** Describes a change that cannot be the cause of an incident; null for any other. */
+function describeRoutineChange(old: ComparedContainer, row: ComparedContainer): Change | null {
+  if (row.isNotStarted) return 'removed';
+  if (old.state === 'missing' && row.state === 'created') return 'created';
+  return row.isJob && row.state === 'exited' && row.exitCode === 0 ? { code: 'stopped', text: 'finished' } : null;
 }
 
 /** 137 and 143 are 128 plus the number of SIGKILL and SIGTERM. */

@@ -78,13 +78,18 @@ function findProblemReasons(containers: readonly SnapshotContainer[]): readonly 
     if (labels.length <= 3) {
       return group.map((container) => {
         const label = formatContainerLabel(container);
-        return createReason(code, 'degraded', label, `${label} ${problem}`, adviseIfMissing(container));
+        return createReason(code, 'degraded', label, `${label} ${problem}`, adviseOnContainer(container));
       });
     }
 
     const text = `each of ${labels.length} containers (${formatList(labels)}) ${problem}`;
     return { ...createReason(code, 'degraded', null, text), members: labels };
   });
+}
+
+function adviseOnContainer(container: SnapshotContainer): string | undefined {
+  if (!container.isJob || container.state !== 'exited') return adviseIfMissing(container);
+  return 'Correct the cause, then run the job and what waits for it: paws-top up .';
 }
 
 /** Describes a container's problem, or returns null. Exiting with code 0 is fine only for a job or without a role. */

@@ -19,7 +19,7 @@ export function formatIncident(incident: Incident): string {
   if (lostMs !== undefined) steps.push(lostMs === 0 ? 'no data loss' : `${formatTimeSpan(lostMs)} of writes lost`);
 
   const unrecovered = open.length > 1 ? open.join(' and ') : system;
-  if (to !== null) steps.push(`${recovered} after ${formatTimeSpan(to - from)}`);
+  if (to !== null) steps.push(`${describeEnd(incident, recovered)} after ${formatTimeSpan(to - from)}`);
   else if (outageSince === null) steps.push(`${unrecovered} not ${recovered} yet`);
   return steps.join(' → ');
 }
@@ -31,8 +31,14 @@ export function formatIncidentBrief(incident: Incident): string {
   if (outageMs !== null && outageSince !== null) steps.push(`down since ${formatClockTime(outageSince)}`);
   else if (outageMs) steps.push(`${formatTimeSpan(outageMs)} downtime`);
   if (lostMs !== 0) steps.push(`${formatTimeSpan(lostMs)} of writes lost`);
-  return [...steps, to === null ? 'not ok yet' : `ok after ${formatTimeSpan(to - from)}`].join(' · ');
+  return [
+    ...steps,
+    to === null ? 'not ok yet' : `${describeEnd(incident, 'ok')} after ${formatTimeSpan(to - from)}`,
+  ].join(' · ');
 }
+
+const describeEnd = ({ hasEndedWithProject }: Incident, recovered: string): string =>
+  hasEndedWithProject ? 'project stopped' : recovered;
 
 function formatCause({ cause, symptom, system }: Incident): string {
   if (cause === null) return symptom ?? `${system} not ok`;

@@ -82,7 +82,7 @@ function endWithProject(incidents: Incidents, stoppingSince: number, at: number)
     .map((incident) => {
       if (incident.to !== null || isUnrelated(incident)) return incident;
       // It has ended without a recovery, so it gains no phase.
-      return { ...closeIncident({ ...incident, open: [] }, at), phases: incident.phases };
+      return { ...closeIncident({ ...incident, open: [] }, at), phases: incident.phases, hasEndedWithProject: true };
     });
 }
 
@@ -159,6 +159,8 @@ function precedingEvents(incidents: Incidents, event: StackEvent, component: Sta
       break;
 
     const signal = toIncidentSignal(earlier);
+    // A start or stop that ended well has no incident, but its events are used up all the same.
+    if (signal.component === component && signal.level === 'ok') break;
     if (signal.component !== component || signal.level !== null || isAnnouncedActionOver(earlier, log, event.at))
       continue;
 

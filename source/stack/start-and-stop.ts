@@ -25,6 +25,8 @@ export class StartAndStopTracker {
   /** The project has not been ok since it was last stopped, and nothing has failed. */
   #isComingUp = false;
   #progressAt = 0;
+  /** The beginning of the last series of stops that included an application. */
+  #applicationStopSince: number | null = null;
   /** The components that are not ok, and have no incident for it. */
   readonly #excused = new Set<StackComponent>();
 
@@ -62,15 +64,21 @@ export class StartAndStopTracker {
     });
     if (changed.length > 0) this.#progressAt = at;
 
+    const stopping = report.containers.filter((row) => row.state === 'running' || changed.includes(row));
+    if (stopping.some((row) => !isServer(row) && this.#stops.wasSignalled(row.id)))
+      this.#applicationStopSince = this.#stops.stoppingSince(report.stack, at);
+
     const isNewStart = previous?.project === undefined && report.project?.state === 'starting';
-    const hasEnded = report.verdict.level === 'ok' || changed.some(hasFailed) || at - this.#progressAt > maxStallMs;
+    const hasNewServer = changed.some((row) => isServer(row) && row.id !== '' && before.get(row.name)?.isNotStarted);
+    const hasLoss = changed.some((row) => hasFailed(row) || (isServer(row) && row.state === 'exited'));
     if (isStopped(report) || isNewStart) this.#isComingUp = true;
-    else if (hasEnded) this.#isComingUp = false;
+    else if (hasLoss || report.verdict.level === 'ok' || at - this.#progressAt > maxStallMs) this.#isComingUp = false;
+    else if (hasNewServer) this.#isComingUp = true;
   }
 
   #isExpected(component: StackComponent, report: Report, at: number): boolean {
     if (component === 'engine' || report.project === undefined) return false;
-    if (this.#isComingUp || report.project.state === 'stopping') return true;
+    if (this.#isComingUp || report.project.state === 'stopping' || this.#isGoingDown(report, at)) return true;
     // In a running project, a server that stops or starts is an outage or a loss of redundancy.
     if (component !== 'containers' || at - this.#progressAt > maxStallMs) return false;
 
@@ -84,15 +92,29 @@ export class StartAndStopTracker {
       );
   }
 
+  /** Whether servers are being stopped together with applications, and none has failed by itself. */
+  #isGoingDown({ stack, containers }: Report, at: number): boolean {
+    const since = this.#stops.stoppingSince(stack, at);
+    if (since === null || since !== this.#applicationStopSince) return false;
+
+    const servers = containers.filter(isServer);
+    const unasked = servers.filter(({ id }) => !this.#stops.wasSignalled(id));
+    const hasBegun = unasked.length < servers.length || servers.some(({ state }) => state === 'missing');
+    return hasBegun && !unasked.some(hasFailed);
+  }
+
   #isInTransition({ id, state, health }: ContainerRow): boolean {
     if (state === 'running') return health === 'starting';
-    return state === 'created' || (['exited', 'removing', 'dead'].includes(state) && this.#stops.wasSignalled(id));
+    return ['created', 'removing', 'dead'].includes(state) || (state === 'exited' && this.#stops.wasSignalled(id));
   }
 
   #markIfExpected(event: ChangeEvent, report: Report, at: number): ChangeEvent {
-    const isWorsening = isVerdictChange(event) && event.fact?.value !== 'ok';
-    if (!isWorsening || event.system == null || !this.#isExpected(event.system, report, at)) return event;
-    return { ...event, level: 'info', isExpected: true };
+    if (event.source === 'docker' || (event.level !== 'bad' && event.level !== 'warning')) return event;
+
+    const component = event.system ?? (event.source === 'paws-top' || event.source === 'k8s' ? null : event.source);
+    const components = component === null ? problemsOf(report.verdict).map(({ system }) => system) : [component];
+    const isExpected = components.length > 0 && components.every((name) => this.#isExpected(name, report, at));
+    return isExpected ? { ...event, level: 'info', ...(isVerdictChange(event) && { isExpected }) } : event;
   }
 
   #listProjectEvents(previous: Report | null, report: Report, at: number): readonly ChangeEvent[] {
@@ -104,5 +126,7 @@ export class StartAndStopTracker {
   }
 }
 
+const isServer = ({ role, isNotStarted }: ContainerRow): boolean =>
+  role !== null && role !== 'backend' && !isNotStarted;
 const isStopped = ({ project }: Report): boolean => project?.state === 'stopped';
 const isVerdictChange = ({ code }: ChangeEvent): boolean => code === 'verdict.changed';

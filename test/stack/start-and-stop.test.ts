@@ -6,7 +6,7 @@ import { assessSnapshot } from '../../source/stack/assess.ts';
 import { groupByCause } from '../../source/stack/causes.ts';
 import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
 import { StartAndStopTracker } from '../../source/stack/start-and-stop.ts';
-import { healthySnapshot, now } from '../helpers/snapshots.ts';
+import { healthySnapshot } from '../helpers/snapshots.ts';
 
 const running = { state: 'running', health: 'healthy', exitCode: null } as const;
 const starting = { ...running, health: 'starting' } as const;
@@ -19,10 +19,11 @@ function watch() {
   const tracker = new StartAndStopTracker(stops);
   let snapshot = healthySnapshot({ project: { profiles: [], inactiveServices: [] } });
   let known: DiffBaseline | null = null;
-  let at = now;
+  let at = Date.now();
 
   function change(services: RegExp, state: Partial<Container>, afterMs = 1_000) {
     at += afterMs;
+    if (state.state === 'running') record(services, 'started');
     const containers = snapshot.containers.map((row) =>
       services.test(row.service ?? '') ? { ...row, ...state } : row,
     );
@@ -37,10 +38,13 @@ function watch() {
     return report;
   }
 
+  function record(services: RegExp, type: 'started' | 'signalled'): void {
+    const rows = snapshot.containers.filter(({ service }) => services.test(service ?? ''));
+    stops.record(rows.map(({ id, name }) => ({ containerId: id, name, project: snapshot.stack, type, at })));
+  }
+
   function stop(services: RegExp) {
-    const stopped = snapshot.containers.filter(({ service }) => services.test(service ?? ''));
-    const signal = { project: snapshot.stack, type: 'signalled', signal: 15, at } as const;
-    stops.record(stopped.map(({ id, name }) => ({ ...signal, containerId: id, name })));
+    record(services, 'signalled');
     return change(services, exited(0));
   }
 
@@ -65,6 +69,24 @@ test('a project that stops and starts in stages leaves no incident', () => {
   change(/./, starting);
   expect(change(/./, running).verdict.level).toBe('ok');
   expect(incidents()).toEqual([]);
+});
+
+test('servers that stop with their application open no incident, unless the rest keeps running', () => {
+  const { stop, wait, incidents } = watch();
+  stop(/backend/);
+  stop(/patroni/);
+  expect(incidents()).toEqual([]);
+  wait(6_000);
+  expect(incidents()).toEqual(['patroni open']);
+});
+
+test('replacing an application is no incident, and hides no killed member', () => {
+  const { change, stop, incidents } = watch();
+  stop(/backend/);
+  change(/backend/, { state: 'removing' });
+  expect(incidents()).toEqual([]);
+  change(/etcd1/, exited(137));
+  expect(incidents()).toEqual(['etcd open']);
 });
 
 test('an earlier failure stays on record when the project stops', () => {

@@ -120,7 +120,15 @@ function createIncrementalFormatter(format: EventFormat): (view: TimelineView) =
     // A project's stop withdraws incidents. One that was printed as open must still be seen to end.
     const withdrawn = (previousIncidents ?? [])
       .filter(({ id, to }) => to === null && !incidents.some((incident) => incident.id === id))
-      .map((incident) => ({ ...incident, to: events.at(-1)?.at ?? incident.from, open: [], outageSince: null }));
+      .map(
+        (incident): Incident => ({
+          ...incident,
+          hasEndedWithProject: true,
+          to: events.at(-1)?.at ?? incident.from,
+          open: [],
+          outageSince: null,
+        }),
+      );
     previousIncidents = incidents;
     for (const incident of [...withdrawn, ...incidents]) {
       if (isPast(incident) || printedEndTimes.get(incident.id) === incident.to) continue;

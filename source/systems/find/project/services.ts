@@ -44,7 +44,8 @@ function isOnlyServerOf(
   server: DeclaredService,
   alternatives: readonly DeclaredService[],
 ): boolean {
-  if (client.role === server.role) return false;
+  // Compose may be about to create the server, because it knows nothing of this dependency.
+  if (client.role === server.role || client.containers[0]?.container.state === 'created') return false;
 
   const settings = readClientSettings(client.containers[0]?.env ?? {});
   const hosts = settings.flatMap(({ servers }) => servers.map(({ host }) => host.toLowerCase()));

@@ -123,6 +123,7 @@ test('only the database may be started, then the rest, and neither is an inciden
     { isJob: true },
     { ports: [{ hostIp: '127.0.0.1', port: 3000 }] },
   ]);
+  await compose('up --detach --force-recreate --no-deps worker-b');
   await expect.poll(screenVerdict).toMatch(/ ok$/);
   expect(events()).not.toContain('"incident"');
 
