@@ -46,7 +46,7 @@ import { createPrerequisiteCheck } from './prerequisites/prerequisites.ts';
  * Its input holds the results of polling only, without those of earlier inspections.
  */
 export type InspectionInput = StackState &
-  Pick<InspectionContext, 'platform' | 'access' | 'containers' | 'logins' | 'probesClients'> & {
+  Pick<InspectionContext, 'platform' | 'access' | 'containers' | 'allContainers' | 'logins' | 'probesClients'> & {
     readonly readLog: ReadLog;
     /** The errors of clients, which are read while the inspection runs. Never rejects. */
     readonly errors?: Promise<readonly ErrorRow[]>;

@@ -63,10 +63,8 @@ export function createInspector(
     const { access = [], logins = [] } = discovered ?? {};
     const probesClients = allowsClientProbes && discovered?.probesClients !== false;
     const errors = clientWatch.collect(inspections);
-    const inspected = await inspectStack(
-      { ...state, platform, containers, access, logins, probesClients, errors, readLog: clientWatch.readLog },
-      inspections,
-    );
+    const input = { ...state, platform, containers, allContainers: details, access, logins, probesClients, errors };
+    const inspected = await inspectStack({ ...input, readLog: clientWatch.readLog }, inspections);
     await errors;
     const overdue = deadlines.findOverdue(state, inspections, inspected.recurringLogLines);
     const newEvidence = overdue.length === 0 ? inspected : { ...inspected, overdue };

@@ -15,7 +15,7 @@ import { findIdleTimeouts } from '../judge/idle-timeouts.ts';
 import { linkReasons } from '../judge/links.ts';
 import { createObservedLink, type JudgedLink, judgeApplication, listTargets } from './applications.ts';
 import { type Connections, createConnectionCounter } from './connections.ts';
-import { createNamesakeFinder } from './namesakes.ts';
+import { findNamesakes } from './namesakes.ts';
 import { describeStack, type LinkContext, type LinkStack, type Server } from './stack.ts';
 import { type Attempt, checkSteps } from './steps.ts';
 
@@ -29,7 +29,6 @@ const lostForMs = 60_000;
 const maxChecksMs = 2_500;
 
 export class LinkInspection {
-  readonly #findNamesakes = createNamesakeFinder();
   readonly #findProgramSockets = createLocalProgramFinder();
   /** When each check last found no problem. Any other result is not reused, so that a fix shows at once. */
   readonly #passed = new Map<string, { readonly at: number; readonly check: LinkCheck }>();
@@ -47,7 +46,7 @@ export class LinkInspection {
     const [judged, processes, namesakes] = await Promise.all([
       this.#judgeContainers(stack, errors, probes),
       this.#listProcesses(stack),
-      this.#findNamesakes(stack),
+      findNamesakes(stack),
     ]);
     const clients = [...judged.map(({ link }) => link), ...processes];
     this.#retryRepairedLogins(clients, stack);

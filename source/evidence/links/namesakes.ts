@@ -2,7 +2,6 @@
  * Finds the containers of other projects that answer to a member's name. Compose gives a service its name on every
  * network, so a client on a shared one may get either address (github.com/immich-app/immich/issues/31288).
  */
-import { fallbackOnStackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { hostOfAddress } from '../../base/members.ts';
 import { nameSetting } from '../../config/clients/settings.ts';
@@ -11,27 +10,18 @@ import { createReason } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { parseTcpConnections, readTcpSocketTables } from '../../platform/processes.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
-import { expensiveCheckIntervalMs } from '../../systems/kit/inspection.ts';
 import { adviseSetting } from '../../systems/kit/links.ts';
 import { isNameOf } from '../prerequisites/addresses.ts';
 import { listTargets } from './applications.ts';
 import { hasAddress, type LinkStack } from './stack.ts';
 
-export function createNamesakeFinder(): (stack: LinkStack) => Promise<readonly Finding[]> {
-  let listed: { readonly at: number; readonly containers: readonly ContainerDetails[] } | undefined;
+export async function findNamesakes(stack: LinkStack): Promise<readonly Finding[]> {
+  // Networks of different hosts may have the same name.
+  if (stack.platform.hosts !== undefined) return [];
 
-  return async (stack) => {
-    const clients = stack.clients.filter(isOnSharedNetwork);
-    // Networks of different hosts may have the same name.
-    if (clients.length === 0 || stack.platform.hosts !== undefined) return [];
-
-    const { at } = stack.snapshot;
-    if (listed === undefined || at - listed.at >= expensiveCheckIntervalMs)
-      listed = { at, containers: await stack.platform.list().catch(fallbackOnStackError([])) };
-    const { containers } = listed;
-    const findings = await Promise.all(clients.map((client) => checkClient(client, containers, stack)));
-    return findings.filter((finding) => finding !== null);
-  };
+  const clients = stack.clients.filter(isOnSharedNetwork);
+  const findings = await Promise.all(clients.map((client) => checkClient(client, stack.allContainers ?? [], stack)));
+  return findings.filter((finding) => finding !== null);
 }
 
 const isOnSharedNetwork = ({ container, origin, networks }: ContainerDetails): boolean =>
@@ -54,14 +44,10 @@ async function checkClient(
   for (const { settings, routes } of listTargets(client, stack)) {
     for (const [index, { host }] of settings.servers.entries()) {
       const intended = routes[index]?.server?.details;
-      const candidate = all.find((other) => findNamesakeNetwork(client, host, other) !== null);
-      if (intended == null || candidate === undefined || !isNameOf(host, intended)) continue;
+      const other = all.find((candidate) => findNamesakeNetwork(client, host, candidate) !== null);
+      if (intended == null || other === undefined || !isNameOf(host, intended)) continue;
 
-      // The list may be minutes old.
-      const other = await stack.platform.inspect(candidate.container.id).catch(fallbackOnStackError(null));
-      const network = other && findNamesakeNetwork(client, host, other);
-      if (other === null || network === null) continue;
-
+      const network = findNamesakeNetwork(client, host, other);
       const label = formatContainerLabel(client.container);
       const isMisled = stack.platform.local && (await isConnected(client, other));
       const what = `${label} ${isMisled ? 'is connected' : 'may connect'} to ${other.container.name} of another project`;

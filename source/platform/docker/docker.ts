@@ -115,7 +115,9 @@ class ContainerReader {
   async logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream> {
     let tty = this.#hasTtyById.get(id);
     if (tty === undefined) {
-      tty = (await this.inspect(id))?.tty === true;
+      const listed = this.lastListed(id);
+      const details = listed === undefined || listed.partial ? await this.inspect(id) : listed;
+      tty = details?.tty === true;
       this.#hasTtyById.set(id, tty);
     }
     return openContainerLog(this.#docker, { id, tty }, range, signal);

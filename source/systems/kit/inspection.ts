@@ -59,6 +59,8 @@ export type InspectionContext = StackState & {
   readonly access: readonly MemberAccess[];
   /** The stack's containers, including those of its applications. */
   readonly containers: readonly ContainerDetails[];
+  /** The containers of all stacks on the engine. */
+  readonly allContainers?: readonly ContainerDetails[];
   /** The applications' logins from the project file. */
   readonly logins: readonly DeclaredLogin[];
   /** False if the user has turned the probes of entry points off. */
