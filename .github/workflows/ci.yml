@@ -26,6 +26,7 @@ jobs:
           - gate
           - applications
           - commands
+          - current-docker
           - diagnosis
           - docker
           - drills

@@ -24,6 +24,10 @@ const suites: Readonly<Record<string, Suite>> = {
     tests: ['actions/', 'commands/', 'config/', 'helpers/'],
     sources: [...systemSources, 'doctor/', 'logs/'],
   },
+  'current-docker': {
+    tests: ['platform/current-docker/'],
+    sources: [],
+  },
   diagnosis: {
     tests: ['doctor/', 'evidence/'],
     sources: [...systemSources, 'doctor/'],
@@ -117,6 +121,7 @@ export const filesOutsideGate = [
   'drills/report/report-html.integration.test.ts',
   'drills/watches.e2e.test.ts',
   'drills/workload/workload.integration.test.ts',
+  'evidence/links/namesakes.integration.test.ts',
   'evidence/prerequisites/patroni.integration.test.ts',
   'evidence/prerequisites/postgres.integration.test.ts',
   'evidence/prerequisites/redis.integration.test.ts',
