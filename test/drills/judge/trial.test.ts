@@ -162,3 +162,12 @@ test('one bug is one entry, the worst is first, and the summary fits a screen', 
   const text = formatRehearsalText({ verdict } as DrillReport, rehearsal, { width: 80, color: false, ascii: false });
   expect(text.split('\n').slice(0, 12).join('\n')).toMatch(/41 +lines +clean 3 rows +cut 1/);
 });
+
+test.each<[Partial<RehearsedFault>, string]>([
+  [{ isBypassed: true }, '--no-reload'],
+  [{ unfedQueues: ['celery'] }, 'celery'],
+  [{ unreadTables: ['stock (permission denied)'] }, 'stock (permission denied)'],
+  [{}, '--race'],
+])('the remarks for %j name %s', (changes, text) => {
+  expect(judge(changes).rehearsal.remarks.join()).toContain(text);
+});

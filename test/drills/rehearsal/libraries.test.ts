@@ -44,3 +44,9 @@ test.each<[string, Record<string, string>, string[]]>([
   const found = await identifyLibraries({ system: 'postgres', clientNames: new Set() }, ['sh', '-c', command]);
   expect(found.map(({ name }) => name)).toEqual(names);
 });
+
+test("redis-py's fix is not given for Celery", async () => {
+  const relay = { system: 'redis', clientNames: new Set(['redis-py']) };
+  expect(await identifyLibraries(relay, ['./worker'])).toMatchObject([{ name: 'redis-py' }]);
+  expect(await identifyLibraries(relay, ['./celery', 'worker'])).toEqual([]);
+});

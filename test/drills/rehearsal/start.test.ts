@@ -129,3 +129,19 @@ test.each(['', '>/dev/null 2>&1', '2>/dev/null'])('HTTP 500 is no acknowledgemen
   const { url } = await serve(500);
   expect(await sendAppRequest({ command: `curl ${url} ${redirection}` }, common.limitMs)).toHaveProperty('failure');
 });
+
+test.each([
+  [400, '{"query":"mutation{create(name:1){id}}"}', '{ id }'],
+  [0, '', '--timeout'],
+])('a start that fails with status %i and the body %j names %s', async (status, body, hint) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const client = new AppClient({}, common.limitMs);
+  const refusal = { failure: { code: 'app.wrong-status', text: '' }, isRefused: true, status };
+  client.lastAnswer = refusal;
+  client.send = async () => refusal;
+  const writes = new TestWrites({ write: { url: 'http://app/', body } }, client, common.limitMs, signal);
+  const failure = new Application({ ...common, client, writes, checks: [] }).start().catch(String);
+  await vi.advanceTimersByTimeAsync(61_000);
+  expect(await failure).toContain(hint);
+});

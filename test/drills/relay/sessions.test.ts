@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { authMethods } from '../../../source/base/ssl-modes.ts';
 import { maxHeadBytes } from '../../../source/systems/kit/relay/messages.ts';
-import type { RelayLink, RelaySession } from '../../../source/systems/kit/relay/types.ts';
+import type { RelayedStatement, RelayLink, RelaySession } from '../../../source/systems/kit/relay/types.ts';
 import { redirectUrl } from '../../../source/systems/kit/relay/urls.ts';
 import { PostgresRelaySession } from '../../../source/systems/postgres/relay/session.ts';
 import { toSqlShape } from '../../../source/systems/postgres/relay/shape.ts';
@@ -170,4 +170,34 @@ test.each([
   ['rediss://:b@cache/3?ssl_cert_reqs=required', 'redis://:b@127.0.0.1:9/3'],
 ])("redirecting %s keeps the driver's options", (url, expected) => {
   expect(redirectUrl(url, { host: '127.0.0.1', port: 9 })).toBe(expected);
+});
+
+test('a query that is fetched in three batches is one statement', () => {
+  const statements: RelayedStatement[] = [];
+  const ignore = () => {};
+  const link: RelayLink = {
+    shouldCutBefore(statement) {
+      statements.push(statement);
+      return false;
+    },
+    shouldLoseAnswer: () => false,
+    toServer: ignore,
+    toClient: ignore,
+    discardAnswers: ignore,
+    cut: ignore,
+    onWriteRefused: ignore,
+    onClientName: ignore,
+  };
+  const session = new PostgresRelaySession(link, authMethods);
+  const fetchMore = messages('E\0\0\0\0\x02', 'S');
+  for (const [request = '', answer = ''] of [
+    ['\0\0\0\x09\0\x03\0\0\0', messages('R\0\0\0\0', 'ZI')],
+    [messages('P\0select\0', ...execute(''), 'S'), messages('1', '2', 'Da', 'Db', 's', 'ZT')],
+    [fetchMore, messages('Dc', 'Dd', 's', 'ZT')],
+    [fetchMore, messages('De', 'CSELECT 1\0', 'ZT')],
+  ]) {
+    session.fromClient(Buffer.from(request, 'latin1'));
+    session.fromServer(Buffer.from(answer, 'latin1'));
+  }
+  expect(statements.map(({ results }) => results.map(({ rows }) => rows))).toEqual([[2, 2, 1]]);
 });
