@@ -28,11 +28,18 @@ export function isUsualLink({ cell }: Deviation, table: TableProfile | undefined
   return actual.has(id) && table?.measures.get(id)?.min === actual.get(id)?.amount;
 }
 
+/** Returns a negative amount for a number that has moved in the direction that no clean request takes, or else 0. */
+function findReversal({ cell, quantity }: ExpectedMeasure, table: TableProfile | undefined, actual: Measures): number {
+  if (quantity !== 'up' && quantity !== 'down') return 0;
+  const id = toMeasureId(cell, quantity === 'up' ? 'down' : 'up');
+  return table?.measures.has(id) ? 0 : -(actual.get(id)?.amount ?? 0);
+}
+
 /** `actual` are the measures of one table. The most telling deviation comes first. */
 export function listDeviations(table: TableProfile | undefined, actual: Measures): Deviation[] {
   const expected = [...(table?.measures ?? [])].map(([id, measure]) => ({
     ...measure,
-    amount: actual.get(id)?.amount ?? 0,
+    amount: actual.get(id)?.amount ?? findReversal(measure, table, actual),
   }));
   const unexpected = [...actual]
     .filter(([id, measure]) => !table?.measures.has(id) && countsRows(measure))
@@ -46,11 +53,13 @@ export function listDeviations(table: TableProfile | undefined, actual: Measures
     .sort((a, b) => quantities.indexOf(a.quantity) - quantities.indexOf(b.quantity));
 }
 
+const formatStep = (step: number): string => (step > 0 ? `+${step}` : String(step));
+
 const formats: Readonly<Record<Quantity, (amount: number) => string>> = {
   added: (amount) => plural(amount, 'row'),
   removed: (amount) => `${amount} removed`,
-  up: (amount) => (amount === 0 ? '0' : `+${amount}`),
-  down: (amount) => (amount === 0 ? '0' : `-${amount}`),
+  up: formatStep,
+  down: (amount) => formatStep(-amount),
   grown: (amount) => `+${plural(amount, 'character')}`,
   postponed: (amount) => `+${amount} s`,
   updated: (amount) => `${amount} updated`,

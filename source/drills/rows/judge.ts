@@ -34,11 +34,11 @@ import { allTables, type ObservedRequest, toTableId } from './types.ts';
 type Judgement = Pick<WriteDifference, 'kind' | 'weight' | 'reason'>;
 
 const listTables = ({ statement }: Write): readonly string[] => statement.tables ?? [];
+const isTarget = ({ statement, target }: Write, tableId: string): boolean =>
+  tableId === toTableId({ server: statement.server, table: target }) || tableId.endsWith(`.${target}`);
 /** A row that is added and removed between two readings links its statements to no table. */
 const reaches = (write: Write, tableId: string): boolean =>
-  listTables(write).includes(tableId) ||
-  tableId === toTableId({ server: write.statement.server, table: write.target }) ||
-  tableId.endsWith(`.${write.target}`);
+  listTables(write).includes(tableId) || isTarget(write, tableId);
 const isCall = ({ action, isCounted }: Write): boolean => action === 'opaque' && !isCounted;
 
 /** A request's net change, in the tables that both it and a clean request could read. */
@@ -246,14 +246,25 @@ class Comparison {
       .flatMap(([, found]) => found);
     if (shown.some((other) => other.weight === 'damage' || (other.weight === weight && other.kind === kind))) return [];
 
-    if (!this.#isRead(write) || runs.some((run) => !listTables(run).every((id) => this.#change.isReadable(id)))) {
-      // A trigger may have a second effect where the statement has none.
-      const hasHiddenEffect = difference.reason === 'same-result' && listTables(write).length > 1 && this.#request.rows;
-      return [hasHiddenEffect ? { ...difference, weight: 'unknown', reason: 'opaque' } : difference];
-    }
+    if (difference.reason === 'same-result' && this.#mayHideEffect(write, runs))
+      return [{ ...difference, weight: 'unknown', reason: 'opaque' }];
+    const areRunsRead = runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
+    if (!this.#isRead(write) || !areRunsRead) return [difference];
     if (expected === undefined) return [];
     if (weight === 'harmless' || !this.#isRefuted(finding, expected)) return [difference];
     return kind === 'repeated' ? [{ ...difference, weight: 'harmless', reason: 'same-result' }] : [];
+  }
+
+  /** A statement that sets the same values again still fires its triggers, whose effect only exact rows can rule out. */
+  #mayHideEffect(write: Write, runs: readonly Write[]): boolean {
+    if (write.exactKey !== undefined || this.#request.rows === undefined) return false;
+    return [write, ...runs].flatMap(listTables).some((tableId) => {
+      const table = this.#profile.tables.get(tableId);
+      if (this.#change.findExcuse(tableId) !== null) return false;
+      if (!isTarget(write, tableId)) return !this.#change.isReadable(tableId) || table?.isExact === false;
+      const assigned = this.#listWriters(tableId).flatMap(({ example }) => example.columns);
+      return table?.inexactColumns.some((column) => !assigned.includes(column));
+    });
   }
 
   /** Whether rows without damage prove that the finding does no harm. */

@@ -2,6 +2,7 @@
 import { keyValueColumn } from '../../systems/kit/relay/rows.ts';
 import { type ExpectedWrite, learnWrites } from '../trace/expected.ts';
 import { findPurposeByName, isActivityColumn, maxRateWindowMs, type WritePurpose } from '../trace/purpose.ts';
+import { type TracedStatement, toStatementKey } from '../trace/types.ts';
 import { hideId } from '../trace/values.ts';
 import { type Measure, type Measures, measureChanges, type Quantity, toRowId } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
@@ -17,6 +18,8 @@ export type TableProfile = {
   readonly isAlwaysChanged: boolean;
   /** Its numbers of rows and its steps are constant, so any second effect of a write would show. */
   readonly isExact: boolean;
+  /** The columns whose steps vary. */
+  readonly inexactColumns: readonly string[];
   /** The columns of added rows whose values differ between requests. */
   readonly freshColumns: ReadonlySet<string | null>;
 };
@@ -94,13 +97,22 @@ function learnTable(tableId: string, purpose: WritePurpose, samples: readonly Me
     (isConstant(measure) && (samples.length > 1 || measure.quantity === 'linked'));
   const measures = new Map([...all].filter(([, measure]) => isKept(measure)));
   const fresh = [...all.values()].filter((measure) => measure.quantity === 'initial' && !isKept(measure));
+  const inexact = [...Map.groupBy(all.values(), ({ cell }) => cell).values()].filter((cell) => !isCellExact(cell));
   return {
     purpose,
     measures,
     isAlwaysChanged: [...measures.values()].some(({ min }) => min > 0),
-    isExact: [...Map.groupBy(all.values(), ({ cell }) => cell).values()].every(isCellExact),
+    isExact: inexact.length === 0,
+    inexactColumns: inexact.flatMap(([measure]) => measure?.column ?? []),
     freshColumns: new Set(fresh.map(({ column }) => column)),
   };
+}
+
+/** One run shows only the tables that changed then, and none if its reading failed. */
+function addTablesOfAllRuns(write: ExpectedWrite, runs: ReadonlyMap<string, TracedStatement[]>): ExpectedWrite {
+  const { statement } = write.example;
+  const tables = new Set(runs.get(toStatementKey(statement))?.flatMap((run) => run.tables ?? []));
+  return { ...write, example: { ...write.example, statement: { ...statement, tables: [...tables] } } };
 }
 
 export function learnProfile(samples: readonly ObservedRequest[], accepted: readonly string[] = []): Profile {
@@ -124,5 +136,10 @@ export function learnProfile(samples: readonly ObservedRequest[], accepted: read
     const readers = measured.filter(({ sample }) => hasRead(sample, tableId)).map(({ measures }) => measures);
     if (readers.length > 0) tables.set(tableId, learnTable(tableId, purpose, readers));
   }
-  return { writes: learnWrites(samples, accepted, purposes), tables, fixedRows, samples, accepted };
+  const runs = Map.groupBy(
+    samples.flatMap(({ statements }) => statements),
+    toStatementKey,
+  );
+  const writes = learnWrites(samples, accepted, purposes).map((write) => addTablesOfAllRuns(write, runs));
+  return { writes, tables, fixedRows, samples, accepted };
 }

@@ -77,6 +77,33 @@ test("a repetition does not pass if a trigger's table cannot be read", () => {
   expect(judgeRecording(recording)).toMatch(/^unknown/);
 });
 
+test("nor does it if the first clean request's reading has failed too", () => {
+  const recording = load('a trigger counts an upsert twice');
+  for (const request of [recording.clean[0], recording.cut]) {
+    request?.rows?.unread.push({ server: 0, system: 'postgres', table: '*', why: 'lock timeout' });
+    for (const statement of request?.statements ?? []) statement.tables = [];
+  }
+  expect(judgeRecording(recording)).toMatch(/^unknown/);
+});
+
+function addToSold({ rows }: Recording['cut'], amount: number): void {
+  const row = rows?.changes.findLast(({ table, after }) => table === 'stock' && after)?.after;
+  Object.assign(row ?? {}, { sold: String(Number(row?.sold) + amount) });
+}
+
+test("a trigger's doubled step does not pass within the range of steps that vary", () => {
+  const recording = load('a trigger counts an upsert twice');
+  for (const [index, request] of recording.clean.entries()) addToSold(request, 5 * index);
+  expect(judgeRecording(recording)).toMatch(/^unknown/);
+});
+
+test('a number that has moved the wrong way is shown with that step', () => {
+  const { clean, cut } = load('a trigger counts an upsert twice');
+  addToSold(cut, -5);
+  const { differences } = compareRequest(learnProfile(clean), cut, true);
+  expect(differences).toMatchObject([{ weight: 'damage', rows: { clean: '+1', trial: '-3' } }]);
+});
+
 test('a difference is shown as data', () => {
   const { clean, cut } = load('a trigger counts an upsert twice');
   expect(compareRequest(learnProfile(clean), cut, true).differences).toMatchObject([
