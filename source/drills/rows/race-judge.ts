@@ -18,6 +18,8 @@ import { allTables, type ObservedRequest, toTableId } from './types.ts';
 export type RaceProfiles = { readonly single: Profile; readonly pair: Profile };
 
 function judgeDeviation(deviation: Deviation): Pick<WriteDifference, 'kind' | 'weight'> {
+  // A column that no clean request changes may only count the contention.
+  if (deviation.quantity === 'updated' && deviation.max === 0) return { kind: 'unexpected', weight: 'unknown' };
   const weight = isConstant(deviation) ? 'damage' : 'unknown';
   if (isAboutValues(deviation)) return { kind: 'changed', weight };
   return { kind: deviation.amount > deviation.max ? 'repeated' : 'missing', weight };

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { compareRequest } from '../../../source/drills/rows/judge.ts';
 import { learnProfile } from '../../../source/drills/rows/profile.ts';
+import { compareRace } from '../../../source/drills/rows/race-judge.ts';
 import { compareTotals } from '../../../source/drills/trace/compare.ts';
 import { normalizeValues } from '../../../source/drills/trace/values.ts';
 import { cases, judgeRecording, type Recording, recordingsPath, withoutRows } from './programs.ts';
@@ -102,6 +103,16 @@ test('a number that has moved the wrong way is shown with that step', () => {
   addToSold(cut, -5);
   const { differences } = compareRequest(learnProfile(clean), cut, true);
   expect(differences).toMatchObject([{ weight: 'damage', rows: { clean: '+1', trial: '-3' } }]);
+});
+
+test('a race that only changes a further column is inconclusive', () => {
+  const profile = learnProfile(load('a debit is repeated').clean);
+  const profiles = { single: profile, pair: profile };
+  for (const race of load('a debit is repeated').clean) {
+    expect(compareRace(profiles, race, 2).result).toBe('all');
+    Object.assign(race.rows?.changes[0]?.after ?? {}, { token: 'contended' });
+    expect(compareRace(profiles, race, 2).result).toBe('unknown');
+  }
 });
 
 test('a difference is shown as data', () => {

@@ -39,11 +39,10 @@ async function run(name) {
 }
 ${nodeLoop}`;
 
-const postgresJs = `const postgres = require(process.argv[2]);
+const postgresJs = `const postgres = require(process.argv[2]).default;
 async function run(name) {
-  const closed = Promise.withResolvers();
-  const db = postgres(process.env.DATABASE_URL, { max: 1, onclose: closed.reject });
-  const query = (text, ...values) => Promise.race([db.unsafe(text, values, { prepare: true }), closed.promise]);
+  const db = postgres(process.env.DATABASE_URL, { max: 1 });
+  const query = (text, ...values) => db.unsafe(text, values, { prepare: true });
   if (name === 'sell') {
     await query('BEGIN');
     await query('${insert}', 7, 1);
@@ -152,7 +151,7 @@ export const drivers: Readonly<Record<string, (folder: string) => Promise<string
   'postgres.js': async (folder) => [
     node,
     await save(folder, 'shop.cjs', postgresJs),
-    join(await ensureNpmPackages('postgres'), 'node_modules/postgres/cjs/src'),
+    join(await ensureNpmPackages('postgres@4.4.0'), 'node_modules/postgres'),
   ],
   psycopg: async (folder) => [python, await save(folder, 'shop.py', withMarks(psycopg, '%s'), 'python3-psycopg')],
   asyncpg: async (folder) => [python, await save(folder, 'shop.py', asyncpg, 'python3-asyncpg')],
