@@ -85,7 +85,8 @@ test.each(projectTests)('%s passes', { timeout: timeoutMs }, async (file) => {
     'dot',
     file,
   );
-  const env = { PAWS_TEST_SUITES: findSuiteOf(file) };
+  // The machine shares /tmp with the host, whose test stacks keep their state there under the same names.
+  const env = { PAWS_TEST_SUITES: findSuiteOf(file), TMPDIR: '/var/tmp' };
   const { code, stdout, stderr } = await runCli(args, { command, cwd: root, env, timeoutMs });
   expect(code, stdout + stderr).toBe(0);
 });
