@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { defineForeignStack, waitForHealthyReport } from '../helpers/foreign-stack.ts';
 import { cli } from '../helpers/pty.ts';
@@ -59,6 +60,8 @@ const stack = defineForeignStack(project, { 'compose.yaml': JSON.stringify({ ser
 try {
   await stack.start();
   await waitForHealthyReport(project);
+  // Discovery is repeated while the containers are new, which is not the cost of a screen that stays open.
+  await pause(55_000);
   process.stdout.write(`| | own CPU, % | total CPU, % | kB/s | RSS, MB | key p99, ms |\n${'| --- '.repeat(6)}|\n`);
 
   // Running at the same time, both builds meet the same load on the machine.
