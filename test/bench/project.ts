@@ -7,7 +7,7 @@ import { createProject, server } from '../actions/project/own-project.ts';
 import { database, dockerfile } from '../actions/project/shop.ts';
 import { openTerminal } from '../helpers/pty.ts';
 
-const rounds = 5;
+const rounds = 3;
 const idleMs = 20_000;
 
 async function measure(serviceCount: number): Promise<void> {
@@ -47,7 +47,7 @@ async function measure(serviceCount: number): Promise<void> {
   const rest = () => sleep(4_000);
 
   try {
-    await screen.waitFor(/db +running/, 60_000);
+    await screen.waitFor(/web +running/, 60_000);
     screen.press('/');
     await press('web', /\/ ?web/);
     screen.press('Enter');
