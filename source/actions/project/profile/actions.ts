@@ -65,8 +65,8 @@ function createProfileAction(
   name: string,
   findRequest: (dependencies: ActionDependencies) => Promise<ProfileRequest>,
 ): Omit<Action, 'description' | 'unavailable'> {
-  // An action runs only if a new preview equals the confirmed one, so memory figures must not change with every poll.
-  const stabilize = createStabilizer();
+  // An action runs only if a new preview equals the confirmed one, so a dialog keeps its first memory figures.
+  const estimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
   const plans = createPlanStore(async ({ dependencies }, _: null) => {
     const request = await findRequest(dependencies);
     const plan = planProfileChange(await readProfilePlanInput(dependencies, request), request);
@@ -90,7 +90,8 @@ function createProfileAction(
     },
     async preview(context) {
       const { plan, label } = await plans.renew(context, null);
-      return toPreview(plan, label, stabilize);
+      const memory = await estimates.get(context, plan);
+      return toPreview({ ...plan, memory }, label);
     },
     async run(running) {
       const { dependencies, log, signal, showOutput = () => {} } = running;
@@ -110,34 +111,18 @@ function createProfileAction(
   };
 }
 
-/** Returns a function that repeats its last result for a key until the value changes by more than 25 %. */
-function createStabilizer(): Stabilizer {
-  const reported = new Map<string, number>();
-  return (key, value) => {
-    const before = reported.get(key);
-    if (before !== undefined && Math.abs(value - before) <= before / 4) return before;
-    reported.set(key, value);
-    return value;
-  };
-}
-
-type Stabilizer = (key: string, value: number) => number;
-
 /** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
 function toPreview(
   { steps, effects, unknown, missing, memory, changesMembers }: ProfilePlan,
   label: string,
-  stabilize: Stabilizer,
 ): ActionPreview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
-  const formatSize = (key: string, bytes: number) => formatBytes(stabilize(key, bytes));
-  const available =
-    availableBytes === null ? '' : `; this machine has ${formatSize('available', availableBytes)} available`;
+  const available = availableBytes === null ? '' : `; this machine has ${formatBytes(availableBytes)} available`;
   const qualifier = measured ? '' : 'up to ';
 
   const memoryEffects: string[] = [];
-  if (needsBytes > 0) memoryEffects.push(`needs ${qualifier}${formatSize('needs', needsBytes)} of memory${available}`);
-  if (freesBytes > 0) memoryEffects.push(`frees ${formatSize('frees', freesBytes)} of memory`);
+  if (needsBytes > 0) memoryEffects.push(`needs ${qualifier}${formatBytes(needsBytes)} of memory${available}`);
+  if (freesBytes > 0) memoryEffects.push(`frees ${formatBytes(freesBytes)} of memory`);
 
   return {
     effects: [...effects, ...memoryEffects, ...(changesMembers ? unknown : [])],
