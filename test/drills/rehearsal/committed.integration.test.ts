@@ -53,6 +53,21 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
     expect(await query(`select from orders where id = '${trials[0]?.writeId}'`)).toEqual([]);
   });
 
+  test('counts a refused request among those whose data stays', async ({ expect }) => {
+    const { report, trials, query } = await run('conflicting-retry', 'correct', ['--app-write', 'ORIGIN/{id}']);
+    expect(trials.map(({ outcome }) => outcome)).toEqual(['retried', 'error']);
+    expect(await query('select from orders')).toHaveLength(report.rehearsal?.requests ?? 0);
+  });
+
+  test('finds a task that runs twice, and names the queue whose producer was never cut', async ({ expect }) => {
+    const { start, urls, command } = await prepareShop(servers, { name: 'task-chain', systems: ['redis'] }, 'buggy');
+    const producer = `redis-cli -u ${urls.redis} lpush tasks {id}`;
+    const flags = ['--app-write', producer, '--only', 'answer-lost', '--timeout', '6s'];
+    const { findings, report } = await rehearse([...start, ...flags, '--', ...command]);
+    expect(new Set(findings), report.why).toEqual(new Set(['BRPOP answer-lost dropped', 'LPUSH answer-lost repeated']));
+    expect(report.rehearsal?.remarks).toContainEqual(expect.stringMatching(/\btasks\b.*never cut/));
+  });
+
   test('does not pass an application that dies while retries are awaited', async ({ expect }) => {
     const { code, trials } = await rehearseShop(servers, { name: 'late-crash' }, 'buggy', ['--only', 'answer-lost']);
     expect({ code, trials }).toMatchObject({ code: 1, trials: [{ outcome: 'exited', fixes: [] }] });

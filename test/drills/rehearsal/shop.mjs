@@ -113,6 +113,20 @@ const shops = {
     });
     return { write: (id) => producer.lpush(jobs, id) };
   },
+  /** As in a chain of Celery's, a task adds the next one, and each stores an expiring result under its own id. */
+  async 'task-chain'() {
+    const redis = await openRedis();
+    void repeatForever(async () => {
+      const task = (await redis.brpop('tasks', 0.5))?.[1];
+      if (!task) return;
+      const [ref, key = crypto.randomUUID()] = task.split(' ');
+      if (task === ref) await redis.lpush('tasks', `${ref} ${crypto.randomUUID()}`);
+      await redis.setex(`task-meta-${key}`, 86_400, ref);
+    });
+    return {};
+  },
+  /** As in ejabberd, the retry meets its own row, and the request is refused although it is stored. */
+  'conflicting-retry': () => ({ write: (id) => retry(() => pool.query('INSERT INTO orders VALUES ($1, $1)', [id])) }),
   'table-queue'() {
     async function work(client) {
       const { rows } = await client.query('DELETE FROM jobs WHERE queue = $1 RETURNING id', [port]);
@@ -191,7 +205,7 @@ http
     const answer = request.method === 'POST' ? write(id).then(() => '') : read(id);
     answer.then(
       (body) => response.end(String(body)),
-      () => response.writeHead(500).end(),
+      ({ code }) => response.writeHead(name === 'conflicting-retry' && code === '23505' ? 409 : 500).end(),
     );
   })
   .listen(port, '127.0.0.1');

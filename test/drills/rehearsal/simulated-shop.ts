@@ -19,6 +19,8 @@ export type Shop = {
   readonly updatesStock?: boolean;
   readonly usesTransaction?: boolean;
   readonly exitsAfterRetry?: boolean;
+  /** After this many failures, its worker stores nothing until a restart. */
+  readonly stallsAfterFailures?: number;
   readonly keepsReadOnlyConnections?: boolean;
   readonly hasNoQueryTimeout?: boolean;
   readonly connectsPerRequest?: boolean;
@@ -31,7 +33,7 @@ function simulateShop(shop: Shop) {
   const server = simulateServer();
   const orders = new Map<string, { rows: number; stockUpdates: number; isAcknowledged: boolean }>();
   const pool: Connection[] = [];
-  let process = { hasExited: true };
+  let process = { hasExited: true, failures: 0 };
 
   function findOrder(id: string) {
     const order = orders.get(id) ?? { rows: 0, stockUpdates: 0, isAcknowledged: false };
@@ -66,7 +68,9 @@ function simulateShop(shop: Shop) {
     const owner = process;
     await pause(delayMs);
     if (owner.hasExited) return;
+    if (!isRetry && owner.failures === shop.stallsAfterFailures) return;
     const isStored = await tryToStore(id);
+    if (!isStored) owner.failures++;
     if (isRetry && shop.exitsAfterRetry) owner.hasExited = true;
     if (!isStored && shop.retryMs !== undefined) await storeLater(id, shop.retryMs, true);
   }
@@ -93,7 +97,7 @@ function simulateShop(shop: Shop) {
     async start() {
       process.hasExited = true;
       for (const connection of pool.splice(0)) server.close(connection);
-      process = { hasExited: false };
+      process = { hasExited: false, failures: 0 };
     },
     // It runs on, so that the tables also show what the rehearsal did not wait for.
     async stop() {},
@@ -142,7 +146,7 @@ export async function rehearseSimulatedShop(shop: Shop, settings: Partial<Rehear
       await pause(600_000);
       const trials = rehearsal?.trials ?? [];
       const outcomes = trials.map(({ id, outcome }) => `${id.replace(/-\w{4}:/, ':')} ${outcome}`);
-      return { verdict, why, outcomes, isDamaged: isDamaged() };
+      return { verdict, why, trials, outcomes, isDamaged: isDamaged() };
     });
   } finally {
     spy.mockRestore();

@@ -22,6 +22,15 @@ describe.each([{ hasRead: true }, { hasRead: false }])('hasRead: $hasRead', ({ h
   });
 });
 
+test('a stall that needs an earlier cut is repeated with all cuts', async () => {
+  const shop = { workerMs: 14, retryMs: 100, isIdempotent: true, stallsAfterFailures: 2 };
+  const { trials } = await rehearseSimulatedShop(shop, { only: ['cut-before', 'answer-lost'] });
+  expect(trials).toMatchObject([
+    { verdict: 'passed' },
+    { verdict: 'failed', health: 'stalled', needsEarlierTrials: true, repeat: 'cut-before,answer-lost' },
+  ]);
+});
+
 test('a longer timeout finds a later retry', async () => {
   const result = await rehearseSimulatedShop({ retryMs: 30_000 }, { only: ['answer-lost'], limitMs: 40_000 });
   expect(result.outcomes).toEqual(['insert:answer-lost repeated']);
