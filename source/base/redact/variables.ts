@@ -1,5 +1,5 @@
 /** Redacts a container's settings for display. Unlike in a log, masking too much costs little here. */
-import { isSecretVariable } from './log-redactor.ts';
+import { isSecretVariable } from './variable-secrets.ts';
 
 const mask = '***';
 const longWord = /[\w+=-]{20,}/g;

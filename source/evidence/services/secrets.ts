@@ -1,5 +1,5 @@
 import { listCommandSecrets } from '../../base/redact/arguments.ts';
-import { listVariableSecrets } from '../../base/redact/log-redactor.ts';
+import { listVariableSecrets } from '../../base/redact/variable-secrets.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 
 const secretsCache = new WeakMap<ContainerDetails, readonly string[]>();

@@ -1,0 +1,56 @@
+/** Finds known secrets in a program's output, where they may be escaped or broken into fragments. */
+import { unescape as decodePercent } from 'node:querystring';
+import type { Span } from './find-secrets.ts';
+import { listPasswords, listVariableSecrets, omitPublicWords, type Variables } from './variable-secrets.ts';
+
+/** Shorter texts occur in ordinary lines. */
+const minSecretLength = 4;
+const minFragmentLength = 3;
+/** Where a driver may end a password that is not escaped, in a URL or a list of keywords. */
+const delimiters = /[@/?#:;,&\s[\]]/;
+
+/** Returns a function that finds the secrets in `env`, and the `knownSecrets`, which count even if they are public words. */
+export function createSecretFinder(env: Variables, knownSecrets: Iterable<string>): (line: string) => readonly Span[] {
+  const spellings = [...knownSecrets, ...listVariableSecrets(env)].flatMap(listSpellings);
+  const fragments = [...listPasswords(env)].flatMap(listFragments);
+  const texts = [...new Set([...spellings, ...omitPublicWords(fragments, env)])];
+  return (line) => [...findOccurrences(line, texts)];
+}
+
+/** Lists the ways to print a whole secret: line by line, in JSON, in a URL, and decoded from a URL. */
+function listSpellings(secret: string): readonly string[] {
+  const inJson = JSON.stringify(secret).slice(1, -1);
+  const inUrl = encodeURIComponent(secret.toWellFormed());
+  const spellings = [...secret.split(/\r?\n/), inJson, inUrl, decodePercent(secret)];
+  return spellings.filter(({ length }) => length >= minSecretLength);
+}
+
+/**
+ * Lists what a driver may quote of a password that has a delimiter. Given `top@Secret`, it takes the second fragment
+ * for the host, and reports that "secret" does not resolve.
+ */
+function listFragments(password: string): readonly string[] {
+  // This is a list of URLs, of which all from the first colon to the last @ was taken for the password.
+  if (password.includes('://')) return [];
+  const fragments = password.split(delimiters);
+  if (fragments.length === 1) return [];
+
+  const rest = password.slice(password.search(delimiters) + 1);
+  const last = fragments.at(-1) ?? '';
+  // A short last fragment is recognised by the @ that follows it.
+  return [...fragments, rest, last.length < minFragmentLength ? `${last}@` : last]
+    .flatMap((fragment) => [fragment, fragment.toLowerCase(), decodePercent(fragment)])
+    .filter(({ length }) => length >= minFragmentLength);
+}
+
+function* findOccurrences(text: string, secrets: readonly string[]): Iterable<Span> {
+  for (const secret of secrets) {
+    // Masking `pass` in `password`, or `543` in a port, would reveal it.
+    const isShortWord = /^(?:[a-z]{1,5}|\d{1,3})$/.test(secret);
+    for (let start = text.indexOf(secret); start >= 0; start = text.indexOf(secret, start + secret.length)) {
+      const end = start + secret.length;
+      const isInsideWord = isShortWord && /[a-z\d]/.test(text.charAt(start - 1) + text.charAt(end));
+      if (!isInsideWord) yield { start, end };
+    }
+  }
+}

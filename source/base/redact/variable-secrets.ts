@@ -1,0 +1,57 @@
+/** Decides which values in a program's environment are secrets. */
+import { findUrlPasswords } from './find-secrets.ts';
+import { namesSecretValue } from './secret-words.ts';
+
+export type Variables = Readonly<Record<string, string | undefined>>;
+
+/** The words of the servers' own messages. */
+const messageWords = 'password postgres postgresql redis database user default server true false'.split(' ');
+/** Variables whose values are shown anyway, as a login or an address. */
+const publicName = /(?:USER(?:NAME)?|HOST|_DB|DATABASE|DB_?NAME)$/i;
+/** Keys that address data, and unlock nothing. */
+const dataKeyName = /(?:^|_)(?:ROUTING|BINDING|PARTITION|SHARD|SORT|PRIMARY|FOREIGN|QUEUE|LOCK)_?KEYS?$/i;
+
+/** Whether the whole value of a variable is a secret. Whoever knows a webhook's URL can use it. */
+export function isSecretVariable(name: string): boolean {
+  const isHarmless = name === 'PWD' || name === 'OLDPWD' || dataKeyName.test(name);
+  return !isHarmless && (namesSecretValue(name) || /(?:keys?|salt|pepper|webhook(?:_?url)?)$/i.test(name));
+}
+
+/** Returns the secret variables' values, the passwords in URLs, and the `candidates`, except for public words. */
+export function listVariableSecrets(env: Variables, candidates: readonly string[] = []): readonly string[] {
+  const secretVariables = Object.entries(env).filter(([name]) => isSecretVariable(name));
+  const values = secretVariables.map(([, value = '']) => value);
+  return omitPublicWords([...values, ...listPasswords(env), ...candidates], env);
+}
+
+/**
+ * Leaves out the texts that are shown anyway, such as a user's name. Masking one would give it away:
+ * `*** authentication failed` says that the password is "password".
+ */
+export function omitPublicWords(texts: readonly string[], env: Variables): readonly string[] {
+  const publicWords = new Set([...messageWords, ...listPublicValues(env)]);
+  return texts.filter((text) => !publicWords.has(text));
+}
+
+function* listPublicValues(env: Variables): Iterable<string> {
+  for (const [name, value = ''] of Object.entries(env)) {
+    if (publicName.test(name) && !namesSecretValue(name)) yield value;
+    // The user and the host of a URL.
+    yield* /^[\w+:]{1,40}\/\/([\w.-]*):[^@]+@([\w.-]+)(?:[:/][^@]*)?$/.exec(value)?.slice(1) ?? [];
+  }
+}
+
+/** Yields the secrets that may end up in a connection string. */
+export function* listPasswords(env: Variables): Iterable<string> {
+  for (const [name, value = ''] of Object.entries(env)) {
+    if (/pass/i.test(name) && namesSecretValue(name)) yield value;
+
+    // In a variable with a single URL, a space is a part of the password.
+    const isOneUrl = value.indexOf('://') === value.lastIndexOf('://');
+    for (const { start, end } of findUrlPasswords(isOneUrl ? value.replaceAll(' ', '_') : value)) {
+      const password = value.slice(start, end);
+      // In `postgres://shop:shop@db/shop`, masking the word would hide the user's name, and so reveal the password.
+      if (!value.slice(0, start).includes(password)) yield password;
+    }
+  }
+}
