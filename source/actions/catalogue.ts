@@ -20,9 +20,9 @@ export async function loadActionCatalogue(systemNames?: readonly SystemName[]): 
   const actions = [
     ...containerActions.map((action) => (action.id === 'container.restart' ? action : needingLifecycle(action))),
     ...[...serviceActions, removeAction].map(needingLifecycle),
-    ...bySystem.flatMap((actions) => actions?.above ?? []),
+    ...bySystem.flatMap((actions) => actions?.common ?? []),
     ...systems.map(rollingRestartAction),
-    ...bySystem.flatMap((actions) => actions?.below ?? []),
+    ...bySystem.flatMap((actions) => actions?.occasional ?? []),
     ...[...stackPauseActions, ...projectActions].map(needingLifecycle),
   ];
   return actions.map(guardAction);

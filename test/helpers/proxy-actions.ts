@@ -35,7 +35,7 @@ export function createProxyOperator(access: MemberAccess) {
     journal,
     /** Runs an action as the UI does. Rejects if the action is unavailable, is refused, or fails. */
     async act(id: string, { input = '', signal = new AbortController().signal, onJournaled }: Options = {}) {
-      const action = (await system.operations()).actions?.below?.find((candidate) => candidate.id === id);
+      const action = (await system.operations()).actions?.occasional?.find((candidate) => candidate.id === id);
       if (action === undefined) throw new Error(`no action ${id}`);
       const stackState = await readState();
       const fake = fakeActionDependencies(stackState.snapshot, { access: [access] });

@@ -44,8 +44,11 @@ async function confirmAndRestore(
   dependencies: ActionDependencies,
   { file, confirm, signal }: RestoreRequest,
 ): Promise<number> {
-  const { system, selectSource, restore } = await loadDumpOperations(dependencies.stackState(), flags.cluster);
-  const restoreAction = restore(flags.inPlace);
+  const { system, selectSource, createRestoreAction } = await loadDumpOperations(
+    dependencies.stackState(),
+    flags.cluster,
+  );
+  const restoreAction = createRestoreAction({ isAlwaysInPlace: flags.inPlace });
   // The result is not needed. This call waits for a primary, and throws if there is none.
   await selectSource(dependencies);
   const stackState = dependencies.stackState();

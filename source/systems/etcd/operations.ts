@@ -49,7 +49,7 @@ export const etcdScaleDownRules: ScaleDownRules = {
 };
 
 export const etcdOperations: SystemOperations = {
-  actions: { below: etcdActions },
+  actions: { occasional: etcdActions },
   describeImpact: (names, outage) => describeToleratedLoss(names, 'etcd keeps its quorum and its leader', outage),
   describeOutage(left, { isTemporary }, { report }) {
     const { size, needed } = report.etcd?.quorum ?? { size: 0, needed: 0 };

@@ -138,7 +138,7 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
 }));
 
 export const haproxyOperations: SystemOperations = {
-  actions: { below: haproxyActions },
+  actions: { occasional: haproxyActions },
   describeImpact: (names) =>
     `${formatList(names)}: open sessions are closed, and new sessions need another HAProxy instance.`,
   describeOutage: (left) => (left > 0 ? null : 'No HAProxy would be left, so its clients could not reach any database'),

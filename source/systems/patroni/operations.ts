@@ -23,12 +23,12 @@ const formatLeaseTtl = (state: Parameters<typeof effectivePatroniSettings>[0]): 
 
 export const patroniOperations: SystemOperations = {
   actions: {
-    above: [...patroniRestartActions, postgres.endSession, reinitialiseReplicaAction, patroniSwitchoverAction],
-    below: [
+    common: [...patroniRestartActions, postgres.endSession, reinitialiseReplicaAction, patroniSwitchoverAction],
+    occasional: [
       editPatroniSettingAction,
       ...maintenanceModeActions,
       postgres.backup,
-      postgres.operations.dump.restore(false),
+      postgres.operations.dump.createRestoreAction({ isAlwaysInPlace: false }),
     ],
   },
   describeImpact: describeReplicaImpact,

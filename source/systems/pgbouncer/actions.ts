@@ -161,7 +161,7 @@ export const pgbouncerActions: readonly Action[] = [
 ];
 
 export const pgbouncerOperations: SystemOperations = {
-  actions: { below: pgbouncerActions },
+  actions: { occasional: pgbouncerActions },
   describeImpact: (names) =>
     `${formatList(names)}: clients are disconnected, and the remaining PgBouncer instances accept new connections.`,
   describeOutage: (remaining) =>

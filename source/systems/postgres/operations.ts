@@ -1,6 +1,12 @@
+/** The actions on PostgreSQL without Patroni, and what a member's outage means for its clients. */
 import { formatList } from '../../base/format.ts';
 import type { StackState } from '../../model/view.ts';
-import { describeToleratedLoss, type MemberOutage, type SystemOperations } from '../kit/actions/operations.ts';
+import {
+  describeToleratedLoss,
+  type MemberOutage,
+  type RestoreSettings,
+  type SystemOperations,
+} from '../kit/actions/operations.ts';
 import type { Action } from '../kit/types.ts';
 import { createPostgresOperations } from './actions/operations.ts';
 import { findUpstreamMember, splitPostgresClusters } from './clusters.ts';
@@ -14,14 +20,18 @@ const isReplicationRestored: NonNullable<SystemOperations['isStable']> = (before
   return streamedBefore.every(({ name }) => currentRows.find((row) => row.name === name)?.state !== 'not streaming');
 };
 
-const { endSession, backup, operations } = createPostgresOperations(
+/** The console, backups and sessions work as they do under Patroni. */
+const shared = createPostgresOperations(
   { name: 'postgres', title: 'PostgreSQL', leaderRole: 'primary' },
   isReplicationRestored,
 );
 
-/** A restore replaces the manager's own database too, and disconnects its daemon, which may then start a failover. */
-function restore(inPlace: boolean): Action {
-  const action = operations.dump.restore(inPlace);
+/**
+ * Returns a restore that is unavailable under a failover manager. It would replace the manager's own database too, and
+ * disconnect its daemon, which may then start a failover.
+ */
+function createRestoreAction(settings: RestoreSettings): Action {
+  const action = shared.operations.dump.createRestoreAction(settings);
   return {
     ...action,
     unavailable(target, state) {
@@ -48,35 +58,54 @@ function describeAmbiguity({ snapshot }: StackState): string | null {
   return `cannot tell whether ${names} and ${cluster.name} are one cluster: start every server, or use --cluster ${cluster.name}`;
 }
 
-/** Tells the user what taking these members down would do, for each cluster that is affected. */
-function describeImpact(names: readonly string[], outage: MemberOutage, { report, snapshot }: StackState): string {
+function describePrimaryLoss({ leader, manager, hasAutomaticFailover }: PostgresReport): string {
+  return hasAutomaticFailover === false
+    ? `${leader} is the primary, and there is no automatic failover: writes stop until it is back.`
+    : `${leader} is the primary: writes stop, and ${manager ?? 'a failover manager'} may promote a standby. ${leader} must then rejoin as a standby, or both accept writes.`;
+}
+
+function describeStandbyLoss(
+  cluster: PostgresReport,
+  standbys: readonly string[],
+  outage: MemberOutage,
+  { snapshot }: StackState,
+): string {
+  const { leader } = cluster;
+  if (leader === null) return `${formatList(standbys)}: reads from there fail until it is back.`;
+
+  const primaryStatus = snapshot.postgres?.find(({ name }) => name === leader)?.reading.value;
+  // Members that come back by themselves are taken down one at a time.
+  const groups = outage.isTemporary ? standbys.map((name) => [name]) : [standbys];
+  return primaryStatus && groups.some((lost) => wouldCommitsWait(primaryStatus, cluster, lost))
+    ? `${formatList(standbys)}: commits on ${leader} wait until enough sync standbys are back.`
+    : describeToleratedLoss(standbys, 'the primary keeps accepting writes', outage);
+}
+
+/** A report lists a system's clusters only if it has several. */
+function listClusters({ report }: StackState): readonly PostgresReport[] {
   const listed = (report.clusters ?? []).filter((cluster) => cluster.system === 'postgres');
-  const clusters: readonly (PostgresReport | undefined)[] = listed.length > 0 ? listed : [report.postgres];
-  const sentences = clusters.flatMap((cluster) => {
-    const affected = (cluster?.members ?? []).map(({ name }) => name).filter((name) => names.includes(name));
-    if (cluster === undefined || affected.length === 0) return [];
+  return listed.length > 0 || report.postgres === undefined ? listed : [report.postgres];
+}
 
-    const { leader, manager, hasAutomaticFailover } = cluster;
-    if (leader === null) return `${formatList(affected)}: reads from there fail until it is back.`;
-    if (affected.includes(leader) && hasAutomaticFailover === false)
-      return `${leader} is the primary, and there is no automatic failover: writes stop until it is back.`;
-    if (affected.includes(leader))
-      return `${leader} is the primary: writes stop, and ${manager ?? 'a failover manager'} may promote a standby. ${leader} must then rejoin as a standby, or both accept writes.`;
-
-    const status = snapshot.postgres?.find(({ name }) => name === leader)?.reading.value;
-    // Members that come back by themselves are taken down one at a time.
-    const groups = outage.isTemporary ? affected.map((name) => [name]) : [affected];
-    return status && groups.some((lost) => wouldCommitsWait(status, cluster, lost))
-      ? `${formatList(affected)}: commits on ${leader} wait until enough sync standbys are back.`
-      : describeToleratedLoss(affected, 'the primary keeps accepting writes', outage);
-  });
+/** Tells the user what taking these members down would do, for each cluster that is affected. */
+function describeImpact(names: readonly string[], outage: MemberOutage, state: StackState): string {
+  const sentences: string[] = [];
+  for (const cluster of listClusters(state)) {
+    const affected = cluster.members.map(({ name }) => name).filter((name) => names.includes(name));
+    if (affected.some((name) => name === cluster.leader)) sentences.push(describePrimaryLoss(cluster));
+    else if (affected.length > 0) sentences.push(describeStandbyLoss(cluster, affected, outage, state));
+  }
   return sentences.join(' ');
 }
 
 export const postgresOperations: SystemOperations = {
-  ...operations,
-  dump: { ...operations.dump, restore, describeAmbiguity },
-  actions: { above: [endSession], below: [backup, restore(false)] },
+  ...shared.operations,
+  dump: { ...shared.operations.dump, createRestoreAction, describeAmbiguity },
+  actions: {
+    common: [shared.endSession],
+    occasional: [shared.backup, createRestoreAction({ isAlwaysInPlace: false })],
+  },
   describeImpact,
+  // There is no quorum to lose, and `describeImpact` covers the primary.
   describeOutage: () => null,
 };

@@ -48,7 +48,7 @@ export const redisLeadership: LeadershipOperations = {
 };
 
 export const redisOperations: SystemOperations = {
-  actions: { above: [redisEndSessionAction] },
+  actions: { common: [redisEndSessionAction] },
   describeImpact: (names, outage) => describeToleratedLoss(names, 'the Redis master keeps accepting writes', outage),
   describeOutage: (left, { isTemporary }) =>
     isTemporary || left > 0 ? null : 'No Redis node would be left: reads and writes fail until one is started',

@@ -9,8 +9,8 @@ import type { ScaleDownRules } from './scale-down.ts';
 
 /** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */
 export type SystemOperations = {
-  /** The system's own actions, listed above and below the rolling restart that every system has. */
-  readonly actions?: { readonly above?: readonly Action[]; readonly below?: readonly Action[] };
+  /** The system's own actions. Menus list the common ones first, then the rolling restart, and then the occasional ones. */
+  readonly actions?: { readonly common?: readonly Action[]; readonly occasional?: readonly Action[] };
   /** Returns a sentence about how clients are affected when the named members go down and others take over. */
   readonly describeImpact: (names: readonly string[], outage: MemberOutage, state: StackState) => string;
   /** Describes what fails when only `remaining` members respond, as a clause without a period; null if the system keeps working. */
@@ -41,6 +41,11 @@ export type SystemOperations = {
   readonly connections?: ConnectionStringsBuilder;
 };
 
+export type RestoreSettings = {
+  /** Drops the old data first, even if there seems to be room for both copies. */
+  readonly isAlwaysInPlace: boolean;
+};
+
 export type DumpOperations = {
   /** Says why the user must select the cluster, although only one is known; null if there is no doubt. */
   describeAmbiguity?(state: StackState): string | null;
@@ -55,8 +60,7 @@ export type DumpOperations = {
   }>;
   /** Validates a file before any connection is made. @throws StackError `precondition` unless it is a complete dump */
   readonly check: (file: string, signal: AbortSignal) => Promise<unknown>;
-  /** With `inPlace`, the old data is dropped first even if there seems to be room for both copies. */
-  readonly restore: (inPlace: boolean) => Action;
+  readonly createRestoreAction: (settings: RestoreSettings) => Action;
 };
 
 /** The restore option that drops the old data before loading the new data. */

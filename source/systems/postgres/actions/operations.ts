@@ -11,7 +11,7 @@ export function createPostgresOperations(system: PostgresSystem, isStable: NonNu
   const dump: DumpOperations = {
     selectSource: (dependencies) => selectDumpSource(system, dependencies),
     check: scanRestorableDump,
-    restore: (inPlace) => createRestoreAction(system, isStable, inPlace),
+    createRestoreAction: (settings) => createRestoreAction(system, isStable, settings),
   };
   return {
     endSession: createEndSessionAction(system),

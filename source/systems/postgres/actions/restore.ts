@@ -7,7 +7,7 @@ import { basename } from 'node:path';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
 import { waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { inPlaceChoice, type SystemOperations } from '../../kit/actions/operations.ts';
+import { inPlaceChoice, type RestoreSettings, type SystemOperations } from '../../kit/actions/operations.ts';
 import { resolveUserPath } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies } from '../../kit/types.ts';
@@ -107,11 +107,10 @@ const swapEffect =
 const inPlaceEffect =
   'The restore runs in place: the old data is dropped first, and is lost if the restore fails or is interrupted.';
 
-/** With `alwaysInPlace`, the old data is dropped first even if there seems to be room for both copies. */
 export const createRestoreAction = (
   system: PostgresSystem,
   isStable: SystemOperations['isStable'],
-  alwaysInPlace: boolean,
+  { isAlwaysInPlace }: RestoreSettings,
 ): Action => ({
   id: `${system.name}.restore`,
   label: 'Restore database',
@@ -138,8 +137,8 @@ export const createRestoreAction = (
     const { server, info, obstacle } = await inspectServer(system, dependencies, dump);
     if (obstacle !== null) return refusedPreview(obstacle);
 
-    const reason = alwaysInPlace ? null : await inPlaceReason(system, dependencies, dump, info);
-    const inPlace = alwaysInPlace || reason !== null;
+    const reason = isAlwaysInPlace ? null : await inPlaceReason(system, dependencies, dump, info);
+    const inPlace = isAlwaysInPlace || reason !== null;
     const { member } = server.leader;
 
     return createActionPreview({

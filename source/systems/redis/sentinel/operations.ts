@@ -29,7 +29,7 @@ export const sentinelScaleDownRules: ScaleDownRules = {
 };
 
 export const sentinelOperations: SystemOperations = {
-  actions: { below: sentinelActions },
+  actions: { occasional: sentinelActions },
   describeImpact: (names, outage) => describeToleratedLoss(names, 'the other Sentinels keep their majority', outage),
   describeOutage(left, { isTemporary }, { report }) {
     const majority = majorityOf(report.sentinel?.quorum.size ?? 0);

@@ -15,7 +15,7 @@ import { healthySnapshot, noLeader, withChanges } from '../../../helpers/snapsho
 
 const system = { name: 'patroni', title: 'Patroni', leaderRole: 'leader' } as const;
 const backupAction = createBackupAction(system);
-const restoreAction = createRestoreAction(system, isReplicationRestored, false);
+const restoreAction = createRestoreAction(system, isReplicationRestored, { isAlwaysInPlace: false });
 
 let folder: string;
 beforeEach(() => {
