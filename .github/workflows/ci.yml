@@ -24,6 +24,7 @@ jobs:
       matrix:
         suite:
           - gate
+          - advice
           - applications
           - commands
           - current-docker

@@ -16,6 +16,10 @@ const applicationFolders = ['app', 'attach', 'imitation', 'rehearsal', 'relay', 
 );
 
 const suites: Readonly<Record<string, Suite>> = {
+  advice: {
+    tests: ['advice/'],
+    sources: [...systemSources, 'doctor/'],
+  },
   applications: {
     tests: applicationFolders,
     sources: [...applicationFolders, ...systemSources, 'commands/rehearse/', 'testing/'],

@@ -1,5 +1,6 @@
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { conditionOf } from '../../model/finding.ts';
+import { postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
 import type {
   Blockage,
   BlockingSession,
@@ -195,18 +196,7 @@ function describeBlockage({ by, head }: Blockage, containers: ContainerNames): s
 
 const quoteLiteral = (text: string): string => `'${sanitizeLine(text).replaceAll("'", "''")}'`;
 
-/** More pids would make the statement unreadable, and this many free enough connections to go on. */
-const maxListedPids = 20;
-
-function formatCall(name: string, pids: readonly number[]): string {
-  if (pids.length === 1) return `select ${name}(${pids[0]})`;
-  return `select ${name}(pid) from unnest(array[${pids.slice(0, maxListedPids).join(', ')}]) as pid`;
-}
-
-/**
- * Says how to end a blockage, and what that destroys. Only the sessions of clients and of manual maintenance are ever ended: a backup
- * would be lost, and PostgreSQL's own workers start over. `pids` are the holder's sessions, if there are several.
- */
+/** Says how to end a blockage. `pids` are the holder's sessions, if there are several. */
 function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: readonly number[]): string {
   if (by === null) return 'Find the blocking sessions: select pid, pg_blocking_pids(pid), query from pg_stat_activity';
 
@@ -217,20 +207,15 @@ function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: rea
   if (by.state === 'waiting for a sync standby') return 'Restore the sync standby, so that the commit can complete';
 
   const kind = classifySession(by);
-  const holders = pids ?? [by.pid];
-  if (kind === 'client' || kind === 'monitor') {
-    const what = holders.length === 1 ? 'the session, which rolls back its' : 'the sessions, which rolls back their';
-    return `Make the client finish, or end ${what} uncommitted changes: ${formatCall('pg_terminate_backend', holders)}`;
-  }
-
   // The name of a replay session ends in a relative clause, which needs a closing comma.
-  const endOfClause = kind === 'replay' ? ',' : '';
-  const wait = `Wait for ${nameSession(by, containers)}${endOfClause} to finish`;
-  if (head !== undefined && shouldOfferToCancel(head, kind))
-    return `${wait}, or cancel the statement of ${nameSession(head, containers)}, which rolls back its transaction: ${formatCall('pg_cancel_backend', [head.pid])}`;
-  if (kind === 'maintenance')
-    return `${wait}, or cancel it, which discards its work so far: ${formatCall('pg_cancel_backend', holders)}`;
-  return wait;
+  const blocker = `${nameSession(by, containers)}${kind === 'replay' ? ',' : ''}`;
+  const holders = { name: blocker, kind, pids: pids ?? [by.pid] };
+  const { cancelStatement, endSessions } = postgresRiskyFixes;
+  if (head !== undefined && shouldOfferToCancel(head, kind)) {
+    const name = nameSession(head, containers);
+    return cancelStatement.advise({ name, kind: classifySession(head), pids: [head.pid], blocker });
+  }
+  return kind === 'maintenance' ? cancelStatement.advise({ ...holders, blocker }) : endSessions.advise(holders);
 }
 
 /**
@@ -239,7 +224,7 @@ function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: rea
  */
 function shouldOfferToCancel(head: QueueHead, blockerKind: SessionKind): boolean {
   const isCancellable = ['client', 'maintenance'].includes(classifySession(head));
-  if (!isCancellable) return false;
+  if (!isCancellable || blockerKind === 'client' || blockerKind === 'monitor') return false;
 
   return blocksOtherSessions(head) || blockerKind === 'backup' || blockerKind === 'autovacuum';
 }

@@ -89,7 +89,7 @@ test('a queue is traced to the idle transaction at its root, but only once it is
   await enqueue('migration', 'alter table orders add note text');
   await enqueue('shop', 'table orders');
   expect(await findingsOf()).toMatchObject(
-    lockWait(/2 sessions .*forgetful .*idle in transaction.*migration/, `rolls back.*pg_terminate_backend\\(${pid}\\)`),
+    lockWait(/2 sessions .*forgetful .*idle in transaction.*migration/, `rolls back.*\nselect pg_terminate_backend\\(${pid}\\)`),
   );
   expect(await findingsOf(primary, -60_000)).toEqual([]);
 });
@@ -103,7 +103,7 @@ test('behind a backup, the advice is to cancel the head of the queue, which free
   expect(findings).toMatchObject(lockWait(/backup nightly/, `select pg_cancel_backend\\(${pid}\\)$`));
   expect(findings[0]?.fix).not.toContain('terminate');
 
-  await primary.query(findings[0]?.fix?.split(': ').at(-1) ?? '');
+  await primary.query(findings[0]?.fix?.split('\n').at(-1) ?? '');
   await poll(() => findingsOf()).toEqual([]);
 });
 

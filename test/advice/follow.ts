@@ -1,0 +1,49 @@
+/** Live tests of risky fixes: cause the fault, do what the built product prints, and check the repair and the data. */
+import { expect, test } from 'vitest';
+import { runCli } from '../helpers/cli.ts';
+import { eventually } from '../helpers/stack.ts';
+import { riskyFixes } from './tables.ts';
+
+type Printed = { readonly code: string; readonly text: string; readonly mend?: string };
+/** `commands` are the lines after the cost. */
+type PrintedFix = { readonly text: string; readonly commands: readonly string[] };
+/** Runs `status` or `doctor` with these arguments until it prints the fix under test. */
+type WaitForFix = (...args: readonly string[]) => Promise<PrintedFix>;
+
+const timeoutMs = 90_000;
+
+async function readFindings(...args: readonly string[]): Promise<readonly Printed[]> {
+  const { stdout, stderr } = await runCli([...args, '--json']);
+  expect(stdout, stderr).not.toBe('');
+  const { findings, verdict } = JSON.parse(stdout);
+  return findings ?? verdict.reasons;
+}
+
+/** Waits until `status` with these arguments says OK. */
+export const waitForRepair = (...args: readonly string[]): Promise<boolean> =>
+  eventually(async () => {
+    const { code, stdout, stderr } = await runCli(['status', ...args]);
+    expect(code, stdout + stderr).toBe(0);
+    return true;
+  }, timeoutMs);
+
+/** Declares the live test of a risky fix. It fails unless the product has printed that fix, which is known by its cost. */
+export function testRiskyFix(id: string, title: string, follow: (waitForFix: WaitForFix) => Promise<void>): void {
+  test(`${id}: ${title}`, async () => {
+    const cost = riskyFixes.get(id)?.cost;
+    if (cost === undefined) throw new Error(`no table has the risky fix ${id}`);
+
+    let wasPrinted = false;
+    await follow((...args) =>
+      eventually(async () => {
+        const findings = await readFindings(...args);
+        const text = findings.find(({ mend }) => mend?.includes(cost))?.mend;
+        if (text === undefined) throw new Error(`${id} is not advised: ${JSON.stringify(findings)}`);
+
+        wasPrinted = true;
+        return { text, commands: text.slice(text.indexOf(cost)).split('\n').slice(1) };
+      }, timeoutMs),
+    );
+    expect(wasPrinted, 'the test must follow the printed fix').toBe(true);
+  });
+}
