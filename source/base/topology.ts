@@ -28,6 +28,8 @@ export type ServiceFacts = {
   readonly isNotStarted?: true;
   /** It is meant to exit: another service waits for it to complete, or `docker compose run` started it. */
   readonly isJob?: true;
+  /** The service builds its own image. */
+  readonly hasBuild?: true;
   /** The Compose files have changed since the container was created. */
   readonly differsFromFile?: true;
   /** The dependencies that keep a created container from starting. */

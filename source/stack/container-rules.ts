@@ -135,5 +135,11 @@ function containerRow(container: SnapshotContainer, now: number): ContainerRow {
   };
 }
 
-const pickServiceFacts = ({ isNotStarted, isJob, differsFromFile, waitsFor, ports }: ServiceFacts): ServiceFacts =>
-  omitNullish({ isNotStarted, isJob, differsFromFile, waitsFor, ports });
+const pickServiceFacts = ({
+  isNotStarted,
+  isJob,
+  hasBuild,
+  differsFromFile,
+  waitsFor,
+  ports,
+}: ServiceFacts): ServiceFacts => omitNullish({ isNotStarted, isJob, hasBuild, differsFromFile, waitsFor, ports });

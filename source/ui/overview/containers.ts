@@ -167,11 +167,13 @@ function describeProblem(row: Row, view: StackView, now: number): readonly TextS
   if (row.state === 'missing' && row.isFailing)
     return [span('✖ container was removed', 'strong'), span('✖ removed', 'strong')];
 
+  const ports = row.portsCell.map(({ text }) => text).join('');
   const notes = [
     row.exitCode === null && !row.isFailing ? '' : sanitizeText(row.error ?? '').replace(/^container /, ''),
     row.errorCount > 0 ? plural(row.errorCount, 'error') : '',
     row.differsFromFile ? 'file changed' : '',
-    row.portsCell.map(({ text }) => text).join(''),
+    // The message spans several columns, so no heading says what these are.
+    ports === '' ? '' : `ports ${ports}`,
   ];
   return [span(notes.filter((note) => note !== '').join(' · '), 'faint')];
 }

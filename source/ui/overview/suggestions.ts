@@ -16,7 +16,7 @@ export function suggestActions(report: Report, container: string | null): readon
 
   if (row.differsFromFile) suggestions.push({ action: 'stack.apply', label: 'apply changes' });
   suggestions.push(suggestForState(row));
-  if (project !== undefined && isApplication(row) && !row.isNotStarted)
+  if (row.hasBuild && isApplication(row) && !row.isNotStarted)
     suggestions.push({ action: 'container.rebuild', label: 'rebuild' });
   return suggestions;
 }

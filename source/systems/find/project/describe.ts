@@ -84,6 +84,7 @@ export function withServiceFacts(
     return {
       ...container,
       ...(declared !== undefined && isAwaitedJob(file, declared.name) && { isJob: true }),
+      ...(declared?.buildTarget != null && { hasBuild: true }),
       ...(differsFromFile(container) && { differsFromFile: true }),
       ...(waitsFor.length > 0 && { waitsFor }),
     };
