@@ -14,7 +14,7 @@ import {
 // npm 12 is the strictest. install.manual.test.ts runs the other versions too, and npx.
 const workspace = prepareWorkspace('12');
 
-test("the README's first command installs a clone", installTimeout, () => checkReadmeInstallation(workspace));
+test("the README's command installs a clone", installTimeout, () => checkReadmeInstallation(workspace));
 
 test('a project installs it from git', installTimeout, () => checkGitCommands(workspace, 'From git, in a project'));
 

@@ -11,7 +11,7 @@ import {
 describe.each(['12', '11', '10'])('npm %s', installTimeout, (version) => {
   const workspace = prepareWorkspace(version);
 
-  test("the README's first command installs a clone", () => checkReadmeInstallation(workspace));
+  test("the README's command installs a clone", () => checkReadmeInstallation(workspace));
   test('a project installs it from git', () => checkGitCommands(workspace, 'From git, in a project'));
   test('npx runs it from git', () => checkGitCommands(workspace, 'Without installing'));
   test('the tarball can be packed, installed and audited', () => checkTarball(workspace));

@@ -129,7 +129,7 @@ function createProject({ scratch }: Workspace): string {
 
 export async function checkReadmeInstallation({ scratch, clone, run }: Workspace): Promise<void> {
   const prefix = join(scratch, 'from-git');
-  const [install = ''] = readCommands('paws-top', 'README.md').split('\n');
+  const [install = ''] = readCommands('Open your project', 'README.md').split('\n');
   expect(install).toBe(readCommands('From a clone'));
   expectSuccess(await run(install, clone, prefix));
 
