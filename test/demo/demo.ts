@@ -8,6 +8,8 @@ import { parseArgs, parseEnv } from 'node:util';
 import { secretsFilePath } from '../../source/platform/compose/secrets.ts';
 import { runCli } from '../helpers/cli.ts';
 import { cli } from '../helpers/pty.ts';
+import { withCleanUp } from '../scenes/scene-set.ts';
+import { project as ownProject, startProject } from '../scenes/sets/single.ts';
 import { startGiteaStack } from '../ui/trace/gitea-stack.ts';
 import { type Asciicast, readAsciicast, writeAsciicast } from './asciicast.ts';
 import { joinCasts, toEditedCast } from './cues.ts';
@@ -15,11 +17,12 @@ import { renderGif } from './film.ts';
 import { openGlyphs } from './glyphs.ts';
 import { leaderKill } from './leader-kill.ts';
 import { detach, loseAnswer, traceDownload } from './lost-answer.ts';
+import { workOnProject } from './own-project.ts';
 import { recordDemo } from './stage.ts';
 import { walkThrough } from './walk-through.ts';
 
 /**
- * Records demo.gif from the real UI on the real stack and on Gitea, starting the stack if necessary. `--cast` records the
+ * Records demo.gif from the real UI on a small project, the included stack and Gitea. `--cast` records the
  * walk-through instead, and `--recording` the file that `paws-top replay demo` plays. `--keep FILE` saves the terminal
  * output, and `--from FILE` renders the GIF from such a file without a stack.
  */
@@ -45,15 +48,25 @@ else if (values.cast) await makeCast(values.out ?? join(import.meta.dirname, 'wa
 else await makeGif(values.out ?? join(root, 'demo.gif'));
 
 async function makeGif(path: string): Promise<void> {
-  const cast =
-    values.from === undefined
-      ? joinCasts(await recordScenario('paws-top', leaderKill), await recordLostAnswer())
-      : readAsciicast(readFileSync(values.from, 'utf8'));
+  const cast = values.from === undefined ? await recordParts() : readAsciicast(readFileSync(values.from, 'utf8'));
   if (values.keep !== undefined) await writeFile(values.keep, writeAsciicast(cast));
   log('painting');
   const gif = await renderGif(cast, openGlyphs(cellWidth));
   await writeFile(path, gif);
   log(`${path}: ${(gif.length / 1e6).toFixed(2)} MB`);
+}
+
+async function recordParts(): Promise<Asciicast> {
+  const parts = [await recordOwnProject(), await recordScenario('paws-top', leaderKill), await recordLostAnswer()];
+  return parts.reduce(joinCasts);
+}
+
+function recordOwnProject(): Promise<Asciicast> {
+  return withCleanUp(async (defer) => {
+    const { env, folder, run: runInShell } = await startProject(defer);
+    await runInShell('echo >> orders.js');
+    return recordDemo({ args: [], env, cwd: join(folder, ownProject), ...size, title: 'paws-top' }, workOnProject);
+  });
 }
 
 async function makeCast(path: string): Promise<void> {
@@ -97,21 +110,18 @@ async function recordScenario(title: string, play: Parameters<typeof recordDemo>
   return cast;
 }
 
-async function recordLostAnswer(): Promise<Asciicast> {
+function recordLostAnswer(): Promise<Asciicast> {
   const title = 'showpiece';
-  const cleanUps: (() => Promise<void>)[] = [];
-  try {
+  return withCleanUp(async (defer) => {
     log('starting Gitea');
-    const gitea = await startGiteaStack(title, (end) => cleanUps.push(end));
-    return await recordDemo({ args: ['--project', title], ...size, title }, async (stage) => {
+    const gitea = await startGiteaStack(title, defer);
+    return recordDemo({ args: ['--project', title], ...size, title }, async (stage) => {
       await traceDownload(stage, gitea);
       await loseAnswer(stage, gitea);
       stage.cue('end');
       await detach(stage);
     });
-  } finally {
-    for (const cleanUp of cleanUps) await cleanUp();
-  }
+  });
 }
 
 async function run(args: readonly string[], timeoutMs: number): Promise<void> {

@@ -3,14 +3,13 @@ import type { Stage } from './stage.ts';
 const drill = 'patroni-leader-kill';
 const topology = /^╭.{0,4}Topology/m;
 
-/** The demo's first part: shows the stack and its logs, kills the Patroni leader, and follows the failover. */
+/** The demo's second part: shows the included stack, kills the Patroni leader, and follows the failover. */
 export async function leaderKill(stage: Stage): Promise<void> {
   const { cue, press, type, watch, waitFor, screen } = stage;
   await waitFor((shown) => isAllHealthy(shown) && / cpu +\d/.test(shown), 30_000);
   cue('cut');
-  cue('say Health at a glance, and how many members each system can lose');
+  cue('say The included stack: its roles, and how many members each system can lose');
   await watch(3);
-  await showLogs(stage);
   await press('T', topology);
   cue('say Who replicates from whom, and where the writes go');
   cue('hold 2000');
@@ -54,22 +53,6 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue('speed 1');
   cue('say The report: database and application downtime, and data loss');
   cue('hold 4000');
-}
-
-async function showLogs({ cue, press, type }: Stage): Promise<void> {
-  cue('say The logs of all containers, merged and filtered');
-  cue('speed 2');
-  await press('l', /Logs ── /);
-  await press('s', /a all/);
-  await press('a', /Logs ── all/);
-  await press('Esc', /\/ search/);
-  await press('/', /Esc stop typing/);
-  await type('leader');
-  await press('Enter', /[1-9]\d* match/);
-  await press('F', /only/);
-  cue('speed 1');
-  cue('hold 2500');
-  await press('q', /1 (▲ )?Containers/);
 }
 
 const isAllHealthy = (screen: string): boolean =>

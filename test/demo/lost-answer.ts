@@ -1,4 +1,4 @@
-/** The demo's second part: attaches to Gitea, and loses the answer to the UPDATE of its download counter. */
+/** The demo's last part: attaches to Gitea, and loses the answer to the UPDATE of its download counter. */
 import type { GiteaStack } from '../ui/trace/gitea-stack.ts';
 import type { Stage } from './stage.ts';
 

@@ -14,10 +14,10 @@ type Scene<Context> = (context: Context) => Promise<string>;
 /** Registers a step of the clean-up. The steps run in reverse order, also after a failure. */
 export type Defer = (step: () => unknown) => void;
 
-export async function withCleanUp(work: (defer: Defer) => Promise<void>): Promise<void> {
+export async function withCleanUp<Result>(work: (defer: Defer) => Promise<Result>): Promise<Result> {
   const steps: (() => unknown)[] = [];
   try {
-    await work((step) => steps.unshift(step));
+    return await work((step) => steps.unshift(step));
   } finally {
     for (const step of steps) await reportFailure('clean-up', step);
   }

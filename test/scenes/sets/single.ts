@@ -1,5 +1,7 @@
 /** Scenes on a Compose project without replicas: single.yaml. */
+
 import { join } from 'node:path';
+import type { Stage } from '../../demo/stage.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { startSshd } from '../../platform/remote/sshd.ts';
@@ -8,9 +10,9 @@ import { assertUnusedProject, type Defer, defineSet } from '../scene-set.ts';
 import { openShell, type Shell } from '../shell.ts';
 import { excerpt, field, formatConsole, paragraph, passedTable } from '../transcripts.ts';
 
-const project = 'showtime';
+export const project = 'showtime';
 
-async function start(defer: Defer): Promise<Shell> {
+export async function startProject(defer: Defer): Promise<Shell> {
   await assertUnusedProject(project);
   await ensureDebianPackages('postgresql-15');
   const shell = openShell(defer, {
@@ -21,6 +23,7 @@ async function start(defer: Defer): Promise<Shell> {
   const { run } = shell;
   await run(`cp -R "$(npm root --global)/paws-top/compose/tutorial" ${project} && cd ${project}`);
   await run(`cp '${join(import.meta.dirname, 'single.yaml')}' compose.yaml && cp orders.fixed.js orders.js`);
+  await run(`cp '${join(import.meta.dirname, 'access-log.mjs')}' .`);
   await run(`echo 'project: ${project}' > .paws-top.yaml && npm install`);
   defer(() => run('docker compose --profile setup --profile jobs down --volumes --rmi local --timeout 0'));
   await run('docker compose up --detach --build && paws-top status --wait && eval "$(paws-top env)"');
@@ -28,6 +31,16 @@ async function start(defer: Defer): Promise<Shell> {
     `psql -c "CREATE ROLE deploy LOGIN PASSWORD 'deploy-secret'; CREATE TABLE stock (id, count) AS SELECT 1, 5"`,
   );
   return shell;
+}
+
+/** Places an order and reads it back in each of these seconds. */
+export async function placeOrders({ watch }: Stage, seconds: number): Promise<void> {
+  for (let order = 0; order < seconds; order++) {
+    const url = `http://127.0.0.1:3220/orders/A${1041 + order}`;
+    await fetch(url, { method: 'POST' });
+    await fetch(url);
+    await watch(1);
+  }
 }
 
 async function withServices({ run }: Shell, services: string, scene: () => Promise<string>): Promise<string> {
@@ -39,7 +52,7 @@ async function withServices({ run }: Shell, services: string, scene: () => Promi
   }
 }
 
-export const single = defineSet(start, {
+export const single = defineSet(startProject, {
   'own-stack': async ({ run }) => formatConsole(await run('paws-top status')),
 
   async 'own-project'({ run }) {
@@ -100,10 +113,10 @@ export const single = defineSet(start, {
         rows: 40,
         description:
           'The screen lists every service with its ports and links, then the log, recent errors and the busiest statements. One UPDATE is blocked, and one query names a column that does not exist.',
-        async play({ waitFor, watch }) {
-          await waitFor(/blocked/, 60_000);
-          await waitFor(/does not exist/, 60_000);
-          await watch(15);
+        async play(stage) {
+          await stage.waitFor(/blocked/, 60_000);
+          await stage.waitFor(/does not exist/, 60_000);
+          await placeOrders(stage, 15);
         },
       }),
     ),

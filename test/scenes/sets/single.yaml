@@ -24,6 +24,7 @@ services:
     image: $REDIS_IMAGE
   web:
     build: .
+    command: node --import ./access-log.mjs server.js
     init: true
     environment: *login
     ports: ["127.0.0.1:3220:3211"]
