@@ -26,6 +26,7 @@ export type AlertOutboxOptions = {
 };
 
 const maxQueued = 200;
+/** The pause before a retry doubles up to `maxBackoff`. A receiver's Retry-After can extend it to `maxRetryAfter`. */
 const pauseMs = { first: 1_000, maxBackoff: 30_000, maxRetryAfter: 300_000 };
 /** A receiver that has not rejected a message within this time is assumed to have accepted it. */
 const assumeAcceptedMs = 250;

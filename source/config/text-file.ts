@@ -9,6 +9,7 @@ import { StackError } from '../base/errors.ts';
 const mebibyte = 2 ** 20;
 /** The size limit of project files, drill files and `.env` files. */
 export const maxFileBytes = mebibyte;
+/** Reading from a pipe fails after this long without data. */
 const pipeTimeoutMs = 30_000;
 
 /**

@@ -9,6 +9,7 @@ import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { metricRowKinds, trackedMetrics } from './tracked-metrics.ts';
 
+/** The interval between polls of the systems that a failure involves. */
 const fastIntervalMs = 150;
 /** Fast polling lasts this long after the last sign of a problem, unless the stack recovers sooner. */
 const fastPollingMs = 60_000;

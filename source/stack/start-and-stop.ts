@@ -17,6 +17,7 @@ export type StopRequests = {
   stoppingSince(project: string, now: number): number | null;
 };
 
+/** A start or a stop that makes no progress for this long becomes an incident. */
 const maxStallMs = 30_000;
 
 export class StartAndStopTracker {

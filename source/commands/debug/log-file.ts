@@ -15,8 +15,11 @@ const header = 'paws-top debug log. Each line has a time (UTC), a topic and a te
 const signature = 'paws-top debug log';
 const gapLine = '… lines were removed here, to limit the size of this file …\n';
 
+/** At this size, the log keeps only its start and its latest lines. */
+const maxLogBytes = 10 * 2 ** 20;
+
 /** Creates a log that only its owner can read, or replaces an earlier one. @throws StackError `usage` */
-export function openDebugLogFile(path: string, { onError, maxBytes = 10 * 2 ** 20 }: Options): DebugLogFile {
+export function openDebugLogFile(path: string, { onError, maxBytes = maxLogBytes }: Options): DebugLogFile {
   const descriptor = openEmptyLog(path);
   let size = Buffer.byteLength(header);
   let hasFailed = false;

@@ -2,6 +2,7 @@ import type { SchemaOptions } from 'yaml';
 import { Composer, type CST, type Document, type DocumentOptions, Lexer, type ParseOptions, Parser } from 'yaml';
 import type { ErrorCode } from '../../base/errors.ts';
 
+/** A file with deeper nesting is refused while it is being parsed. */
 export const maxYamlDepth = 64;
 
 /** Reports a problem at an offset of the text. */

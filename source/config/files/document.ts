@@ -33,6 +33,7 @@ export type YamlDocument = {
   fail(path: YamlPath, problem: string, code?: ErrorCode): never;
 };
 
+/** A project file or a drill file with more YAML tokens is refused. */
 const maxTokens = 50_000;
 /** Limits on what aliases may expand to. */
 const maxValues = 50_000;

@@ -6,6 +6,7 @@ import { StackError } from '../../../base/errors.ts';
 
 /** A message is held back until this much of it has arrived. A job queue's Lua scripts fit. */
 export const maxHeadBytes = 131_072;
+/** The relay reads this many bytes of a statement's text. The server still gets all of it. */
 export const maxStatementLength = 8_192;
 /** The answers to further statements in one pipeline are forwarded without being observed. */
 export const maxPendingStatements = 1_000;

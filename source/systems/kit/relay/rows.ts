@@ -41,7 +41,9 @@ export type RowReader = {
 
 /** The value of a key is a column without a name. */
 export const keyValueColumn = '';
+/** Each reading replaces the snapshot, so this also limits how long one is held. */
 export const readingIntervalMs = 2_000;
+/** The limit for one reading. PostgreSQL also ends an idle snapshot after this time, in case paws-top is suspended. */
 export const readingTimeoutMs = 10_000;
 /** For one table in one reading. */
 export const maxChangedRows = 5_000;

@@ -15,6 +15,7 @@ export type DumpPiece =
 
 /** The length of a SQL line is limited because the line is held in memory. COPY rows are streamed and have no limit. */
 export const maxDumpLineBytes = 16 * 1024 * 1024;
+/** A dump is refused if the quoted text of one statement has more lines. */
 const maxQuotedNewlines = 200_000;
 
 const newline = 10;

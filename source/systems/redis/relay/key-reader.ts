@@ -24,6 +24,7 @@ import { nameKey } from './commands.ts';
 
 const maxKeys = 50_000;
 const maxCopiedCharacters = 32_000_000;
+/** A longer string is reported as unread, and so is a collection with more than `maxChangedRows` elements. */
 const maxStringBytes = 262_144;
 const keysPerBatch = 100;
 
