@@ -4,7 +4,9 @@ import { expect, test } from 'vitest';
 import { profileActions } from '../../../source/actions/project/profile/actions.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
-import { stateFromSnapshot } from '../fake-dependencies.ts';
+import { fullStack } from '../../platform/containers.ts';
+import { fakeActionDependencies, stateFromSnapshot } from '../fake-dependencies.ts';
+import { fakePatroni } from '../fake-patroni.ts';
 
 const file = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
 const actions = file === null ? [] : profileActions({ file, isShipped: true });
@@ -33,4 +35,21 @@ test('no profile is offered when nothing is running', () => {
     containers: containers.map((container) => ({ ...container, state: 'paused' as const })),
   });
   expect(reasonFor('profile.minimal', allPaused)).toContain('not running');
+});
+
+test('a new sample of memory changes the preview of the next dialog, but not of the open one', async () => {
+  const { access } = await fakePatroni({ config: { ttl: 20 } });
+  const parts = { access, composeFile: file, containers: fullStack() };
+  const { dependencies, runContext } = fakeActionDependencies(healthySnapshot(), parts);
+  const { snapshot, report } = stateFromSnapshot(healthySnapshot());
+  function previewWith(memoryBytes: number, targets: (typeof stack)[]) {
+    const containers = report.containers.map((row) => ({ ...row, memoryBytes }));
+    const stackState = () => ({ snapshot, report: { ...report, containers } });
+    return actions[0]?.preview({ ...runContext(targets), dependencies: { ...dependencies, stackState } });
+  }
+
+  const openDialog = [stack];
+  const first = await previewWith(10e6, openDialog);
+  expect(await previewWith(90e6, openDialog)).toEqual(first);
+  expect(await previewWith(90e6, [stack])).not.toEqual(first);
 });
