@@ -123,7 +123,10 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
     });
 
     test('is ok, even from the folder of another compose file', async () => {
-      const { verdict, redis }: Report = JSON.parse(await sh('cd ~/other; paws-top status --json --wait'));
+      // Without --project, the folder's own project is selected, because it declares a database.
+      const { verdict, redis }: Report = JSON.parse(
+        await sh('cd ~/other; paws-top status --json --wait --project shop'),
+      );
       expect(verdict).toEqual(ok);
       expect(redis?.members.map(({ name }) => name)).toEqual(['cache']);
     });
