@@ -7,85 +7,117 @@ import type { CommandSeries } from '../observe/work.ts';
 import { hasStalled } from './outcome.ts';
 
 type Samples = CommandSeries['samples'];
+type Sample = Samples[number];
+
+/** The samples of one command since its last success. */
+type Streak = {
+  readonly command: string;
+  /** Its counts since the server started. */
+  readonly totals: Sample['commands'][string];
+  readonly first: Sample;
+  readonly last: Sample;
+  /** The failures between `first` and `last`. */
+  readonly failures: number;
+  /** The times of the samples that had more failures than the one before. */
+  readonly run: ReturnType<typeof measureRun>;
+  /** It succeeded between two earlier samples. */
+  readonly hasSucceeded: boolean;
+};
 
 /** The totals have no times. Only this many failures are worth a wait, to see whether they go on. */
 export const minCommandFailures = 5;
-const minFailedShare = 0.2;
-const quietMs = 2_500;
+/** With fewer failures for each success, the command mostly works, and `status` does not wait for it. */
+const minFailuresPerSuccess = 0.2;
+/** How long `status` waits for the first new failure, and then for the second, which shows their rhythm. */
+const nextFailureWaitMs = 2_500;
+/** The next sample may be due, so the time since the last one counts as silence only beyond this. */
+const sampleGraceMs = 5_000;
+/** EXECABORT follows another error, and BUSYGROUP means that a group exists. */
+const incidentalErrors = ['EXECABORT', 'BUSYGROUP'];
+/** A cluster's client follows these to another node. */
+const redirections = ['MOVED', 'ASK'];
 
-/** Describes each command since its last success. */
-function listStreaks(samples: Samples) {
+/** Whether further samples may show that a command is failing. It becomes false once a command's failures end. */
+export const mayCommandFail = (samples: Samples): boolean => listStreaks(samples).some(isWorthWatching);
+
+/** Returns a row for each command that is still failing, and has not succeeded for long enough to rule out chance. */
+export function findFailingCommands(member: string, samples: Samples, now: number): readonly ErrorRow[] {
+  const rows: ErrorRow[] = [];
+  for (const streak of listStreaks(samples)) {
+    const code = guessErrorCode(streak);
+    // If no error's count has grown, the failures are those of paws-top, which the counts leave out.
+    if (code === undefined || redirections.includes(code)) continue;
+    if (isFailing(streak, now)) rows.push(toErrorRow(member, code, streak));
+  }
+  return rows;
+}
+
+function listStreaks(samples: Samples): readonly Streak[] {
   const last = samples.at(-1);
   if (last === undefined) return [];
 
   return Object.entries(last.commands).map(([command, totals]) => {
+    const countFailed = ({ commands }: Sample): number => commands[command]?.failed ?? 0;
     const counted = samples.filter(({ commands }) => command in commands);
-    const streak = counted.filter(({ commands }) => commands[command]?.succeeded === totals.succeeded);
-    const counts = streak.map(({ commands }) => commands[command]?.failed ?? 0);
-    const times = streak
-      .filter((_, index) => (counts[index] ?? 0) > (counts[index - 1] ?? Infinity))
-      .map(({ at }) => at);
-    const first = streak[0] ?? last;
-    const failures = totals.failed - (counts[0] ?? 0);
+    const sinceSuccess = counted.filter(({ commands }) => commands[command]?.succeeded === totals.succeeded);
+    const withNewFailures = sinceSuccess.filter((sample, index) => {
+      const previous = sinceSuccess[index - 1];
+      return previous !== undefined && countFailed(sample) > countFailed(previous);
+    });
+    const first = sinceSuccess[0] ?? last;
     return {
       command,
       totals,
       first,
       last,
-      failures,
-      run: measureRun(times),
-      hasSucceeded: streak.length < counted.length,
+      failures: totals.failed - countFailed(first),
+      run: measureRun(withNewFailures.map(({ at }) => at)),
+      hasSucceeded: sinceSuccess.length < counted.length,
     };
   });
 }
 
-/** Whether further samples may show that a command is failing. */
-export const mayCommandFail = (samples: Samples): boolean =>
-  listStreaks(samples).some(({ totals: { failed, succeeded }, first, last, failures, run, hasSucceeded }) => {
-    if (hasSucceeded) return false;
-    if (failures > 1) return !isOverdue(run, last.at);
-    return (
-      last.at - first.at < quietMs * (1 + failures) &&
-      failed >= Math.max(minCommandFailures, minFailedShare * succeeded)
-    );
-  });
+function isWorthWatching({ totals, first, last, failures, run, hasSucceeded }: Streak): boolean {
+  if (hasSucceeded) return false;
+  if (failures > 1) return !isOverdue(run, last.at);
 
-export function findFailingCommands(member: string, samples: Samples, now: number): readonly ErrorRow[] {
-  const rows: ErrorRow[] = [];
-  for (const { command, first, last, failures, run, hasSucceeded } of listStreaks(samples)) {
-    const spanMs = last.at - first.at;
-    // The next sample may be due, so its absence does not end the run at once.
-    const hasEnded = isOverdue(run, Math.max(last.at, now - 2 * quietMs));
-    if (!isLongRun(run) || hasEnded || !hasStalled(spanMs, failures, hasSucceeded)) continue;
+  const hasFailedOften = totals.failed >= Math.max(minCommandFailures, minFailuresPerSuccess * totals.succeeded);
+  return hasFailedOften && last.at - first.at < nextFailureWaitMs * (1 + failures);
+}
 
-    // The server does not say which command had which error. The one that grew as much is taken.
-    const distance = (code: string): number =>
-      Math.abs((last.errors[code] ?? 0) - (first.errors[code] ?? 0) - failures);
-    const grown = Object.keys(last.errors).filter(
-      (code) => !['EXECABORT', 'BUSYGROUP'].includes(code) && last.errors[code] !== first.errors[code],
-    );
-    const [code] = grown.sort((a, b) => distance(a) - distance(b));
-    // Without one, the failures are those of paws-top. A cluster's client follows a redirection.
-    if (code === undefined || code === 'MOVED' || code === 'ASK') continue;
+function isFailing({ first, last, failures, run, hasSucceeded }: Streak, now: number): boolean {
+  const hasEnded = isOverdue(run, Math.max(last.at, now - sampleGraceMs));
+  return isLongRun(run) && !hasEnded && hasStalled(last.at - first.at, failures, hasSucceeded);
+}
 
-    rows.push({
-      ...classifyErrorCounter(code),
-      member,
-      client: null,
-      address: null,
-      text: code,
-      statement: command,
-      count: failures,
-      perSecond: Math.round((failures * 100_000) / spanMs) / 100,
-      firstAt: run.firstAt,
-      lastAt: run.lastAt,
-      isOngoing: true,
-      log: null,
-      outcome: {
-        result: 'failing',
-        text: `no ${command} has succeeded in ${formatDuration(spanMs)}, and ${failures} have failed`,
-      },
-    });
-  }
-  return rows;
+/** The server does not say which command had which error, so this takes the one whose count grew most alike. */
+function guessErrorCode({ first, last, failures }: Streak): string | undefined {
+  const measureGrowth = (code: string): number => (last.errors[code] ?? 0) - (first.errors[code] ?? 0);
+  const grown = Object.keys(last.errors).filter(
+    (code) => !incidentalErrors.includes(code) && measureGrowth(code) !== 0,
+  );
+  return grown.sort((a, b) => Math.abs(measureGrowth(a) - failures) - Math.abs(measureGrowth(b) - failures))[0];
+}
+
+function toErrorRow(member: string, code: string, { command, first, last, failures, run }: Streak): ErrorRow {
+  const spanMs = last.at - first.at;
+  const perSecond = failures / (spanMs / 1_000);
+  return {
+    ...classifyErrorCounter(code),
+    member,
+    client: null,
+    address: null,
+    text: code,
+    statement: command,
+    count: failures,
+    perSecond: Number(perSecond.toFixed(2)),
+    firstAt: run.firstAt,
+    lastAt: run.lastAt,
+    isOngoing: true,
+    log: null,
+    outcome: {
+      result: 'failing',
+      text: `no ${command} has succeeded in ${formatDuration(spanMs)}, and ${failures} have failed`,
+    },
+  };
 }

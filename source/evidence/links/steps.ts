@@ -28,12 +28,38 @@ const isSameFamily = (server: Server, settings: ClientSettings): boolean =>
 const findRouteProblem = ({ problem, suspicion }: Route, error: ErrorRow | undefined): LinkProblem | undefined =>
   problem ?? (isUnreached(error) ? suspicion : undefined);
 
+/** Returns the link's result, which ends the search, or null to go on to the next step. */
+type Step = (attempt: Attempt, server: Server, stack: LinkStack) => LinkCheck | null | Promise<LinkCheck | null>;
+
+/** In order of precedence. Each step may assume that those before it have passed. Only the last one logs in. */
+const steps: readonly Step[] = [
+  checkRoute,
+  stopIfExternal,
+  stopIfNotRunning,
+  checkPort,
+  stopIfPortIsUnknown,
+  checkReadOnlyError,
+  checkLogin,
+];
+
+/** Returns at most one problem. Without one, `detail` says what could not be checked. */
 export async function checkSteps(attempt: Attempt, stack: LinkStack): Promise<LinkCheck> {
-  const check = await checkIntendedSettings(attempt, stack);
+  const check = await runSteps(attempt, stack);
   // Many drivers accept a URL with a flaw, so any other problem is the likelier cause, unless a good name fails.
   const isMisread = attempt.error?.kind === 'name' && findRouteProblem(attempt.route, attempt.error) === undefined;
   const flaw = isMisread || check.problem === null ? checkUrl(attempt.settings) : null;
   return flaw === null ? check : { problem: flaw };
+}
+
+async function runSteps(attempt: Attempt, stack: LinkStack): Promise<LinkCheck> {
+  const { server } = attempt.route;
+  if (server === null) return { problem: null };
+
+  for (const step of steps) {
+    const check = await step(attempt, server, stack);
+    if (check !== null) return check;
+  }
+  return { problem: null, detail: 'the login was not checked' };
 }
 
 function checkUrl({ flaw, variable }: ClientSettings): LinkProblem | null {
@@ -49,30 +75,49 @@ function checkUrl({ flaw, variable }: ClientSettings): LinkProblem | null {
   return { step: 'url', text: `the password in ${variable} has a special character that is not percent-encoded`, fix };
 }
 
-async function checkIntendedSettings(attempt: Attempt, stack: LinkStack): Promise<LinkCheck> {
-  const { client, settings, route, error } = attempt;
-  const { server } = route;
+const isRunning = ({ details }: Server): boolean => details?.container.state === 'running';
+
+/** A stopped container has no name or network, so its route cannot be judged. */
+function checkRoute({ route, error }: Attempt, server: Server): LinkCheck | null {
   const problem = findRouteProblem(route, error);
-  const isRunning = server?.details?.container.state === 'running';
-  if (problem !== undefined && isRunning) return { problem };
-  if (server === null || route.isExternal) return { problem: null };
-  if (!isRunning) return { problem: null, detail: `${server.name} is not running` };
+  return problem !== undefined && isRunning(server) ? { problem } : null;
+}
 
-  const isKnownPort = server.ports.includes(route.port);
-  const isServerOut = stack.hasKnownProblem(server.system, server.name);
-  // Reading the listeners of a remote container takes an exec.
-  const isSuspect = !isKnownPort || isUnreached(error) || (isServerOut && stack.platform.local);
-  const closed = isSuspect ? await checkListener(attempt, server, stack) : null;
-  if (closed !== null) return { problem: closed };
-  if (!isKnownPort) return { problem: null, detail: `paws-top does not monitor port ${route.port} of ${server.name}` };
-  if (error?.kind === 'read-only')
-    return { problem: checkBalancing(attempt, server, stack) ?? checkWrites(attempt, server, stack) };
+function stopIfExternal({ route }: Attempt): LinkCheck | null {
+  return route.isExternal ? { problem: null } : null;
+}
 
+function stopIfNotRunning(_attempt: Attempt, server: Server): LinkCheck | null {
+  return isRunning(server) ? null : { problem: null, detail: `${server.name} is not running` };
+}
+
+/** Reading the listeners of a remote container takes an exec, so it needs a suspicion. */
+async function checkPort(attempt: Attempt, server: Server, stack: LinkStack): Promise<LinkCheck | null> {
+  const isLocalServerOut = stack.hasKnownProblem(server.system, server.name) && stack.platform.local;
+  const isSuspect = !server.ports.includes(attempt.route.port) || isUnreached(attempt.error) || isLocalServerOut;
+  const problem = isSuspect ? await checkListener(attempt, server, stack) : null;
+  return problem === null ? null : { problem };
+}
+
+function stopIfPortIsUnknown({ route: { port } }: Attempt, { name, ports }: Server): LinkCheck | null {
+  return ports.includes(port) ? null : { problem: null, detail: `paws-top does not monitor port ${port} of ${name}` };
+}
+
+/** A client whose writes are rejected has logged in, so the search ends here. */
+function checkReadOnlyError(attempt: Attempt, server: Server, stack: LinkStack): LinkCheck | null {
+  if (attempt.error?.kind !== 'read-only') return null;
+  return { problem: checkBalancing(attempt, server, stack) ?? checkWrites(attempt, server, stack) };
+}
+
+async function checkLogin(
+  { client, settings, error }: Attempt,
+  server: Server,
+  stack: LinkStack,
+): Promise<LinkCheck | null> {
   const checkLink = isSameFamily(server, settings) ? stack.inspections.get(server.system)?.checkLink : undefined;
   // A server that polling finds in trouble would only keep us waiting, or log one more rejected login.
-  const isPointless = isServerOut && error === undefined;
-  if (checkLink === undefined || stack.probesClients === false || isPointless)
-    return { problem: null, detail: 'the login was not checked' };
+  const isPointless = stack.hasKnownProblem(server.system, server.name) && error === undefined;
+  if (checkLink === undefined || stack.probesClients === false || isPointless) return null;
 
   const sourceAddress = sharesLoopback(client, server) ? '127.0.0.1' : findSourceAddress(client, server.details);
   const followReferral: LinkAttempt['followReferral'] = (referral, protocol) => {
