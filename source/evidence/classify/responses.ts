@@ -2,14 +2,21 @@
 import { sanitizeLine } from '../../base/format.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 
-/** The answers of one second. `rejected` is 4xx, `failed` is 5xx, and `unavailable` is the part of those that is 503. */
+/** The answers of one second. */
 export type ResponseSecond = {
   readonly at: number;
   total: number;
+  /** Below 400, and the part of those whose method is not GET or HEAD. */
+  served: number;
+  servedWrites: number;
+  /** 4xx, and the part of those that could be the answer to a write that failed. */
   rejected: number;
+  rejectedWrites: number;
+  /** 5xx, and the part of those that is 503. */
   failed: number;
   unavailable: number;
 };
+export type ResponseKind = Exclude<keyof ResponseSecond, 'at'>;
 
 const keptSeconds = 90;
 const method = '(?:GET|POST|PUT|PATCH|DELETE|HEAD)';
@@ -24,11 +31,23 @@ const statusPatterns = [
   // Tornado.
   new RegExp(`(?:^| )([1-5]\\d\\d) ${method} /`),
 ];
-const healthCheck = /\/(?:health|ready|live|ping|metrics)/;
+/** A path that ends like this, such as `/healthz` or `/health/db`, but not `/livestreams` or `/live/1`. */
+const healthCheck =
+  /(?<!\/)\/(?:health(?:[zy]|[_-]?check)?(?:\/[a-z]+)?|readyz?|readiness|livez?|liveness|ping|metrics)\/?(?![\w/.-])/;
+/** Browsers and crawlers ask for these by themselves. */
+const unaskedFile = /\/(?:favicon\.\w+|robots\.txt|apple-touch-icon|\.well-known\/)/;
+/** An access log has paths. A whole URL with another host is that of a request which the application has sent. */
+const outgoingRequest = new RegExp(
+  String.raw`(?:${method}(?: request to)? +|\b(?:url|uri|endpoint)"?[:=] ?)"?https?://(?!localhost|127\.|0\.0\.0\.0)`,
+);
+const readMethod = /\b(?:GET|HEAD)\b/;
+/** Bad Request, Conflict and Unprocessable Content. */
+const invalidInputStatuses = [400, 409, 422];
 
 export function parseResponseStatus(line: string): number | null {
   if (!mayBeResponse.test(line)) return null;
   const text = line.includes('\x1b') ? sanitizeLine(line) : line;
+  if (outgoingRequest.test(text)) return null;
   for (const pattern of statusPatterns) {
     const status = pattern.exec(text)?.[1];
     if (status !== undefined) return Number(status);
@@ -41,23 +60,29 @@ export function countResponses(seconds: ResponseSecond[], lines: readonly TimedL
   for (const line of lines) {
     const status = parseResponseStatus(line.text);
     // A health check that passes is no work.
-    if (status === null || (status < 500 && healthCheck.test(line.text))) continue;
+    if (status === null || (status < 500 && (healthCheck.test(line.text) || unaskedFile.test(line.text)))) continue;
 
     const at = line.at - skewMs;
     let second = seconds.at(-1);
     if (second === undefined || Math.floor(second.at / 1_000) < Math.floor(at / 1_000)) {
-      second = { at, total: 0, rejected: 0, failed: 0, unavailable: 0 };
+      second = { at, total: 0, served: 0, servedWrites: 0, rejected: 0, rejectedWrites: 0, failed: 0, unavailable: 0 };
       seconds.push(second);
     }
     second.total++;
-    if (status >= 500) second.failed++;
-    else if (status >= 400) second.rejected++;
-    if (status === 503) second.unavailable++;
+    for (const kind of classifyResponse(status, line.text)) second[kind]++;
   }
   seconds.splice(0, seconds.length - keptSeconds);
 }
 
-export const sumResponses = (seconds: readonly ResponseSecond[], field: Exclude<keyof ResponseSecond, 'at'>): number =>
+function classifyResponse(status: number, line: string): readonly ResponseKind[] {
+  if (status >= 500) return status === 503 ? ['failed', 'unavailable'] : ['failed'];
+
+  const mayWrite = !readMethod.test(line);
+  if (status < 400) return mayWrite ? ['served', 'servedWrites'] : ['served'];
+  return mayWrite || invalidInputStatuses.includes(status) ? ['rejected', 'rejectedWrites'] : ['rejected'];
+}
+
+export const sumResponses = (seconds: readonly ResponseSecond[], field: ResponseKind): number =>
   seconds.reduce((sum, second) => sum + second[field], 0);
 
 export const describeFailedResponses = (seconds: readonly ResponseSecond[]): string =>

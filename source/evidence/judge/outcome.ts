@@ -3,9 +3,10 @@
  *
  *   the session is a person's console             typed
  *   a client answers with 5xx at the same times   failing, unless that is rare invalid input beside work that succeeds
+ *   the client is a test suite                    handled, or unknown if only one name suggests that
  *   the catalog proves a fault                    failing
- *   a client answers with 4xx at the same times   handled
- *   the error is an answer, such as "it exists"   handled, unless nothing else is written or answered
+ *   a client answers with 4xx at the same times   handled, or unknown if the table sees no success
+ *   the error is an answer, such as "it exists"   handled, unless nothing is written and its requests are not served
  *   a program's statement is invalid              failing
  *   the table sees a success                      handled
  *   it has seen none for long enough              failing
@@ -15,7 +16,12 @@ import type { ErrorOutcome } from '../../model/errors.ts';
 import { isAnswerState, isInvalidStatementState } from '../../systems/kit/client-errors/sql-states.ts';
 import type { ErrorGroup } from '../classify/error-list.ts';
 import { minSeconds } from '../classify/recurrence.ts';
-import { describeFailedResponses, type ResponseSecond, sumResponses } from '../classify/responses.ts';
+import {
+  describeFailedResponses,
+  type ResponseKind,
+  type ResponseSecond,
+  sumResponses,
+} from '../classify/responses.ts';
 import type { StatementSeries } from '../observe/work.ts';
 
 export type OutcomeInput = {
@@ -47,12 +53,17 @@ const stalls = {
 /** An answer belongs to an error within this time. */
 const sameRequestMs = 1_200;
 const comparedSeconds = 10;
+/** Answers are taken for those to the errors if their numbers differ by at most this share. */
+const maxCountDifference = 0.25;
 /** Beyond this many 5xx a second, the invalid values are probably the application's own. */
 const maxInvalidInputRate = 0.25;
 /** No person repeats one mistake this often. */
 const minRepetitions = 10;
 
 const consolePattern = /^(?:psql|pgcli|pgAdmin|DBeaver|DataGrip|IntelliJ|TablePlus|Postico|Adminer|Navicat|Beekeeper)/i;
+/** Rails and Phoenix name their database `shop_test`, and Django `test_shop`. A plain `test` is often an application's. */
+const testDatabasePattern = /^test_|[_-]test(?:s|ing)?(?:[_-]?\d+)?$/i;
+const testClientPattern = /(?:^|[_-])(?:tests?|r?specs?|pytest|jest|vitest|phpunit)(?:-runner)?(?:-\d+)?$/i;
 /** Parameters and fully quoted names come from a driver. */
 const generatedSqlPattern = /\$\d|"\."/;
 
@@ -91,11 +102,34 @@ function decide(input: OutcomeInput): Decision {
     const outcome = judgeInvalidInput(input, failed.responses) ?? { result: 'failing', text };
     return { ...outcome, client: failed.name };
   }
+  const ofTests = judgeTestSuite(input);
+  if (ofTests !== null) return ofTests;
   if (cause?.isProof) return { result: 'failing', text: `the statement has failed ${plural(group.count, 'time')}` };
 
-  const rejected = findCoincidingAnswers(input, 'rejected');
-  if (rejected) return { result: 'handled', client: rejected.name, text: 'it rejects these requests with 4xx' };
-  return judgeAnswer(input) ?? judgeInvalidStatement(input) ?? judgeCounters(input);
+  return judgeRejections(input) ?? judgeAnswer(input) ?? judgeInvalidStatement(input) ?? judgeCounters(input);
+}
+
+/** Tests provoke errors and roll their work back, so no counter shows a success. */
+function judgeTestSuite({ client, clients, samples }: OutcomeInput): Decision | null {
+  const servesRequests = clients.some(({ name, responses }) => name === client && responses.length > 0);
+  const isTestClient = testClientPattern.test(client ?? '');
+  const isTestDatabase = testDatabasePattern.test(samples.at(-1)?.database ?? '');
+  if (isTestClient && isTestDatabase) return { result: 'handled', text: 'tests provoke it in their own database' };
+  if (servesRequests || (!isTestClient && !isTestDatabase)) return null;
+  return { result: 'unknown', text: 'tests may provoke it on purpose' };
+}
+
+/** The 4xx answers may be those to other requests, so they do not outweigh counters that stand still. */
+function judgeRejections(input: OutcomeInput): Decision | null {
+  const isWrite = ['insert', 'update', 'delete'].includes(input.samples.at(-1)?.operation ?? '');
+  const rejected = findCoincidingAnswers(input, isWrite ? 'rejectedWrites' : 'rejected');
+  if (rejected === undefined) return null;
+
+  const counted = judgeCounters(input);
+  if (counted.result === 'failing')
+    return { result: 'unknown', client: rejected.name, text: `it rejects requests with 4xx, but ${counted.text}` };
+  if (counted.isOpen && !rejected.isOnePerError) return undecided;
+  return { result: 'handled', client: rejected.name, text: 'it rejects these requests with 4xx' };
 }
 
 const countFailures = ({ seconds }: ErrorGroup, from: Sample, to: Sample): number =>
@@ -116,7 +150,7 @@ function judgeInvalidInput(
   if (last?.cause?.isProof) return null;
 
   const failedCount = sumResponses(responses, 'failed');
-  const servedCount = sumResponses(responses, 'total') - sumResponses(responses, 'rejected') - failedCount;
+  const servedCount = sumResponses(responses, 'served');
   const hasTableSuccess = first && last && hasSuccess(first, last, countFailures(group, first, last), group);
   if (servedCount > 2 * failedCount || hasTableSuccess)
     return {
@@ -137,7 +171,8 @@ function areFailuresRare(responses: readonly ResponseSecond[]): boolean {
 }
 
 /** A client may insert first, and take a duplicate to mean that the row exists. It then goes on with its work. */
-function judgeAnswer({ group, clients, samples }: OutcomeInput): Decision | null {
+function judgeAnswer(input: OutcomeInput): Decision | null {
+  const { group, samples } = input;
   const { sqlState, text } = group.last;
   const statement = group.last.statement ?? '';
   // NOWAIT asks whether another client has the lock.
@@ -148,18 +183,19 @@ function judgeAnswer({ group, clients, samples }: OutcomeInput): Decision | null
     text: 'clients provoke this error to learn that something exists or is locked',
   } as const;
   const mayHaveNewRows = sqlState === '23505' && (group.hasVaried || statement.includes('$1'));
-  const isServing = clients.some(({ responses }) =>
-    responses.some(({ at, failed }) => at > group.lastAt - stalls.rare.ms && failed === 0),
-  );
+  const served = findCoincidingAnswers(input, 'served');
+  const isServing = served?.isOnePerError || findCoincidingAnswers(input, 'servedWrites') !== undefined;
   const first = samples[0];
   const last = samples.at(-1);
   if (!mayHaveNewRows || isServing || !first?.counters || !last?.counters) return handled;
   if (first.counters.changedInDatabase !== last.counters.changedInDatabase) return handled;
+  if (first.counters.storage !== last.counters.storage) return handled;
 
   const spanMs = last.at - first.at;
   if (spanMs < stalls.rare.ms || countFailures(group, first, last) < stalls.frequent.failures) return undecided;
   return {
-    result: 'failing',
+    // Other requests may be all that is served.
+    result: served === undefined ? 'failing' : 'unknown',
     text: `nothing has been written to database ${last.database} in ${formatDuration(spanMs)}`,
   };
 }
@@ -183,12 +219,12 @@ function judgeInvalidStatement({ group, client, samples }: OutcomeInput): Decisi
 }
 
 /** Finds a client that gives such an answer whenever the error occurs, with its answers of that time. */
-function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 'failed' | 'rejected') {
+function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: ResponseKind) {
   const errors = group.seconds.slice(-comparedSeconds);
   const errorCount = errors.reduce((sum, { count }) => sum + count, 0);
   const since = (errors[0]?.at ?? 0) - sameRequestMs;
   const isKnown = clients.some(({ name }) => name === client);
-  return clients
+  const found = clients
     .filter(({ name }) => !isKnown || name === client)
     .map(({ name, responses }) => ({ name, responses: responses.filter(({ at }) => at >= since) }))
     .find(({ responses }) => {
@@ -199,6 +235,10 @@ function findCoincidingAnswers({ group, client, clients }: OutcomeInput, field: 
         matched.length >= Math.max(minSeconds, 0.7 * errors.length) && 3 * sumResponses(answers, field) >= errorCount
       );
     });
+  if (found === undefined) return undefined;
+
+  const difference = Math.abs(sumResponses(found.responses, field) - errorCount);
+  return { ...found, isOnePerError: difference <= 1 + maxCountDifference * errorCount };
 }
 
 function judgeCounters({ group, samples: all }: OutcomeInput): Decision {
@@ -239,6 +279,9 @@ function hasSuccess(
   { last }: ErrorGroup,
 ): boolean {
   if (before === null || after === null) return false;
+
+  // Tests recreate or truncate their tables, and the counters then begin anew.
+  if (before.storage !== after.storage) return true;
 
   // ANALYZE resets this counter, but it is started by changes too.
   const hasCommitted = after.changed !== before.changed;

@@ -26,6 +26,8 @@ export type TableCounters = {
   readonly updates: number;
   readonly deletes: number;
   readonly scans: number;
+  /** Changes when the table is created anew or truncated. Null if no single table was counted. */
+  readonly storage?: number | null;
 };
 
 export type WorkReading<Catalog = unknown> = {

@@ -132,6 +132,11 @@ export const applicationCases = {
     work: `${insert}; await query(['selct 1;', 'select * form orders;', 'select * from orders wher id = 1;'][n % 3])`,
     expected: null,
   },
+  'recreated-tables': {
+    work: `if (n % 3 === 1) await query('drop table if exists orders; ${amounts}');
+      await query('begin; insert into orders values (1); rollback'); await query('insert into orders values ($1)', 0)`,
+    expected: null,
+  },
   'idle-worker': { script: keepLogging('Waiting for jobs from Redis'), expected: null },
 } satisfies Record<string, ApplicationCase>;
 

@@ -2,7 +2,11 @@ import { expect, test } from 'vitest';
 import { createLogRedactor } from '../../../source/base/redact/log-redactor.ts';
 import { createErrorList, toErrorRows } from '../../../source/evidence/classify/error-list.ts';
 import { findClientErrors, findServerErrors } from '../../../source/evidence/classify/occurrences.ts';
-import { parseResponseStatus } from '../../../source/evidence/classify/responses.ts';
+import {
+  countResponses,
+  parseResponseStatus,
+  type ResponseSecond,
+} from '../../../source/evidence/classify/responses.ts';
 import { knownErrors } from '../../../source/systems/kit/client-errors/classify.ts';
 import { findStatementTarget, isLeftToDefault } from '../../../source/systems/kit/client-errors/statement-target.ts';
 
@@ -71,6 +75,9 @@ test.for([
   ['[GIN] 10:11:12 | 503 | 1ms | GET "/"', 503],
   ['GET /orders 512 ms', null],
   ['imported 500 rows', null],
+  ['POST https://pay.example/charges status=502', null],
+  ['method=POST url="https://pay.example/charges" status=502', null],
+  ['method=GET path=/ referer=https://shop.example/ status=502', 502],
 ] as const)('%j has the status %j', ([line, status]) => {
   expect(parseResponseStatus(line)).toBe(status);
 });
@@ -135,4 +142,16 @@ test('every pattern takes linear time', () => {
     return units.some((unit) => measureMs(pattern, fill(unit)) > 300);
   });
   expect(slow).toEqual([]);
+});
+
+test.for([
+  ['/livestreams/1', 1],
+  ['/healthcare', 1],
+  ['/live/1', 1],
+  ['/healthz', 0],
+  ['/actuator/health/db?full', 0],
+] as const)('a success of %s counts as %i requests', ([path, count]) => {
+  const seconds: ResponseSecond[] = [];
+  countResponses(seconds, [{ at: 0, text: `GET ${path} 200` }], 0);
+  expect(seconds).toHaveLength(count);
 });

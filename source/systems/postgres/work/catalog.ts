@@ -64,6 +64,7 @@ const countersSql = `select json_build_object(
     'inserted', coalesce(sum(pg_stat_get_live_tuples(oid) + pg_stat_get_tuples_deleted(oid)), 0),
     'changed', coalesce(sum(pg_stat_get_mod_since_analyze(oid)), 0),
     'changedInDatabase', (select coalesce(sum(pg_stat_get_mod_since_analyze(oid)), 0) from pg_class where ${isUsersTableSql}),
+    'storage', (select min(relfilenode::bigint) from counted join pg_class using (oid)),
     'updates', coalesce(sum(pg_stat_get_tuples_updated(oid)), 0),
     'deletes', coalesce(sum(pg_stat_get_tuples_deleted(oid)), 0),
     'scans', coalesce(case when exists (select from counted) then max(scans) else sum(scans) end, 0))

@@ -4,9 +4,12 @@ import type { CommandCounts } from '../../kit/work.ts';
 import { parseErrorCounts } from '../probes/error-counts.ts';
 import { withRedisSession } from './client-probe.ts';
 
-/** What libraries, monitors, peers and health checks try, and do without. XGROUP fails if the group exists. */
+/**
+ * What libraries, monitors, peers and health checks try, and do without. XGROUP fails if the group exists. A module's
+ * commands may be counted in capitals, such as `cmdstat_FT.CREATE` (redis/redis#14894).
+ */
 const notWork =
-  /^(?:auth|hello|client|ping|info|role|config|command|cluster|sentinel|acl|module|latency|slowlog|memory|debug|readonly|psync|sync|replconf|multi|exec|discard|xgroup|bgsave|bgrewriteaof|\w+\.(?:create|reserve))(?:\||$)/;
+  /^(?:auth|hello|client|ping|info|role|config|command|cluster|sentinel|acl|module|latency|slowlog|memory|debug|readonly|psync|sync|replconf|multi|exec|discard|xgroup|bgsave|bgrewriteaof|\w+\.(?:create|reserve))(?:\||$)/i;
 /** `redis-cli incr ping` is a common health check. It passes without a password, and on a replica. */
 const healthCheck = { command: 'incr', errors: ['NOAUTH', 'READONLY'] };
 const linePattern = /^cmdstat_([\w|.-]+):calls=(\d+),.*rejected_calls=(\d+),failed_calls=(\d+)/gm;
@@ -16,8 +19,11 @@ export async function countRedisCommands(access: MemberAccess): Promise<CommandC
   const replies = await withRedisSession(access, (session) =>
     session.send(['info', 'commandstats'], ['info', 'errorstats']),
   );
-  const info = replies.join('\n');
-  const { errorCounts: errors = {} } = parseErrorCounts(info, access.endpoint);
+  return parseCommandCounts(replies.join('\n'), access.endpoint);
+}
+
+export function parseCommandCounts(info: string, endpoint: MemberAccess['endpoint']): CommandCounts {
+  const { errorCounts: errors = {} } = parseErrorCounts(info, endpoint);
   const commands: Record<string, CommandCounts['commands'][string]> = {};
   for (const [, name = '', calls, rejected, failedCalls] of info.matchAll(linePattern)) {
     const mayBeHealthCheck = name === healthCheck.command && healthCheck.errors.some((code) => code in errors);
