@@ -24,6 +24,8 @@ export type Finding = {
   readonly cause?: FindingId;
   /** What shows it, one line each: a quoted log line, or a query with its result. */
   readonly evidence?: readonly string[];
+  /** Facts that claim no cause, one line each: an unusual log line, a recent change, or a difference from the peers. */
+  readonly context?: readonly string[];
   /** Set by a check of the doctor that has read the log itself. Its quote replaces the verdict's evidence. */
   readonly quotesLog?: boolean;
   /** What to do in this particular case. Without it, the general fix of the code applies. */

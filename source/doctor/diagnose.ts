@@ -1,7 +1,8 @@
 /** Runs the doctor's checks, lists each problem once, and turns those that the project file accepts into notes. */
+
 import type { ProbedMember } from '../model/by-system.ts';
 import { conditionOf, describeCode, type Finding, fixOf } from '../model/finding.ts';
-import { groupByCause, idOf, isLoggedAbout, kindOf } from '../stack/causes.ts';
+import { groupByCause, idOf, isLoggedAbout, kindOf, listContext } from '../stack/causes.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/kit/check.ts';
@@ -147,7 +148,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     text: finding.text,
     ...(outage && { effect: outage.text }),
     ...(finding.cause && { cause: finding.cause }),
-    how: [...new Set([...evidence, ...verdictEvidence])].join('; '),
+    how: [...new Set([...evidence, ...verdictEvidence, ...listContext(reasons)])].join('; '),
     why,
     mend: facts.stackState === null ? fix : locateSettingsInFix(fix, finding, facts.stackState.snapshot),
     source,
@@ -165,7 +166,7 @@ function toVerdictEntry({ check, finding }: Result): DoctorEntry {
     subject: member,
     text,
     ...(cause && { cause }),
-    how: [`paws-top status: ${code}`, ...evidence].join('; '),
+    how: [`paws-top status: ${code}`, ...evidence, ...listContext([finding])].join('; '),
     why: describeCode(code).meaning,
     mend: fixOf(finding),
     source: check.source,

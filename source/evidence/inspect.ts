@@ -22,7 +22,7 @@ import { judgeAttempts } from '../systems/kit/prerequisites/backlogs.ts';
 import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { explainFindings } from './advise/explanations.ts';
+import { createExplainer } from './explain/explain.ts';
 import { findRepeatedAttempts } from './judge/attempts.ts';
 import { createTrendTracker } from './judge/limits.ts';
 import { isOneClientsPassword, isUnusedLogin } from './judge/links.ts';
@@ -82,6 +82,7 @@ class StackInspection {
   readonly #readFailovers: InspectionOptions['readFailovers'];
   readonly #links = new LinkInspection();
   readonly #checkProxies = createProxyCheck();
+  readonly #explain = createExplainer();
   readonly #addTrends = createTrendTracker();
   readonly #checkPrerequisites: ReturnType<typeof createPrerequisiteCheck>;
   readonly #cachedDisks: Cache<DiskSpace>;
@@ -116,12 +117,11 @@ class StackInspection {
     const probes = new Map(
       [...inspections].map(([system, inspection]) => [system, this.#inspectSystem(system, inspection, context)]),
     );
-    const [systemResults, { links, reasons: linkReasons }, proxies, logs, explanations, failovers] = await Promise.all([
+    const [systemResults, { links, reasons: linkReasons }, proxies, logs, failovers] = await Promise.all([
       Promise.all(probes.values()),
       this.#links.inspect(context, input.errors ?? Promise.resolve([]), probes),
       this.#checkProxies(context, input.errors ?? Promise.resolve([])),
       this.#readLogs(context),
-      explainFindings(context),
       this.#readFailovers(context),
     ]);
     if (input.probesClients === false) unchecked.add('the entry points: client probes are off');
@@ -151,12 +151,11 @@ class StackInspection {
     const recurringLogLines = recurrences.map(({ obstacleOf: _, ...line }) => line);
     const notChecked = [...unchecked.messages(), ...describeUnprobedLogins(input, entryPoints)].map(sanitizeLine);
     const evidence = { at, entryPoints, limits, recurringLogLines, failovers, unchecked: notChecked, reasons };
-    return {
+    return this.#explain(context, {
       ...evidence,
       ...(links.length > 0 && { links }),
       ...(servingOthers.length > 0 && { servingOthers }),
-      ...(explanations.length > 0 && { explanations }),
-    };
+    });
   }
 
   async #inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {

@@ -135,7 +135,11 @@ export function createInspector(
 function withoutEvidence(state: StackState): StackState {
   const { evidence, ...snapshot } = state.snapshot;
   const affectsReport =
-    evidence?.reasons.length || evidence?.overdue || evidence?.explanations || evidence?.servingOthers;
+    evidence?.reasons.length ||
+    evidence?.overdue ||
+    evidence?.explanations ||
+    evidence?.contexts ||
+    evidence?.servingOthers;
   return { snapshot, report: affectsReport ? assessSnapshot(snapshot) : state.report };
 }
 

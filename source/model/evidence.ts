@@ -59,11 +59,19 @@ export type FailoverRow = AboutMember & {
 export type Explanation = FindingId & {
   /** One redacted line, which begins with its source. */
   readonly quote: string;
+  /** Further such lines, the most telling first. */
+  readonly otherQuotes?: readonly string[];
   /** Present if the quoted error is a known one. */
   readonly fix?: string;
   /** Present if it explains an exit of the member's container. */
   readonly exitCode?: number | null;
 };
+
+/** One redacted line. An event has the time at which it happened, in epoch ms. */
+export type Fact = { readonly text: string; readonly at?: number };
+
+/** What is unusual around a finding, the most telling first. None of it is known to be the cause. */
+export type FindingContext = FindingId & { readonly facts: readonly Fact[] };
 
 export type Evidence = {
   /** When the inspection ended, in epoch ms. */
@@ -80,6 +88,8 @@ export type Evidence = {
   readonly overdue?: readonly Finding[];
   /** Absent if there are none. */
   readonly explanations?: readonly Explanation[];
+  /** Absent if there are none. */
+  readonly contexts?: readonly FindingContext[];
   /** The members that refuse paws-top while they serve their clients. Absent if there are none. */
   readonly servingOthers?: readonly string[];
   /** What could not be inspected, and why. */

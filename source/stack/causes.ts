@@ -1,5 +1,6 @@
 /** Links each finding to the one that explains it, along the dependencies between containers, members and systems. */
 
+import { formatDuration } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
 import { findMemberByAddress } from '../base/members.ts';
@@ -273,7 +274,7 @@ function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
   });
   if (explanation === undefined) return finding;
 
-  const evidence = [explanation.quote, ...(finding.evidence ?? [])];
+  const evidence = [explanation.quote, ...(explanation.otherQuotes ?? []), ...(finding.evidence ?? [])];
   return { ...finding, evidence, ...(explanation.fix !== undefined && { fix: explanation.fix }) };
 }
 
@@ -369,7 +370,11 @@ function isAboutLeader({ code, system, member }: Finding, report: Report): boole
 }
 
 /** Returns the members that a proxy leads to. A container that is not a member may use any database or proxy. */
-function serversBehind(system: Finding['system'], proxy: Member | undefined, snapshot: Snapshot): readonly Member[] {
+export function serversBehind(
+  system: Finding['system'],
+  proxy: Member | undefined,
+  snapshot: Snapshot,
+): readonly Member[] {
   const systemOf = new Map(systemNames.flatMap((name) => membersOf(snapshot, name).map((member) => [member, name])));
   const all = [...systemOf.keys()];
   if (system === 'containers') return all.filter((member) => systemByName(systemOf.get(member) ?? '')?.writes);
@@ -464,3 +469,21 @@ export function textWithEvidence(finding: Finding): string {
   const endOfFirstClause = /(?=; )|$/;
   return quote === undefined ? text : text.replace(endOfFirstClause, () => `: ${quote}`);
 }
+
+/** Adds what an inspection has noticed around a finding. It changes no level, cause or fix. */
+export function withContext(finding: Finding, { evidence, at: now }: Snapshot): Finding {
+  const facts = evidence?.contexts?.find((candidate) => isSameFinding(candidate, finding))?.facts;
+  if (facts === undefined || finding.level === 'ok') return finding;
+
+  const shown = [finding.text, ...(finding.evidence ?? [])].join('\n');
+  const newFacts = facts.filter(({ text }) => !shown.includes(text.replace(/^\S+ log(?:s|ged): /, '')));
+  const context = newFacts.map(({ text, at }) =>
+    at === undefined ? text : `${formatDuration(Math.max(1_000, now - at))} ago, ${text}`,
+  );
+  return context.length === 0 ? finding : { ...finding, context };
+}
+
+/** Lists the context of several findings, each line once. */
+export const listContext = (findings: readonly Finding[]): readonly string[] => [
+  ...new Set(findings.flatMap(({ context = [] }) => context)),
+];

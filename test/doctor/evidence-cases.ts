@@ -12,7 +12,13 @@ export const evidenceCases: readonly DoctorCase[] = [
   ...inspected.map((system) =>
     doctorCase(`${system}.inspection`, 'a disk is full', ['warning', 'one', /disk/], (facts) => {
       const reason = createReason(`${system}.limit-reached`, 'degraded', 'one', 'the disk of one is full');
-      facts.stackState?.report.verdict.reasons.push({ ...reason, members: [], evidence: [], fix: 'Free up space.' });
+      facts.stackState?.report.verdict.reasons.push({
+        ...reason,
+        members: [],
+        context: [],
+        evidence: [],
+        fix: 'Free up space.',
+      });
     }),
   ),
   ...(['engine.inspection-failed', 'containers.swarm-no-manager'] as const).map((code) =>
@@ -24,6 +30,7 @@ export const evidenceCases: readonly DoctorCase[] = [
         facts.stackState?.report.verdict.reasons.push({
           ...createReason(code, 'unknown', null, 'unseen'),
           members: [],
+          context: [],
           evidence: [],
         });
       },

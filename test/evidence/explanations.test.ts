@@ -3,14 +3,13 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { explainFindings } from '../../source/evidence/advise/explanations.ts';
+import { createExplainer } from '../../source/evidence/explain/explain.ts';
 import { loadInspections } from '../../source/evidence/inspect.ts';
 import { LogSource } from '../../source/evidence/observe/log-source.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { createReadFailureCollector } from '../../source/systems/kit/read-failures.ts';
 import { details } from '../helpers/fake-engine.ts';
 import * as h from '../helpers/snapshots.ts';
 import * as pg from '../systems/postgres/servers.ts';
@@ -31,7 +30,12 @@ function realLog(name: string, agoMs = 3_000): string {
 const stackWith = (...modifiers: readonly h.Modifier[]): Snapshot => h.withChanges(h.healthySnapshot(), ...modifiers);
 
 /** Explains a snapshot's findings. `logs` are by member; one that is an error cannot be read. */
-async function explain(snapshot: Snapshot, logs: Record<string, string | Error>, more: Partial<ContainerDetails> = {}) {
+async function explain(
+  snapshot: Snapshot,
+  logs: Record<string, string | Error>,
+  more: Partial<ContainerDetails> = {},
+  explainer = createExplainer(),
+) {
   const read: string[] = [];
   const engine = {
     skew: async () => ({ ms: 0 }),
@@ -47,12 +51,21 @@ async function explain(snapshot: Snapshot, logs: Record<string, string | Error>,
     return { ...details(id), container: { ...container, id }, ...more };
   });
   const state = { snapshot, report: assessSnapshot(snapshot) };
-  const unchecked = createReadFailureCollector();
   const readLog = (details: ContainerDetails) =>
     new LogSource({ platform: engine, details, now: () => h.now }).readRecent();
-  const context = { ...state, readLog, containers, unchecked, inspections: await loadInspections(state) };
-  const found = await explainFindings(context);
-  return { found, quotes: found.map(({ quote }) => quote), read, unchecked: unchecked.messages() };
+  const input = {
+    ...state,
+    readLog,
+    containers,
+    platform: engine,
+    access: [],
+    inspections: await loadInspections(state),
+  };
+  const inspected = { at: h.now, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons: [] };
+  const { explanations: found = [], contexts = [], unchecked } = await explainer(input, inspected);
+  const quotes = found.map(({ quote, otherQuotes = [] }) => [quote, ...otherQuotes].join('\n'));
+  const facts = contexts.flatMap((context) => context.facts.map(({ text }) => text));
+  return { found, quotes, facts, read, unchecked };
 }
 
 const notStreaming = pg.snapshotOf(pg.primary('a'), pg.standby('b', 'a', { isStreaming: false }));
@@ -74,11 +87,12 @@ test.each([
   const { quotes, read } = await explain(stackWith(h.stopped(member, 1)), { [member]: realLog(name) });
   expect(quotes).toEqual([expect.stringMatching(cause)]);
   expect(quotes.join()).not.toContain('hunter2');
-  expect(read).toEqual([member]);
+  // The leaders' logs show when they were promoted.
+  expect(read.filter((name) => !['etcd2', 'patroni2', 'redis1'].includes(name))).toEqual([member]);
 });
 
 test('no log is read for a healthy stack, or for a member that was killed, stopped, paused or removed', async () => {
-  const onPurpose = [137, 143, 0].map((code) => h.stopped('etcd1', code));
+  const onPurpose = [137, 143].map((code) => h.stopped('etcd1', code));
   for (const changes of [[], ...[...onPurpose, h.paused('etcd1'), h.missing('etcd1')].map((change) => [change])])
     expect(await explain(stackWith(...changes), { etcd1: realLog('etcd-denied') })).toMatchObject({
       found: [],
@@ -183,7 +197,8 @@ test('a promote_command that does not exist, among the errors about the killed p
   expect(found).toMatchObject([
     {
       code: 'postgres.no-primary',
-      quote: expect.stringMatching(/repmgr: not found.*127/),
+      quote: expect.stringContaining('127'),
+      otherQuotes: expect.arrayContaining([expect.stringContaining('repmgr: not found')]),
       fix: expect.stringContaining('promote_command'),
     },
   ]);
@@ -211,4 +226,39 @@ test('no log of Patroni is read while etcd explains its state, or while the leas
   const quorumLost = stackWith(h.stopped('etcd1'), h.stopped('etcd2'), h.leaderless('etcd3'), h.noLeader);
   expect((await explain(quorumLost, {})).read).toEqual([]);
   expect((await explain(stackWith(h.stopped('patroni2')), {})).read).toEqual([]);
+});
+
+const repeat = (text: string): string => [7_000, 5_000, 3_000, 1_000].map((agoMs) => stamp(agoMs, text)).join('');
+
+test('a repeated line is quoted at any level, unless a healthy peer logs it too', async () => {
+  const line = repeat('2026-01-15 21:04:09.000 UTC [8] LOG:  pondering the segment 17');
+  expect(await explain(notStreaming, { b: line })).toMatchObject({
+    found: [],
+    facts: ['b logs: pondering the segment 17'],
+  });
+  expect((await explain(notStreaming, { a: line, b: line })).facts.join()).not.toContain('pondering');
+});
+
+test('an etcd that exits with 0 after a signal is not quoted', async () => {
+  const log = stamp(3_200, 'received signal; shutting down') + stamp(3_000, 'ERROR: failed to close a stream');
+  expect(await explain(stackWith(h.stopped('etcd1', 0)), { etcd1: log })).toMatchObject({ found: [], facts: [] });
+});
+
+test('a password from the command line is removed from a message and its hint', async () => {
+  const prefix = '2026-01-15 21:04:09.000 UTC [8]';
+  const b = stamp(1_000, `${prefix} FATAL:  bad word tulip-42`) + stamp(1_000, `${prefix} HINT:  Avoid tulip-42.`);
+  const { quotes } = await explain(notStreaming, { b }, { argv: ['server', '--password', 'tulip-42'] });
+  expect(quotes).toEqual(['b logs: bad word *** (HINT: Avoid ***.)']);
+});
+
+test('a new image and a new address are named if the stack was seen healthy before', async () => {
+  const explainer = createExplainer();
+  const at = (address: string) => ({ networks: [{ name: 'default', address, aliases: [] }] });
+  await explain(pg.snapshotOf(pg.primary('a'), pg.standby('b', 'a')), {}, at('10.0.0.2'), explainer);
+
+  const changed = h.withContainerFields('a', { image: 'postgres:99', startedAt: h.now - 5_000 })(notStreaming);
+  const b = repeat('FATAL:  could not connect to 10.0.0.2: No route to host');
+  const { facts } = await explain(changed, { b }, { ...at('10.0.0.3'), lastExitAt: 1 }, explainer);
+  expect(facts).toContainEqual(expect.stringMatching(/^a restarted.*postgres:99.*10.0.0.3 instead of 10.0.0.2/));
+  expect(facts).toContainEqual(expect.stringMatching(/^no running container .* 10.0.0.2$/));
 });

@@ -125,6 +125,7 @@ export const filesOutsideGate = [
   'drills/report/report-html.integration.test.ts',
   'drills/watches.e2e.test.ts',
   'drills/workload/workload.integration.test.ts',
+  'evidence/corpus/probed-faults.e2e.test.ts',
   'evidence/links/namesakes.integration.test.ts',
   'evidence/prerequisites/patroni.integration.test.ts',
   'evidence/prerequisites/postgres.integration.test.ts',

@@ -2,7 +2,7 @@ import { clip } from '../../base/format.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import { type Finding, fixOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
-import { type CauseGroup, groupByCause, kindOf } from '../../stack/causes.ts';
+import { type CauseGroup, groupByCause, kindOf, listContext } from '../../stack/causes.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import { systemNames } from '../../systems/by-system.ts';
@@ -16,6 +16,10 @@ const labelWidth = 8;
 const indent = ' '.repeat(labelWidth + 4);
 /** A longer quote would push the fix out of the first lines. `--json` has all of it. */
 const maxEvidenceLines = 2;
+/** Without a known cause, the DETAIL at the end of a quote matters most. */
+const maxContextLines = 3;
+/** How many quotes and other facts one cause may show while another is still to come. */
+const maxFactsBeforeOthers = 3;
 
 /** Formats the block at the top of `status`: the level, the findings and the tolerances. */
 export function verdictLines(report: Report, options: VerdictOptions): string[] {
@@ -24,17 +28,56 @@ export function verdictLines(report: Report, options: VerdictOptions): string[] 
   const title = clip(titleParts.filter((part) => part !== '').join(' · '), options.width - level.length - 2);
   const headline = `${colourize(level.toUpperCase(), levelColours[level], options.color)}  ${title}`;
   const tolerances = toleranceLines(report, options);
-  if (!options.isTerminal)
-    return [headline, ...tolerances, ...reasons.flatMap((reason) => plainLines(reason, options))];
-
   const problems = reasons.filter((reason) => reason.level !== 'ok');
   const notes = reasons.filter((reason) => reason.level === 'ok');
+  const groups = groupByCause(problems);
+  const contexts = chooseContexts(groups);
+  if (!options.isTerminal) {
+    const findingLines = reasons.flatMap((reason) => {
+      const group = groups.find((candidate) => findContextHolder(candidate, reasons) === reason);
+      const context = (group && contexts.get(group)) ?? [];
+      const contextLines = context.flatMap((text) => wrapEvidence(text, options, maxContextLines));
+      return [...plainLines(reason, options), ...contextLines.map((line) => indent + line)];
+    });
+    return [headline, ...tolerances, ...findingLines];
+  }
+
   return [
     headline,
-    ...groupByCause(problems).flatMap((group) => groupLines(group, report, options)),
+    ...groups.flatMap((group) => groupLines(group, contexts.get(group) ?? [], report, options)),
     ...tolerances,
     ...notes.flatMap((note) => plainLines(note, options)),
   ];
+}
+
+const listFindings = ({ roots, consequences }: CauseGroup): readonly Finding[] => [...roots, ...consequences];
+
+/** Piped output has the worst finding first. The context goes there, unless it would push down a cause that says more. */
+function findContextHolder(group: CauseGroup, reasons: readonly Finding[]): Finding | undefined {
+  const explained = group.roots.find(({ evidence, fix }) => evidence !== undefined || fix !== undefined);
+  return explained ?? reasons.find((reason) => listFindings(group).includes(reason));
+}
+
+/** Members with the same problem log the same, each at its own time and with its own numbers. */
+const toFactKey = (text: string): string =>
+  /^(?:[^,]+ ago, )?\S+ log(?:s|ged): (.*)/.exec(text)?.[1]?.replace(/\w*\d\w*/g, '') ?? text;
+
+/** Gives each group the context that no other line has said. */
+function chooseContexts(groups: readonly CauseGroup[]): ReadonlyMap<CauseGroup, readonly string[]> {
+  const shown = new Set<string>();
+  const contexts = new Map<CauseGroup, readonly string[]>();
+  for (const group of groups) {
+    for (const { evidence = [] } of group.roots) for (const text of evidence) shown.add(toFactKey(text));
+    const room = group === groups.at(-1) ? Infinity : maxFactsBeforeOthers - (group.roots[0]?.evidence?.length ?? 0);
+    const context: string[] = [];
+    for (const text of listContext(listFindings(group))) {
+      if (context.length >= room || shown.has(toFactKey(text))) continue;
+      shown.add(toFactKey(text));
+      context.push(text);
+    }
+    contexts.set(group, context);
+  }
+  return contexts;
 }
 
 function toleranceLines(report: Report, { width }: TextOptions): string[] {
@@ -63,20 +106,41 @@ function plainLines({ level, text, evidence = [], fix }: Finding, options: TextO
 }
 
 /** A root cause is labelled with the worst level that it leads to. */
-function groupLines({ level, roots, consequences }: CauseGroup, report: Report, options: TextOptions): string[] {
+function groupLines(
+  { level, roots, consequences }: CauseGroup,
+  context: readonly string[],
+  report: Report,
+  options: TextOptions,
+): string[] {
   const lines: string[] = [];
   const shownFixes = new Set<string>();
   for (const root of roots) {
     lines.push(...labelled(level, levelColours[level], wrap(root.text, options), options));
     for (const line of root.evidence ?? [])
-      lines.push(...labelled('found', 'dim', wrapEvidence(line, options), options));
+      lines.push(
+        ...labelled(
+          'found',
+          'dim',
+          wrapEvidence(line, options, root.fix === undefined ? maxContextLines : maxEvidenceLines),
+          options,
+        ),
+      );
 
     const fix = chooseFix(root, report);
-    if (fix === '' || shownFixes.has(fix)) continue;
-
+    const fixParts = fix === '' || shownFixes.has(fix) ? [] : fix.split('\n');
     shownFixes.add(fix);
-    const fixLines = fix.split('\n').flatMap((part) => wrap(part, options));
-    lines.push(...labelled('fix', 'bold', fixLines, options));
+    const fixLines = labelled(
+      'fix',
+      'bold',
+      fixParts.flatMap((part) => wrap(part, options)),
+      options,
+    );
+    const facts =
+      root === roots[0]
+        ? context.map((text) => labelled('context', 'dim', wrapEvidence(text, options, maxContextLines), options))
+        : [];
+    const before = facts.splice(0, countFactsBeforeFix(root));
+    lines.push(...before.flat(), ...fixLines, ...facts.flat());
   }
 
   // That each member of a stopped project is stopped goes without saying.
@@ -84,6 +148,12 @@ function groupLines({ level, roots, consequences }: CauseGroup, report: Report, 
 
   const effects = consequences.flatMap(({ text }) => labelled('effect', 'dim', wrap(text, options), options));
   return [...lines, ...effects];
+}
+
+/** The context says more than a code's general fix, and less than a fix that follows from evidence. */
+function countFactsBeforeFix({ fix, evidence = [] }: Finding): number {
+  if (fix === undefined) return Infinity;
+  return evidence.length === 0 ? 1 : 0;
 }
 
 /**
@@ -98,9 +168,9 @@ function chooseFix(finding: Finding, report: Report): string {
 
 const wrap = (text: string, { width }: TextOptions): string[] => wrapWords(text, width - indent.length);
 
-function wrapEvidence(text: string, options: TextOptions): string[] {
+function wrapEvidence(text: string, options: TextOptions, maxLines: number): string[] {
   const lines = wrap(text, options);
-  const rest = lines.splice(maxEvidenceLines - 1).join(' ');
+  const rest = lines.splice(maxLines - 1).join(' ');
   return rest === '' ? lines : [...lines, clip(rest, options.width - indent.length)];
 }
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
-import { mayBeExplainedByLog } from '../../evidence/advise/explanations.ts';
+import { mayBeExplainedByLog } from '../../evidence/explain/scope.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
 import { toJsonFinding } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';

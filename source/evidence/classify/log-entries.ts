@@ -12,6 +12,10 @@ export type LogEntry = {
   readonly head: string;
   /** The message with its details, on one line. Of a traceback, only the last exception is kept. Not redacted. */
   readonly text: string;
+  /** Its HINT, or the further fields of a structured line; empty if it has none. Not redacted. */
+  readonly remark: string;
+  /** It is about a client's statement, so it may quote the client's data. */
+  readonly hasStatement: boolean;
 };
 
 /** The lines of one message are written at once, but the engine stamps each when it reads it. */
@@ -19,17 +23,18 @@ const sameWriteMs = 100;
 /** Far more than is ever quoted. It bounds the time that patterns take. */
 const maxTextLength = 2_000;
 const maxTemplateLength = 240;
+const maxFields = 4;
 
-/** PostgreSQL and repmgr continue a message on lines with a label. Only the detail says more about the cause. */
+/** PostgreSQL and repmgr continue a message on lines with a label. */
 const labelledPattern = /(?:^|[\s[])(DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT)(?:: {2}|\] ?)/;
 const tracebackStart = 'Traceback (most recent call last)';
 const chainedExceptionPattern = /^(?:During handling of the above|The above exception was)/;
 /** A new message begins with a timestamp, a bracket or a JSON object. */
 const messageStartPattern = /^[\d[{]/;
-/** `2026-02-11 09:14:05,402` or `[2026-02-11 09:14:05]`. */
-const leadingTimePattern = /^\[?\d{4}-\d\d-\d\d[ T][\d:.,]+Z?\]? */;
-/** `[ERROR]` or `ERROR:`. */
-const leadingLevelPattern = /^(?:\[[A-Z]+\]|[A-Z]+:)(?: +|$)/;
+/** `2026-02-11 09:14:05,402`, `[2026-02-11 09:14:05]` or PgBouncer's `2026-02-11 09:14:05.402 UTC [1] LOG C-0x5f:`. */
+const leadingTimePattern = /^\[?\d{4}-\d\d-\d\d[ T][\d:.,]+Z?\]? *(?:[A-Z]+ \[\d+\] [A-Z]+ (?:[CS]-0x\w+: )?)?/;
+/** `[ERROR]`, `ERROR:` or HAProxy's `[ALERT] (1) :`. */
+const leadingLevelPattern = /^(?:\[[A-Z]+\](?: +\(\d+\) :)?|[A-Z]+:)(?: +|$)/;
 /** Captures the text in `"message": "text"`. */
 const jsonMessagePattern = /"message": ?"(.*?[^\\])"/;
 /** The `urllib3.exceptions.` in `urllib3.exceptions.MaxRetryError: …`. */
@@ -71,7 +76,7 @@ function continuesMessage({ at, text }: TimedLine, group: readonly TimedLine[]):
 
 function toEntry(group: readonly TimedLine[]): LogEntry {
   const [head = '', ...rest] = group.map(({ text }) => text);
-  const message = head.startsWith(tracebackStart) ? '' : withoutPrefix(summarizeLogLine(head));
+  const message = head.includes(tracebackStart) ? '' : withoutPrefix(summarizeLogLine(head));
   const hasTraceback = group.some(({ text }) => text.includes(tracebackStart));
   const parts = hasTraceback ? [message, describeException(rest)] : [message, joinDetails(rest)];
   const text = parts.filter((part) => part !== '').join(': ');
@@ -80,8 +85,27 @@ function toEntry(group: readonly TimedLine[]): LogEntry {
     at: group[0]?.at ?? 0,
     level: parseLogLevel(head),
     head: head.slice(0, maxTextLength),
-    text: sanitizeLine(text.slice(0, maxTextLength)).replace(/ +/g, ' ').trim(),
+    text: toOneLine(text),
+    remark: toOneLine(findHint(rest) ?? listFields(head)),
+    hasStatement: rest.some((line) => /STATEMENT: {2}|CONTEXT: {2}(?!WAL)/.test(line)),
   };
+}
+
+const toOneLine = (text: string): string => sanitizeLine(text.slice(0, maxTextLength)).replace(/ +/g, ' ').trim();
+
+function findHint(lines: readonly string[]): string | undefined {
+  const label = lines.map((line) => labelledPattern.exec(line)).find((match) => match?.[1] === 'HINT');
+  return label ? `HINT: ${label.input.slice(label.index + label[0].length)}` : undefined;
+}
+
+/** etcd names the peer, the path or the alarm only in a field. Longer values are stack traces, or requests with data. */
+function listFields(head: string): string {
+  if (!head.startsWith('{')) return '';
+  return parseLogLine(head)
+    .fields.filter(([name, value]) => !/^(?:error|logger|local-member-id)$/.test(name) && /^\S{1,60}$/.test(value))
+    .slice(0, maxFields)
+    .map((field) => field.join('='))
+    .join(' ');
 }
 
 /** Removes a leading time and level that `summarizeLogLine` does not know, such as repmgr's. */

@@ -84,11 +84,13 @@ export function judgeClients(
   const unexplained = symptoms.filter(
     (symptom) => !isInvalidInput(symptom, errors) && needsFinding(symptom, judged, context),
   );
+  // A standby logs its own failure to replicate like the error of a client.
+  const isQuoted = ({ text }: ErrorRow) => evidence.explanations?.some(({ quote }) => quote.includes(text));
   const notes =
     findings.size > 0
       ? []
       : errors
-          .filter(isUnjudged)
+          .filter((error) => isUnjudged(error) && !isQuoted(error))
           .slice(0, maxNotes)
           .map((error) => toNote(error, context));
   const reasons = [...judged, ...unexplained.map((symptom) => withLink(symptom, context)), ...notes];
@@ -188,7 +190,7 @@ function toFinding(subject: string, error: ErrorRow, context: ClientContext): Fi
 function isUnjudged(error: ErrorRow): boolean {
   const { outcome, log, kind } = error;
   if (log === null || !isRoutineError(kind) || kind === 'disconnected' || isFromMonitor(error)) return false;
-  return outcome?.result === 'unknown';
+  return outcome?.result === 'unknown' && error.text.trim() !== '';
 }
 
 function toNote(error: ErrorRow, context: ClientContext): Finding {

@@ -24,6 +24,8 @@ export const etcdInspection: SystemInspection = {
     const config = await readMemberConfig(platform, details, etcdDiscovery);
     return etcdSetting(config, 'data-dir') ?? '.';
   },
+  // A member that was removed from its cluster exits with 0 too.
+  stopRequest: /received (?:\w+ )?signal/,
   log: {
     // etcd warns of every request slower than 100 ms; the doctor judges the disk from its metrics instead.
     noise:

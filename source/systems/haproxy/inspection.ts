@@ -63,7 +63,8 @@ export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspec
     ...knownPostgresErrors,
   ],
   // A replica fails the primary's health check by design, and polling reports the servers' states.
-  log: { noise: /Server \S+ is (?:UP|DOWN)|has no server available/ },
+  // Patroni answers 503 for every member that has another role.
+  log: { noise: /Server \S+ is (?:UP|DOWN)|has no server available/, events: /Server \S+ is DOWN(?!.*code: 503)/ },
 });
 
 function buildGauges(member: string, { routes, frontends = [] }: HaproxyStatus): readonly Gauge[] {

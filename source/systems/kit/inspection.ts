@@ -29,6 +29,8 @@ export type SystemInspection = {
   inventory?(snapshot: Snapshot, leader: string): Inventory | null;
   /** @throws StackError */
   readSettings?(leader: MemberAccess, snapshot: Snapshot): Promise<LeaderSettings>;
+  /** Reads the settings in effect that do not depend on a member's role. They may hold secrets. @throws StackError */
+  readMemberSettings?(member: MemberAccess): Promise<Readonly<Record<string, string>>>;
   /** Returns the steps that should end by themselves, by the code of the reason that is shown meanwhile. Pure. */
   steps?(snapshot: Snapshot): Partial<Record<FindingCode, TransitionalStep>>;
   /** Connects to a member, or to a proxy in front of it, as a client would. @throws StackError */
@@ -50,6 +52,8 @@ export type SystemInspection = {
   listBalancedServers?(proxy: MemberAccess, port: number, snapshot: Snapshot): readonly string[];
   /** Adds a cause and a fix to an error. The first match wins, and an error without a match counts all the same. */
   readonly knownErrors?: readonly KnownError[];
+  /** What a member logs whenever it is told to stop. If it exits with 0 without that line, it has stopped by itself. */
+  readonly stopRequest?: RegExp;
   readonly log: LogRules;
 };
 
@@ -124,6 +128,8 @@ export type LogRules = {
   readonly alsoProblems?: RegExp;
   /** Lines that a healthy stack logs too, and errors that only concern an application's own statements. */
   readonly noise?: RegExp;
+  /** The part of the noise that may still tell why a member is in trouble. */
+  readonly events?: RegExp;
   /** Lines about the cluster's own machinery, which also affect the verdict. */
   readonly machinery?: RegExp;
   /** Lines that each show a client's work being discarded, which affect the verdict too. */

@@ -1,5 +1,5 @@
 import { describeCode, type Finding, fixOf, problemsOf } from '../../model/finding.ts';
-import { groupByCause } from '../../stack/causes.ts';
+import { groupByCause, listContext } from '../../stack/causes.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
@@ -58,6 +58,7 @@ export function drawFindingScreen(layer: LayerOfKind<'finding'>, model: ScreenMo
     ...drawField('evidence', finding.evidence ?? []),
     ...drawField('fix', [fixOf(finding)], 'strong'),
     ...drawField('action', offer === null ? [] : [`Enter: ${offer.label} …`], 'strong'),
+    ...drawField('context', listContext([finding, ...consequences])),
     ...drawField(
       'leads to',
       consequences.map(({ text }) => text),

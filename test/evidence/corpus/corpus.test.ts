@@ -6,8 +6,9 @@ import { createReason } from '../../../source/model/member-reasons.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { narrowSnapshotToCluster } from '../../../source/stack/clusters.ts';
 import { applicationCases } from './applications.ts';
-import { listRecordings, loadRecording, type Recording } from './recording.ts';
-import { replay } from './replay.ts';
+import { probedFaults } from './probed-faults.ts';
+import { listRecordings, loadRecording, type Recording, toRecordingName } from './recording.ts';
+import { listGivenFindings, replay } from './replay.ts';
 
 const applications = Object.entries(applicationCases).map(([name, { expected }]) => ({ name, expected }));
 const failing = applications.filter(({ expected }) => expected !== null);
@@ -22,17 +23,20 @@ const laterCodes: Readonly<Record<string, string>> = {
   'fault-the-standbys-cannot-reach-etcd': 'patroni.no-sync-standby',
 };
 
-test.for(listRecordings().filter((name) => !healthy.includes(name)))(
-  '%s keeps what its baseline found',
-  async (name) => {
-    const recording = loadRecording(name);
-    const { verdict } = await replay(recording);
-    const expectedCodes = recording.baseline.codes.filter((code) => code !== laterCodes[name]);
-    expect(levelRanks[verdict.level]).toBeGreaterThanOrEqual(levelRanks[recording.baseline.level]);
-    expect(problemsOf(verdict).map(({ code }) => code)).toEqual(expect.arrayContaining(expectedCodes));
-    expect(verdict.reasons.filter(({ cause, fix }) => cause !== undefined && fix !== undefined)).toEqual([]);
-  },
-);
+test.for(listRecordings().filter((name) => !healthy.includes(name)))('%s is detected', async (name) => {
+  const recording = loadRecording(name);
+  const { verdict } = await replay(recording);
+  const { level, codes } = recording.baseline;
+  const expectedCodes = codes.filter((code) => code !== laterCodes[name]);
+  expect(levelRanks[verdict.level]).toBeGreaterThanOrEqual(Math.max(levelRanks[level], levelRanks.degraded));
+  expect(problemsOf(verdict).map(({ code }) => code)).toEqual(expect.arrayContaining(expectedCodes));
+  expect(verdict.reasons.filter(({ cause, fix }) => cause !== undefined && fix !== undefined)).toEqual([]);
+
+  // A recording that only hands its findings back could never fail.
+  const given = listGivenFindings(recording).map(({ code }) => code);
+  const isJudgedAnew = problemsOf(verdict).some(({ code }) => !given.includes(code));
+  expect(isJudgedAnew || probedFaults.some(({ title }) => toRecordingName(title) === name)).toBe(true);
+});
 
 test.for(healthy)('%s raises no alarm', async (name) => {
   expect(problemsOf((await replay(loadRecording(name))).verdict)).toEqual([]);
@@ -107,3 +111,23 @@ test.for([
     ]);
   },
 );
+
+/** Adds a line to the application's log, throughout the recording. */
+function addRequests(name: string, line: string, everyMs: number): Recording {
+  const recording = loadRecording(name);
+  const id = recording.containers.find(({ container }) => container.service === 'web')?.container.id ?? '';
+  const lines = [...(recording.logs[id] ?? [])];
+  for (let offsetMs = -14_000; offsetMs < 20_000; offsetMs += everyMs)
+    lines.push(`${new Date(recording.snapshot.at + offsetMs).toISOString()} ${line}`);
+  return { ...recording, logs: { ...recording.logs, [id]: lines.sort() } };
+}
+
+test.for([
+  ['rejecting-trigger', 'GET /favicon.ico 404', 2_000, 'containers.client-errors'],
+  ['rejecting-trigger', 'GET /admin 401', 700, 'containers.client-errors'],
+  ['rejecting-trigger', 'POST /login 401', 2_000, 'containers.outcome-unknown'],
+  ['only-duplicates', 'GET / 200', 10_000, 'containers.client-errors'],
+  ['only-duplicates', 'GET / 200', 200, 'containers.outcome-unknown'],
+] as const)('%s is not excused by %j every %i ms', async ([name, line, everyMs, code]) => {
+  expect((await replay(addRequests(name, line, everyMs))).verdict.reasons).toMatchObject([{ code }]);
+});

@@ -81,12 +81,13 @@ export async function recordProject(name: string, project: string, baselineCli: 
     container: { id },
     pid,
   } of containers) {
-    const lines = await readLogLines({ platform, id }, { since, tail: 1_000 });
+    // A flooded log must still reach back to the start of the recording.
+    const lines = await readLogLines({ platform, id }, { since, tail: 4_000 });
     logs[id] = lines.map(({ at, text }) => `${new Date(at).toISOString()} ${text}`);
     listeners[id] = (await platform.listeningPorts?.({ id, pid })) ?? [];
   }
 
-  const { errors: _errors, explanations: _explanations, ...kept } = evidence;
+  const { errors: _errors, explanations: _explanations, contexts: _contexts, ...kept } = evidence;
   const probed = {
     ...kept,
     recurringLogLines: [],

@@ -2,6 +2,7 @@
  * Records cases for the corpus, with the verdict of another build as their baseline:
  *
  *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js applications [NAME…]
+ *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js clusters [NAME…]
  *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js links
  *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js faults        on a running stack with the profile proxy
  *   node test/evidence/corpus/record.ts --against OTHER/dist/cli.js project PROJECT NAME
@@ -19,8 +20,9 @@ import { broken, healthy } from '../links/services.ts';
 import { toComposeFile } from '../links/stack.ts';
 import { reportedFaults } from '../reported-faults.ts';
 import { type ApplicationCase, applicationCases, toService } from './applications.ts';
+import { clusterCases } from './clusters.ts';
 import { inspectProject, recordProject } from './observe.ts';
-import { listRecordings } from './recording.ts';
+import { listRecordings, toRecordingName } from './recording.ts';
 
 const { values, positionals } = parseArgs({ options: { against: { type: 'string' } }, allowPositionals: true });
 const [mode, ...names] = positionals;
@@ -59,7 +61,7 @@ async function recordApplication(name: string, application: ApplicationCase): Pr
   const db = { ...postgresService(), healthcheck: { disable: true } };
   const services = {
     db,
-    standby: { ...standbyService, depends_on: [], profiles: ['later'] },
+    standby: { ...standbyService, depends_on: [], profiles: ['standby'] },
     web: { ...toService(application), depends_on: [] },
     ...(application.work?.includes('redis.') && { cache }),
   };
@@ -85,9 +87,10 @@ async function recordApplication(name: string, application: ApplicationCase): Pr
 }
 
 async function recordFaults(): Promise<void> {
-  for (const { title, gap, changes } of reportedFaults) {
-    const name = `fault-${title.toLowerCase().replaceAll("'", '').replace(/\W+/g, '-').slice(0, 70)}`;
-    if (gap !== undefined || !isWanted(name)) continue;
+  for (const { title, gap, breaks, changes } of reportedFaults) {
+    const name = toRecordingName(title);
+    // A fault that only the next failover brings out leaves the verdict OK.
+    if (gap !== undefined || breaks === 'redundancy after a failover' || !isWanted(name)) continue;
 
     const roles = rolesOf(await waitForOk(includedProject));
     try {
@@ -117,7 +120,29 @@ async function recordLinks(): Promise<void> {
   }
 }
 
+async function recordClusters(): Promise<void> {
+  for (const [name, { services, steps = [] }] of Object.entries(clusterCases)) {
+    if (!isWanted(name)) continue;
+
+    const project = `corpus-${name}`;
+    const stack = defineForeignStack(project, { 'compose.yaml': JSON.stringify({ services }) });
+    try {
+      await stack.start();
+      if (steps.length > 0) {
+        await sleep(warmUpMs);
+        await waitForOk(project);
+      }
+      for (const step of steps) await stack.compose(...step);
+      await sleep(1.5 * warmUpMs);
+      await record(name, project);
+    } finally {
+      await stack.end();
+    }
+  }
+}
+
 if (mode === 'faults') await recordFaults();
+else if (mode === 'clusters') await recordClusters();
 else if (mode === 'links') await recordLinks();
 else if (mode === 'project') await record(names[1] ?? '', names[0] ?? '');
 else

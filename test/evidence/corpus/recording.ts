@@ -33,3 +33,6 @@ export function saveRecording(name: string, json: string): void {
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, name + suffix), gzipSync(json, { level: 9 }));
 }
+
+export const toRecordingName = (faultTitle: string): string =>
+  `fault-${faultTitle.toLowerCase().replaceAll("'", '').replace(/\W+/g, '-').slice(0, 70)}`;

@@ -1,6 +1,9 @@
 /** Diagnoses a recording on a simulated clock. Only the engine and the servers' answers are replaced. */
 import { pause } from '../../../source/base/wait.ts';
+import { createExplainer } from '../../../source/evidence/explain/explain.ts';
 import { createStackInspection, type Inspections, loadInspections } from '../../../source/evidence/inspect.ts';
+import { isOneClientsPassword, isUnusedLogin } from '../../../source/evidence/judge/links.ts';
+import { entryPointReasons } from '../../../source/evidence/observe/entry-points.ts';
 import { ClientWatch } from '../../../source/evidence/watch.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Report } from '../../../source/model/report.ts';
@@ -34,10 +37,12 @@ async function loadReplayedInspections(state: StackState, { readings }: Recordin
   }
 
   const inspections = new Map(await loadInspections(state));
-  for (const [system, { log, steps, loadStatementWork, countCommands }] of inspections) {
+  for (const [system, { log, knownErrors = [], stopRequest, steps, loadStatementWork, countCommands }] of inspections) {
     const work = await loadStatementWork?.();
     const replayed: SystemInspection = {
       log,
+      knownErrors,
+      ...(stopRequest && { stopRequest }),
       ...(steps && { steps }),
       ...(countCommands && { countCommands: ({ member }) => read(member.name) }),
       ...(work && {
@@ -48,6 +53,10 @@ async function loadReplayedInspections(state: StackState, { readings }: Recordin
   }
   return inspections;
 }
+
+/** The findings that a replay takes from the recording, because it cannot make them anew. */
+export const listGivenFindings = ({ probed }: Recording) =>
+  probed.reasons.filter(({ code }) => !code.endsWith('.entry-point-failed'));
 
 export async function replay(recording: Recording): Promise<Report> {
   const { snapshot, containers, probed } = recording;
@@ -62,16 +71,30 @@ export async function replay(recording: Recording): Promise<Report> {
   const watch = new ClientWatch({ isContinuous: false, getState, now, onEvidence() {}, emit() {} }, () => {});
   const inspect = createStackInspection({ now, readFailovers: async () => [] });
 
+  const links = probed.links ?? [];
+  const rows = probed.entryPoints.filter((row) => !isUnusedLogin(row, links) && !isOneClientsPassword(row, links));
+  const entryPointFindings = [...inspections].flatMap(([system, { knownErrors = [] }]) =>
+    entryPointReasons(
+      rows.filter((row) => row.system === system),
+      knownErrors,
+    ),
+  );
+
   async function diagnose(): Promise<Report> {
     watch.follow(state);
-    const fromLogs = await inspect(
-      { ...state, platform, containers, access, logins: [], readLog: watch.readLog },
-      inspections,
-    );
+    const input = { ...state, platform, containers, access, logins: [], readLog: watch.readLog };
+    const { explanations: _explanations, contexts: _contexts, ...fromLogs } = await inspect(input, inspections);
+    const inspected = {
+      ...fromLogs,
+      ...probed,
+      reasons: [...entryPointFindings, ...listGivenFindings(recording), ...fromLogs.reasons],
+    };
+    // The findings of the recorded probes need their explanations too. The members' settings were not recorded.
+    const explained = await createExplainer()({ ...input, access: [], inspections }, inspected);
     await watch.collect(inspections);
     // The probes may end long after the logs were read.
     await pause(10_000);
-    watch.setEvidence({ ...fromLogs, ...probed, reasons: [...probed.reasons, ...fromLogs.reasons] });
+    watch.setEvidence(explained);
     return assessSnapshot({ ...snapshot, ...watch.read() });
   }
   return runOnSimulatedClock(() => diagnose().finally(() => watch.stop()), snapshot.at);

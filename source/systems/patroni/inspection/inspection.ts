@@ -64,6 +64,7 @@ export const patroniInspection: SystemInspection = {
   // despite their low level, and `machinery` lines affect the verdict. `attempt` detects work that keeps starting over.
   log: {
     unrelated: either(postgresLogRules.unrelated, /Could not (?:activate Linux watchdog|take out TTL lock)/),
+    events: postgresLogRules.events,
     recovered: postgresLogRules.recovered,
     recurringCauses: postgresLogRules.recurringCauses,
     knownCauses: [

@@ -40,7 +40,7 @@ import {
 } from './logins.ts';
 import { readServerPrerequisites } from './prerequisites.ts';
 import { probePostgresProxy } from './proxy-probe.ts';
-import { readPostgresSettings } from './settings.ts';
+import { readMemberSettings, readPostgresSettings } from './settings.ts';
 import { matchesStoredPassword } from './stored-password.ts';
 import { findUnusedPools } from './unused-pools.ts';
 
@@ -100,6 +100,7 @@ export const postgresLogRules = {
       'cannot (?:update|delete from) table "',
     ].join('|'),
   ),
+  events: /WARNING: {2}|FATAL: {2}the database system is/,
   recovered: /started streaming WAL/,
   recurringCauses: [
     {
@@ -158,6 +159,7 @@ export const createPostgresInspection = (inspected: InspectedSystem) =>
     loadStatementWork: async () => (await import('../work/work.ts')).statementWork,
     probeProxy: probePostgresProxy,
     readSettings: readPostgresSettings,
+    readMemberSettings,
     knownErrors: knownPostgresErrors,
     log: postgresLogRules,
   }) satisfies SystemInspection;

@@ -18,3 +18,15 @@ export const readPostgresSettings = (primary: MemberAccess): Promise<LeaderSetti
     const settings = Object.fromEntries(rows.map(({ name, value }) => [name, value]));
     return { settings, names: subscriptions.map(({ name }) => name), shared: null };
   });
+
+const memberSettingsQuery = `select name, current_setting(name) as value from pg_settings
+  where (context <> 'internal' or name in ('server_version_num', 'data_checksums', 'wal_segment_size'))
+    and source not in ('client', 'session') and category <> 'File Locations'
+    and name !~ '^(primary_|transaction_read_only|synchronous_standby_names|cluster_name)'`;
+
+/** @throws StackError */
+export const readMemberSettings = (member: MemberAccess): Promise<Record<string, string>> =>
+  withMonitoringClient(member, probeTimeoutMs, async (client) => {
+    const rows = await client.query<{ name: string; value: string }>(memberSettingsQuery);
+    return Object.fromEntries(rows.map(({ name, value }) => [name, value]));
+  });

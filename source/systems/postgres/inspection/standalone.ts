@@ -24,6 +24,8 @@ export const postgresInspection: SystemInspection = {
         .filter((name) => name !== primary && canTakeOver(name) && !hasKnownProblem('postgres', name));
     },
   }),
+  // With recovery_target_action = shutdown, a standby exits with 0 too.
+  stopRequest: /received \w+ shutdown request/,
   log: {
     ...postgresLogRules,
     knownCauses: [

@@ -30,7 +30,7 @@ import { droppedClientRules } from './dropped-clients.ts';
 import { checkRedisLink, listPeerLinks } from './link.ts';
 import { readRedisPrerequisites } from './prerequisites.ts';
 import { findRepeatedResyncs, judgeTransfer, repeatedResyncs } from './resynchronisation.ts';
-import { readRedisSettings } from './settings.ts';
+import { readMemberSettings, readRedisSettings } from './settings.ts';
 
 export const redisInspection: SystemInspection = {
   async inspect(context) {
@@ -81,6 +81,7 @@ export const redisInspection: SystemInspection = {
     return { instance: value.runId, counts: { keys: value.keys } };
   },
   readSettings: readRedisSettings,
+  readMemberSettings,
   // Many proxies support no transactions, which the probe for writes needs.
   async probeProxy(access, { options }) {
     if (options.sslmode !== undefined) return notProbed('its certificate cannot be verified as the application does');

@@ -67,6 +67,7 @@ export const sentinelInspection: SystemInspection = {
   log: {
     unrelated: /TCP backlog setting/,
     decidesFailovers: true,
+    events: /# [+-][a-z-]+ |# Next failover delay/,
     noise:
       /# (?!-failover-abort)[+-][a-z-]+ |# Executing user requested|# Next failover delay|WARNING Memory overcommit/,
     machinery: /failover-abort|not able to save|Failed to resolve/,

@@ -36,3 +36,16 @@ export async function readRedisSettings(master: MemberAccess, snapshot: Snapshot
   const settings = replies.map((reply) => arrayOrEmpty(reply).map(stringOrEmpty)).filter((pair) => pair.length === 2);
   return { settings: Object.fromEntries(settings), shared: [...new Set(shared)].sort() };
 }
+
+/** @throws StackError */
+export async function readMemberSettings(member: MemberAccess): Promise<Record<string, string>> {
+  const [reply] = await withRedisSession(member, (session) => session.send(['config', 'get', '*']));
+  const words = arrayOrEmpty(reply).map(stringOrEmpty);
+  const settings: Record<string, string> = {};
+  for (let index = 0; index < words.length; index += 2) {
+    const [name = '', value = ''] = words.slice(index, index + 2);
+    // Redis also lists each setting under its former name.
+    if (!/slave|ziplist|^replicaof$/.test(name)) settings[name] = value;
+  }
+  return settings;
+}

@@ -1,0 +1,17 @@
+import type { Explanation } from '../../model/evidence.ts';
+import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/kit/restart-causes.ts';
+import type { ExplainInput, Source } from '../explain/scope.ts';
+
+/** Returns the fix for a quoted error, if it is known. Another container may run any program, so the servers' fixes do not apply. */
+export function findKnownFix(
+  line: string,
+  { system, details }: Source,
+  { inspections }: ExplainInput,
+): Pick<Explanation, 'fix'> {
+  if (details === null) return {};
+  if (system === null) return findStalePidFix(line, details);
+
+  const systemCauses = inspections.get(system)?.log.knownCauses ?? [];
+  const cause = findCrashCause([line], [...systemCauses, ...knownCrashCauses]);
+  return cause === null ? findStalePidFix(line, details) : { fix: cause.fix };
+}

@@ -1,0 +1,122 @@
+/** Adds to each root cause what the logs say, what has changed, and what differs. A healthy stack costs no request. */
+import { formatList, sanitizeLine } from '../../base/format.ts';
+import type { Evidence, Fact } from '../../model/evidence.ts';
+import { type Finding, problemsOf } from '../../model/finding.ts';
+import { isSameFinding } from '../../model/member-reasons.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { assessSnapshot } from '../../stack/assess.ts';
+import { idOf } from '../../stack/causes.ts';
+import { expensiveCheckIntervalMs } from '../../systems/kit/inspection.ts';
+import { createReadFailureCollector } from '../../systems/kit/read-failures.ts';
+import { findKnownFix } from '../advise/known-fix.ts';
+import { type ChangeInput, listChanges, listVacantAddresses } from './changes.ts';
+import { type Difference, listDifferences } from './differences.ts';
+import { quoteExit } from './exits.ts';
+import { createMessageReader } from './messages.ts';
+import { createRedactor, type Quotes, quoteOngoing } from './quotes.ts';
+import { type ExplainInput, isRunning, listScopes, mayBeExplainedByLog, type Scope, type Vocabulary } from './scope.ts';
+import { createSettingsReader, type ReadSettings } from './settings.ts';
+import { classifyWording } from './wording.ts';
+
+type Explain = (polled: Omit<ExplainInput, 'unchecked' | keyof Vocabulary>, evidence: Evidence) => Promise<Evidence>;
+type Input = ChangeInput & { readonly readSettings: ReadSettings };
+
+const maxFindings = 12;
+const maxDifferences = 3;
+const maxChanges = 2;
+/** A problem may have begun this long before an inspection notices it. */
+const detectionMs = expensiveCheckIntervalMs;
+
+/** Returns a function that completes an inspection's evidence. It remembers the stack as it was without a problem. */
+export function createExplainer(vocabulary: Vocabulary = { classifyWording, findKnownFix }): Explain {
+  const readSettings = createSettingsReader();
+  let healthyAt = 0;
+  let healthyContainers: readonly ContainerDetails[] = [];
+
+  return async (polled, evidence) => {
+    if ([...polled.report.verdict.reasons, ...evidence.reasons].every(({ level }) => level === 'ok')) {
+      healthyAt = evidence.at - detectionMs;
+      healthyContainers = polled.containers;
+      return evidence;
+    }
+
+    const report = assessSnapshot({ ...polled.snapshot, evidence });
+    const stack = { ...polled, ...vocabulary, report, unchecked: createReadFailureCollector() };
+    const input = { ...stack, healthyAt, healthyContainers, readSettings, readMessages: createMessageReader(stack) };
+    const searches = problemsOf(report.verdict)
+      .filter((finding, index, all) => all.findIndex((other) => isSameFinding(other, finding)) === index)
+      .map((finding) => ({ finding, scopes: listScopes(finding, input) }))
+      .filter(({ scopes }) => scopes.length > 0)
+      .slice(0, maxFindings);
+    const results = await Promise.all(searches.map(({ finding, scopes }) => explainFinding(finding, scopes, input)));
+
+    const explanations = results.map(({ explanation }) => explanation).filter((explanation) => explanation !== null);
+    const contexts = results.map(({ context }) => context).filter(({ facts }) => facts.length > 0);
+    return {
+      ...evidence,
+      unchecked: [...new Set([...evidence.unchecked, ...stack.unchecked.messages().map(sanitizeLine)])],
+      ...(explanations.length > 0 && { explanations }),
+      ...(contexts.length > 0 && { contexts }),
+    };
+  };
+}
+
+async function explainFinding(finding: Finding, scopes: readonly Scope[], input: Input) {
+  const results = await Promise.all(scopes.map((scope) => explainScope(scope, input)));
+  const explanation = results.find((result) => result?.explanation)?.explanation ?? null;
+  const facts = new Map(results.flatMap((result) => result?.facts ?? []).map((fact) => [fact.text, fact]));
+  return { explanation, context: { ...idOf(finding), facts: [...facts.values()] } };
+}
+
+async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> {
+  const stopped = scope.subjects.find((source) => !isRunning(source));
+  const quotes = await (stopped ? quoteExit(stopped, scope, input) : quoteOngoing(scope, input));
+  if (quotes === null || scope.finding.system === 'containers') return quotes;
+
+  const { explanation } = quotes;
+  const quoted = [explanation?.quote, ...(explanation?.otherQuotes ?? []), ...quotes.facts.map(({ text }) => text)];
+  const mentions = [scope.finding.text, ...quoted].join(' ');
+  const [differences, changes] = await Promise.all([
+    findDifferences(scope, mentions, input),
+    listChanges(scope, input),
+  ]);
+  // A stopped member has given up its address.
+  const areAllRunning = [...scope.subjects, ...scope.peers, ...scope.dependencies].every(isRunning);
+  const vacancies = areAllRunning ? listVacantAddresses(mentions, input.containers) : [];
+
+  // Few lines are shown, so the best fact of each kind comes before the second of any.
+  const kinds = [quotes.facts, differences, [...vacancies, ...changes].slice(0, maxChanges)];
+  const facts = [...kinds.flatMap((kind) => kind.slice(0, 1)), ...kinds.flatMap((kind) => kind.slice(1))];
+  const hasQuote = explanation !== null || quotes.facts.length > 0;
+  return { explanation, facts: hasQuote ? facts : [...facts, ...(await describeQuietLogs(scope, input))] };
+}
+
+/** Saves the user the search that the general fix of a symptom asks for. */
+async function describeQuietLogs({ finding, subjects }: Scope, { readMessages }: Input): Promise<readonly Fact[]> {
+  if (finding.fix !== undefined || !mayBeExplainedByLog(finding)) return [];
+  const logs = await Promise.all(subjects.map(readMessages));
+  const names = logs.filter((log) => log !== null).map(({ source }) => source.name);
+  return names.length === 0
+    ? []
+    : [{ text: sanitizeLine(`nothing stands out in the recent log of ${formatList(names)}`) }];
+}
+
+/** Compares a member with its healthy peers. If there are none, each member in trouble is compared with all others. */
+async function findDifferences(scope: Scope, mentions: string, input: Input): Promise<readonly Fact[]> {
+  const { subjects, peers, healthyPeers } = scope;
+  const sources = [...subjects, ...(healthyPeers.length > 0 ? healthyPeers : peers)];
+  if (sources.length < 2) return [];
+
+  const members = await Promise.all(sources.map((source) => input.readSettings(source, input)));
+  const differences = new Map<string, Difference>();
+  for (const member of members.slice(0, subjects.length)) {
+    const others = members.filter((other) => other !== member);
+    const redact = createRedactor(member.source, input);
+    for (const difference of listDifferences({ member, peers: others, mentions, redact }))
+      if (!differences.has(difference.setting)) differences.set(difference.setting, difference);
+  }
+  return [...differences.values()]
+    .sort((a, b) => Number(b.isMentioned) - Number(a.isMentioned))
+    .slice(0, maxDifferences)
+    .map(({ text }) => ({ text }));
+}

@@ -1,0 +1,208 @@
+/** Chooses up to three messages for a finding, from the logs in its scope. */
+import { clip, sanitizeLine } from '../../base/format.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import { listVariableSecrets } from '../../base/redact/variable-secrets.ts';
+import type { Explanation, Fact } from '../../model/evidence.ts';
+import { idOf, kindOf } from '../../stack/causes.ts';
+import { coordinatorsOf } from '../../stack/components.ts';
+import { listProjectSecrets } from '../services/secrets.ts';
+import { groupMessages, type MessageLog, type ReadMessages } from './messages.ts';
+import { burstMs, isNoise, minScore, type RankedMessage, rankOngoing, reportsFailure } from './rank.ts';
+import {
+  type ExplainInput,
+  isElectionPending,
+  isRunning,
+  mayBeExplainedByLog,
+  type Scope,
+  type Source,
+} from './scope.ts';
+
+/** `explanation` has the quotes that are taken for the cause, and `facts` has the others. */
+export type Quotes = { readonly explanation: Explanation | null; readonly facts: readonly Fact[] };
+
+export type QuoteInput = ExplainInput & {
+  readonly readMessages: ReadMessages;
+  /** A time at which the stack had no problem, by our clock; 0 if none is known. */
+  readonly healthyAt: number;
+};
+
+/** The findings that a login which the member itself rejects may explain. Only its log has the DETAIL. */
+const loginFindingPattern = /\.(?:entry-point-failed|connections-exhausted|member-unauthorized|postgres-unavailable)$/;
+const maxQuotes = 3;
+const maxQuoteLength = 400;
+/** A message far below the best one would only distract from it. */
+const minShareOfBest = 0.6;
+/** A message adds nothing if a better one has this share of its words. */
+const maxSharedWords = 0.7;
+const knownErrorBonus = 3;
+/** For the messages of another member, by whether they name the one in trouble. */
+const otherLogPenalty = { naming: 0.5, other: 3.5 };
+
+/** Quotes the logs for a finding whose members still run. */
+export async function quoteOngoing(scope: Scope, input: QuoteInput): Promise<Quotes> {
+  const { finding, subjects, peers, healthyPeers, dependencies, lostAt } = scope;
+  const readAll = async (sources: readonly Source[]) =>
+    (await Promise.all(sources.filter(isRunning).map(input.readMessages))).filter((log) => log !== null);
+  const [ownLogs, healthyLogs, otherLogs] = await Promise.all([
+    readAll(subjects),
+    readAll(healthyPeers),
+    readAll([...healthyPeers, ...dependencies]),
+  ]);
+  const findHealthyAt = ({ skewMs }: MessageLog): number => lostAt || (input.healthyAt && input.healthyAt + skewMs);
+  const countsLogins = loginFindingPattern.test(finding.code);
+  const rankOwn = (log: MessageLog) => rankOngoing(log, { healthyAt: findHealthyAt(log), healthyLogs, countsLogins });
+
+  const isElector = ({ rules }: MessageLog) => rules.decidesFailovers && isElectionPending(finding);
+  const ranked = [
+    ...ownLogs.flatMap(rankOwn),
+    ...otherLogs.flatMap((log) =>
+      isElector(log) ? rankOwn(log) : rankOtherLog(log, scope, findHealthyAt(log), input),
+    ),
+  ];
+  // That a stopped member does not answer goes without saying.
+  const isAbsenceKnown = lostAt > 0 || (kindOf(finding) !== 'detached' && !peers.every(isRunning));
+  const telling = ranked.filter(
+    ({ wording, text }) => wording !== 'absence' || !isAbsenceKnown || namesAny(text, dependencies.filter(isRunning)),
+  );
+  const judged = telling.map((message) => ({ ...message, mayBeCause: mayExplain(message, scope) }));
+  return chooseQuotes(judged, scope, input);
+}
+
+function mayExplain(message: RankedMessage, { finding, lostAt }: Scope): boolean {
+  if (!mayBeExplainedByLog(finding)) return false;
+  // No other finding says that a replica cannot reach its leader, or a cluster its coordinator.
+  if (message.wording === 'absence')
+    return message.mayBeCause && (kindOf(finding) === 'detached' || (finding.cause ?? finding.member) === undefined);
+
+  // A promotion may be tried only once, so its error counts for as long as no member leads.
+  const isElector = message.log.source.system === finding.system || message.log.rules.decidesFailovers === true;
+  const isReaction = lostAt > 0 && isElector && message.times.every((at) => at >= lostAt);
+  return message.mayBeCause || (isReaction && reportsFailure(message, message.log));
+}
+
+function namesAny(text: string, sources: readonly Source[]): boolean {
+  const names = sources.flatMap(({ name, member }) => [name.toLowerCase(), ...(member?.aliases ?? [])]);
+  // A word may be a host name or an address, with dots and hyphens.
+  const words = text.toLowerCase().match(/\w(?:[\w.-]*\w)?/g) ?? [];
+  return words.some((word) => names.includes(word));
+}
+
+/** Another member's message may be the cause only if it names a member in trouble. */
+function rankOtherLog(
+  log: MessageLog,
+  { subjects, finding }: Scope,
+  healthyAt: number,
+  input: QuoteInput,
+): readonly RankedMessage[] {
+  const entries = log.entries.filter(({ head }) => namesAny(head, subjects));
+  const isPeer = log.source.system === finding.system;
+  const isBehindProxy = !isPeer && coordinatorsOf(finding.system).length === 0;
+
+  const naming = rankOngoing(
+    { ...log, messages: groupMessages(entries, input.classifyWording) },
+    { healthyAt, healthyLogs: [], countsLogins: true },
+  )
+    .filter(({ wording }) => wording !== 'absence')
+    .map((message) => ({
+      ...message,
+      score: message.score - otherLogPenalty.naming,
+      mayBeCause: message.mayBeCause && isPeer,
+    }));
+  const others = rankOngoing(log, { healthyAt, healthyLogs: [], countsLogins: isBehindProxy })
+    .filter(({ isCurrent }) => isCurrent)
+    .map((message) => ({ ...message, score: message.score - otherLogPenalty.other, mayBeCause: false }));
+  return [...naming, ...others].filter(
+    (message) => (message.level === 'warning' && !isNoise(message, log)) || reportsFailure(message, log),
+  );
+}
+
+export function chooseQuotes(
+  ranked: readonly RankedMessage[],
+  { finding, subjects }: Scope,
+  input: ExplainInput,
+): Quotes {
+  // A fix is about the finding's member, even if a peer has logged the error.
+  const subject = subjects.find(({ name }) => name === finding.member);
+  const findFix = (text: string, { log }: RankedMessage) => input.findKnownFix(text, subject ?? log.source, input);
+  const scored = ranked.map((message) => {
+    const isKnown =
+      message.mayBeCause && message.wording !== 'absence' && findFix(message.text, message).fix !== undefined;
+    return isKnown ? { ...message, score: message.score + knownErrorBonus } : message;
+  });
+  const chosen = pickBest(scored);
+  const causes = chosen[0]?.mayBeCause ? chosen.filter(({ mayBeCause }) => mayBeCause) : [];
+  const facts = chosen.filter((message) => !causes.includes(message)).map((message) => toFact(message, input));
+  const [best, ...others] = causes;
+  if (best === undefined) return { explanation: null, facts };
+
+  // One message often says what failed, and its neighbour why.
+  const attempt = scored.filter(
+    (message) =>
+      causes.includes(message) && message.log.source === best.log.source && Math.abs(message.at - best.at) <= burstMs,
+  );
+  const attemptText = attempt.map(({ text }) => toQuotedText(text, best.log.source, input)).join(' … ');
+  const explanation = {
+    ...idOf(finding),
+    quote: formatQuote(best, 'logs', input),
+    ...(others.length > 0 && { otherQuotes: others.map((message) => formatQuote(message, 'logs', input)) }),
+    ...findFix(attemptText, best),
+  };
+  return { explanation, facts };
+}
+
+/** Of equal messages, the later one wins. */
+function pickBest(messages: readonly RankedMessage[]): readonly RankedMessage[] {
+  const sorted = messages.toReversed().sort((a, b) => b.score - a.score || b.at - a.at);
+  const [best, ...others] = sorted.filter(({ score }) => score > 0);
+  if (best === undefined || best.score < minScore) return [];
+
+  const chosen = [best];
+  for (const message of others.filter((other) => addsTo(other, best))) {
+    if (chosen.length < maxQuotes && !chosen.some((better) => repeats(message, better))) chosen.push(message);
+  }
+  return chosen;
+}
+
+function addsTo(message: RankedMessage, best: RankedMessage): boolean {
+  const isProgress = message.wording === 'plain' && message.level === 'info';
+  if (best.mayBeCause && (message.wording === 'absence' || isProgress)) return false;
+  if (message.score >= Math.max(minScore, minShareOfBest * best.score)) return true;
+
+  const isSameAttempt = message.log.source === best.log.source && Math.abs(message.at - best.at) <= burstMs;
+  if (!isSameAttempt) return false;
+  return best.mayBeCause ? message.mayBeCause : message.score >= minScore || message.level === 'warning';
+}
+
+function repeats(message: RankedMessage, better: RankedMessage): boolean {
+  const words = message.template.match(/[a-z_]{3,}/gi) ?? [];
+  return words.filter((word) => better.text.includes(word)).length >= maxSharedWords * words.length;
+}
+
+function toFact(message: RankedMessage, input: ExplainInput): Fact {
+  if (message.keepsRepeating) return { text: formatQuote(message, 'logs', input) };
+  return { text: formatQuote(message, 'logged', input), at: Math.round(message.at - message.log.skewMs) };
+}
+
+function formatQuote({ text, remark, log: { source } }: RankedMessage, verb: string, input: ExplainInput): string {
+  return `${sanitizeLine(source.name)} ${verb}: ${toQuotedText(remark === '' ? text : `${text} (${remark})`, source, input)}`;
+}
+
+/** libpq begins every error with the address, which the finding already names. */
+const addressPrefixPattern = /connection to server at "[^"]*"(?: \([^)]*\))?, port \d+ failed: (?=FATAL|SSL)/g;
+/** Redis describes a client in some thirty fields, which would push the reason out of the quote. */
+const fieldListPattern = /(?<= )(?:[\w-]+=\S* ){8,}/g;
+
+/** Removes the secrets of the whole project from another program's text, and shortens it. */
+export function toQuotedText(text: string, source: Source, input: ExplainInput): string {
+  const redacted = createRedactor(source, input)(sanitizeLine(text));
+  return clip(redacted.replace(addressPrefixPattern, '… ').replace(fieldListPattern, '… '), maxQuoteLength);
+}
+
+export function createRedactor({ details }: Source, { containers, access }: ExplainInput): (text: string) => string {
+  const env = details?.env ?? {};
+  // These may come from a configuration file.
+  const logins = access.flatMap(({ credentials, postgres }) => [credentials, postgres?.credentials]);
+  const passwords = logins.filter((login) => login?.password !== login?.username).map((login) => login?.password ?? '');
+  const projectSecrets = details === null ? [] : listProjectSecrets(details, containers);
+  return createLogRedactor(env, listVariableSecrets(env, [...projectSecrets, ...passwords]));
+}

@@ -1,0 +1,181 @@
+/** Ranks the messages of a log by how much they stand out. Nothing here knows a particular fault. */
+import type { LogLevel } from '../../logs/types.ts';
+import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
+import { measureRun } from '../classify/recurrence.ts';
+import type { Message, MessageLog } from './messages.ts';
+import { startupMs } from './scope.ts';
+import type { Wording } from './wording.ts';
+
+export type RankedMessage = Message & {
+  readonly log: MessageLog;
+  readonly score: number;
+  /** It describes the member as it is now, or as it exited. */
+  readonly isCurrent: boolean;
+  readonly keepsRepeating: boolean;
+  /** It reports a failure that is current, and that the member did not also log while all was well. */
+  readonly mayBeCause: boolean;
+};
+
+/** What is normal for a member. Times are by the engine's clock. */
+export type Baseline = {
+  /** A time at which the problem had not begun; 0 if none is known. */
+  readonly healthyAt: number;
+  readonly healthyLogs: readonly MessageLog[];
+  /** Whether a login that this server rejects may be that of the member in trouble. */
+  readonly countsLogins: boolean;
+};
+
+/** A message is worth quoting from this score on. The signs alone can reach it, whatever its level and words. */
+export const minScore = 3;
+const levelScores: Readonly<Partial<Record<LogLevel, number>>> = { fatal: 3, error: 2, warning: 1 };
+const wordingScores: Readonly<Partial<Record<Wording, number>>> = { reason: 4, failure: 2, state: 1.5 };
+/** That another server is away is rarely news, whatever the level. */
+const absenceScore = 2;
+const signScores = {
+  keepsRepeating: 3,
+  isNew: 1.5,
+  isAmongLastWords: 1.5,
+  isMissingOnPeers: 0.5,
+  isOver: -2.5,
+  isFromStartUp: -2,
+  isAlsoOnPeers: -5,
+  /** Both ends of a broken link may log its error. */
+  isErrorAlsoOnPeers: -1,
+  isUsual: -5,
+};
+type Sign = keyof typeof signScores;
+
+/** What a process logs in the seconds before it exits. */
+export const exitWindowMs = 10_000;
+/** Messages this close together are about the same attempt. */
+export const burstMs = 1_000;
+/** A failing step is retried sooner than this; the slowest is Patroni's loop, which takes `loop_wait` + `retry_timeout`. */
+const maxRetryPauseMs = 30_000;
+/** In its first seconds, a server prints its banner and the warnings of every start. */
+const bannerMs = 3_000;
+const lastWordsCount = 3;
+const maxQuietEntries = 20;
+
+/** Ranks the log of a process that still runs. */
+export function rankOngoing(log: MessageLog, baseline: Baseline): readonly RankedMessage[] {
+  const { rules, now, source } = log;
+  const container = source.details?.container;
+  // In a crash loop, the lines of earlier runs count too.
+  const startedAt = container === undefined || isCrashLooping(container, now) ? 0 : (container.startedAt ?? 0);
+  const recoveredAt = log.entries.findLast(({ head }) => rules.recovered?.test(head))?.at ?? 0;
+  const sinceStart = log.messages.filter(
+    (message) => message.at >= startedAt && isRelevant(message, log, baseline.countsLogins),
+  );
+  const messages = sinceStart.filter(({ at }) => at > recoveredAt);
+  const lastWords = messages.filter((message) => !isRepeating(message, now)).slice(-lastWordsCount);
+  const failingSince = findFailingSince(messages, now);
+  const oldestAt = Math.max(startedAt, log.entries[0]?.at ?? 0);
+
+  return messages.map((message) => {
+    const firstAt = message.times[0] ?? message.at;
+    const keepsRepeating = isRepeating(message, now);
+    const isAmongLastWords = lastWords.includes(message);
+    const isAlsoOnPeers = baseline.healthyLogs.some((peer) => logsLikewise(peer, message));
+    const isUsual = message.times.some((at) => at < baseline.healthyAt && at > startedAt + startupMs);
+    const hasStoppedRepeating = !keepsRepeating && countRepetitions(message) > 2;
+    const isCurrent = keepsRepeating || (message.at >= failingSince && !hasStoppedRepeating);
+    const isReaction = baseline.healthyAt > 0 && firstAt >= baseline.healthyAt;
+    const isPast = !isCurrent && !isAmongLastWords && now - message.at > maxRetryPauseMs;
+    const isOngoingError = keepsRepeating && message.wording !== 'absence' && reportsFailure(message, log);
+    const signs: Record<Sign, boolean> = {
+      keepsRepeating,
+      isNew: isReaction || (!isUsual && (firstAt > oldestAt + startupMs || isFirstAfterSilence(firstAt, log))),
+      isAmongLastWords,
+      isMissingOnPeers: baseline.healthyLogs.length > 0 && !isAlsoOnPeers,
+      isOver: hasStoppedRepeating || (isPast && !isReaction),
+      isFromStartUp:
+        message.at < startedAt + bannerMs &&
+        !(isAmongLastWords && (message.level === 'warning' || soundsLikeFailure(message))),
+      isAlsoOnPeers: isAlsoOnPeers && !isOngoingError,
+      isErrorAlsoOnPeers: isAlsoOnPeers && isOngoingError,
+      isUsual: isUsual || message.at < baseline.healthyAt,
+    };
+    const mayBeCause = reportsFailure(message, log) && isCurrent && !signs.isUsual;
+    return { ...message, log, score: scoreText(message) + scoreSigns(signs), isCurrent, keepsRepeating, mayBeCause };
+  });
+}
+
+/** Ranks what led up to an exit. */
+export function rankBeforeExit(log: MessageLog, exitedAt: number): readonly RankedMessage[] {
+  const messages = log.messages.filter(
+    (message) => message.at >= exitedAt - exitWindowMs && isRelevant(message, log, false),
+  );
+  const lastWords = messages.slice(-lastWordsCount).filter(({ at }) => exitedAt - at <= burstMs);
+  return messages.map((message) => {
+    // A script that gives up may say why in any words, without a level.
+    const isFarewell = message === lastWords.at(-1) && (message.level === null || message.level === 'warning');
+    const score = scoreText(message) + (lastWords.includes(message) ? minScore : minScore - 1);
+    return {
+      ...message,
+      log,
+      score,
+      isCurrent: true,
+      keepsRepeating: false,
+      mayBeCause: isFarewell || reportsFailure(message, log),
+    };
+  });
+}
+
+const isError = ({ level }: Message): boolean => level === 'error' || level === 'fatal';
+
+/** A traceback that no message introduces is an uncaught exception. */
+export const isNoise = ({ head }: Message, { rules }: MessageLog): boolean =>
+  rules.noise?.test(head) === true && !head.startsWith('Traceback');
+
+/** Below the level of an error, programs also log advice and progress, so the words decide. */
+export const reportsFailure = (message: Message, log: MessageLog): boolean =>
+  !isNoise(message, log) && soundsLikeFailure(message);
+
+const soundsLikeFailure = (message: Message): boolean =>
+  isError(message) || ['reason', 'failure', 'absence'].includes(message.wording);
+
+function isRelevant(message: Message, log: MessageLog, countsLogins: boolean): boolean {
+  if (message.wording === 'routine') return false;
+  if (log.rules.unrelated?.test(message.head)) return countsLogins && message.level === 'fatal';
+  return !isNoise(message, log) || (log.rules.events?.test(message.head) === true && !message.hasStatement);
+}
+
+function scoreText(message: Message): number {
+  if (message.wording === 'absence') return message.level === 'info' ? absenceScore / 2 : absenceScore;
+  const wording = isError(message) && message.wording !== 'reason' ? 'failure' : message.wording;
+  return ((message.level && levelScores[message.level]) ?? 0) + (wordingScores[wording] ?? 0);
+}
+
+const scoreSigns = (signs: Record<Sign, boolean>): number =>
+  (Object.keys(signs) as Sign[]).reduce((sum, sign) => sum + (signs[sign] ? signScores[sign] : 0), 0);
+
+const countRepetitions = ({ times }: Message): number => measureRun(times, maxRetryPauseMs).seconds;
+
+/** Whether a message has come again after a pause, and its next occurrence is not overdue. */
+function isRepeating({ times }: Message, now: number): boolean {
+  const { seconds, firstAt, lastAt, usualPauseMs } = measureRun(times, maxRetryPauseMs);
+  const pauseMs = Math.max(usualPauseMs, (lastAt - firstAt) / (seconds - 1));
+  return lastAt - firstAt > 2 * burstMs && now - lastAt <= Math.min(maxRetryPauseMs, 2 * pauseMs + 3 * burstMs);
+}
+
+/** A quiet server's log begins with the problem, because it has logged nothing else since its start. */
+function isFirstAfterSilence(at: number, { source, entries }: MessageLog): boolean {
+  const isQuiet = entries.length < maxQuietEntries;
+  return isQuiet && at > (source.details?.container.startedAt ?? 0) + startupMs;
+}
+
+/** A peer that has got over the same message does not make it normal. */
+function logsLikewise(peer: MessageLog, message: Message): boolean {
+  const same = peer.messages.find(({ template }) => template === message.template);
+  return same !== undefined && (countRepetitions(message) <= 2 || message.at - same.at < startupMs);
+}
+
+/** The problem is as old as the unbroken run of failures that lasts until now. Infinity if there is none. */
+function findFailingSince(messages: readonly Message[], now: number): number {
+  const times = messages.filter(soundsLikeFailure).flatMap((message) => message.times);
+  const { firstAt, lastAt } = measureRun(
+    times.sort((a, b) => a - b),
+    maxRetryPauseMs,
+  );
+  return now - lastAt <= maxRetryPauseMs ? firstAt : Infinity;
+}
