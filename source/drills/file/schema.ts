@@ -49,7 +49,7 @@ const systemLimits = z
   .strictObject({
     outage: duration
       .optional()
-      .describe('Maximum downtime (RTO), measured as the longest gap between acknowledged writes.'),
+      .describe('Maximum downtime (RTO), which is the length of the longest outage.'),
     writable: duration.optional().describe('Maximum time from the fault until writes are accepted again.'),
     lost: between(0, 1_000_000).optional().describe('Maximum data loss (RPO), in acknowledged writes.'),
   })
