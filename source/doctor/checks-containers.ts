@@ -5,8 +5,9 @@ import type { ContainerDetails } from '../platform/container.ts';
 import { healthLogCommand, whereToInspect } from '../platform/engine-cli.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
+import { findCopySource } from '../systems/kit/copy-source.ts';
 import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
-import { findCrashCause } from '../systems/kit/restart-causes.ts';
+import { findCrashCause, knownCrashCauses } from '../systems/kit/restart-causes.ts';
 import { systemByName } from '../systems/systems.ts';
 
 const driftAdvice =
@@ -22,8 +23,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the engine does not restart the container; you must start it manually.',
     fix: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
-    find: ({ containers, lastLogLines }) =>
-      containers.flatMap((details) => findStopped(details, lastLogLines[details.container.name] ?? [])),
+    find: (facts) => facts.containers.flatMap((details) => findStopped(details, facts)),
   },
   {
     id: 'containers.paused',
@@ -186,7 +186,7 @@ const exitCodeDescriptions: Readonly<Record<number, string>> = {
   143: 'the container was stopped',
 };
 
-function findStopped(details: ContainerDetails, lastLines: readonly string[]): readonly Finding[] {
+function findStopped(details: ContainerDetails, { lastLogLines, stackState }: DoctorFacts): readonly Finding[] {
   const { container, startError, oomKilled } = details;
   const { name, state, exitCode } = container;
   const evidence = whereToInspect('state', name);
@@ -205,7 +205,7 @@ function findStopped(details: ContainerDetails, lastLines: readonly string[]): r
   if (startError !== undefined)
     return [createFinding('containers.not-running', 'bad', name, `${summary}: ${startError}`, exitEvidence, fix)];
 
-  const crash = findCrashCause(lastLines);
+  const crash = findCrashCause(lastLogLines[name] ?? [], knownCrashCauses, findCopySource(stackState?.report, name));
   const text = crash?.cause === undefined ? summary : `${summary}: ${crash.cause}`;
   return [createFinding('containers.not-running', 'bad', name, text, exitEvidence, crash?.fix ?? fix)];
 }

@@ -72,7 +72,7 @@ export const machineChecks: readonly DoctorCheck[] = [
     area: 'machine',
     what: 'the engine’s data directory has enough free disk space',
     why: 'When the disk is full, PostgreSQL and etcd stop accepting writes, and containers cannot be started.',
-    fix: 'docker system prune',
+    fix: 'Free some disk space, but keep the volumes and the stopped containers, which may hold data. To see what uses it, run:\ndocker system df',
     source: 'docs.docker.com/reference/cli/docker/system/prune; verified by experiment',
     find: withEngineFacts(({ diskFreeBytes: free, diskTotalBytes: total, dataFolder }) => {
       if (free === null || hasEnoughDiskSpace(free, total)) return [];
@@ -116,9 +116,9 @@ export const machineChecks: readonly DoctorCheck[] = [
     area: 'machine',
     what: 'the stack’s subnet overlaps no other network',
     why: 'If two networks share an address, packets reach only one of them, so either the members or the other network become unreachable.',
-    fix: 'Take the stack down, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and run `paws-top up`.',
+    fix: 'Run `paws-top down`, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and run `paws-top up`.',
     customStackFix:
-      'Take the stack down, set a different subnet for its network in the compose file (under ipam.config), and start it again.',
+      'Run `paws-top down .` in the project’s folder, set a different subnet for its network in the compose file (under ipam.config), and start it again.',
     source: 'docs.docker.com/engine/network/#subnet-allocation',
     find: withEngineFacts(findSubnetOverlaps),
   },
@@ -127,8 +127,8 @@ export const machineChecks: readonly DoctorCheck[] = [
     area: 'machine',
     what: 'the ports of stopped services are free',
     why: 'A service cannot start while another process listens on a port that it publishes.',
-    fix: 'Stop the process that holds the port, or choose another port in ./.env.',
-    customStackFix: 'Stop the process that holds the port, or publish another port in the compose file.',
+    fix: 'Choose another port in ./.env; ss -ltnp shows which process holds this one.',
+    customStackFix: 'Publish another port in the compose file; ss -ltnp shows which process holds this one.',
     source: 'docs.docker.com/engine/network/port-publishing',
     find: withEngineFacts(({ portsHeld }) =>
       portsHeld.map(({ port, service, heldBy }) =>
@@ -148,7 +148,7 @@ export const machineChecks: readonly DoctorCheck[] = [
     what: 'no NAT rules remain from removed networks',
     why: 'With stale NAT rules, connections appear to come from the gateway, so clients cannot be identified and address-based access rules fail.',
     fix: 'paws-top up',
-    customStackFix: 'Delete each stale rule with `iptables -t nat -D CHAIN RULE`, or restart the machine.',
+    customStackFix: 'The rules go when the machine restarts. To list them, run `iptables -t nat -S`.',
     source:
       'observed with Docker 20.10: after a restart, the engine leaves these rules behind when it removes the network',
     find: withEngineFacts(({ staleNatRules }) => {

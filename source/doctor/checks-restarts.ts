@@ -3,9 +3,10 @@ import { findLastError } from '../logs/last-error.ts';
 import type { Finding } from '../model/finding.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
 import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
+import { findCopySource } from '../systems/kit/copy-source.ts';
 import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
 import { isCrashLooping } from '../systems/kit/facts-logs.ts';
-import { findCrashCause } from '../systems/kit/restart-causes.ts';
+import { findCrashCause, knownCrashCauses } from '../systems/kit/restart-causes.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
 export const crashLoopChecks: readonly DoctorCheck[] = [
@@ -30,7 +31,7 @@ function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts)
     const lines = lastLogLines[name];
     if (lines === undefined || !isCrashLooping(container, stackState?.snapshot.at ?? startedAt ?? 0)) return [];
 
-    const crash = findCrashCause(lines ?? []);
+    const crash = findCrashCause(lines ?? [], knownCrashCauses, findCopySource(stackState?.report, name));
     const polled = stackState?.snapshot.containers.find((candidate) => candidate.name === name);
     const cause = crash?.cause ?? describeExit(polled?.exitCode ?? container.exitCode);
     const line = crash?.line ?? findLastError(lines ?? []) ?? lines?.at(-1);

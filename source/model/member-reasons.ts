@@ -110,7 +110,7 @@ export function adviseIfMissing(container: Container | null): string | undefined
 /** A server that rejects our address needs neither the password nor the port that the general fixes name. */
 function adviseOnRejection({ name, reading: { problem } }: AnyMember): string | undefined {
   if (problem?.code === 'rejected.protected-mode')
-    return `Start ${name} with --requirepass PASSWORD and give that to its clients, or with --protected-mode no.`;
+    return `Start ${name} with --requirepass PASSWORD and give that to its clients.`;
   if (problem?.kind === 'unauthorized' && problem.cause?.includes('pg_hba.conf'))
     return `Allow this address and user in the pg_hba.conf of ${name}, and reload. Other clients may be unaffected.`;
   return undefined;

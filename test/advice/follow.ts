@@ -37,7 +37,8 @@ export function testRiskyFix(id: string, title: string, follow: (waitForFix: Wai
     await follow((...args) =>
       eventually(async () => {
         const findings = await readFindings(...args);
-        const text = findings.find(({ mend }) => mend?.includes(cost))?.mend;
+        // A consequence has no fix of its own, so its text may carry the advice.
+        const text = findings.flatMap(({ mend = '', text }) => [mend, text]).find((part) => part.includes(cost));
         if (text === undefined) throw new Error(`${id} is not advised: ${JSON.stringify(findings)}`);
 
         wasPrinted = true;
@@ -46,4 +47,14 @@ export function testRiskyFix(id: string, title: string, follow: (waitForFix: Wai
     );
     expect(wasPrinted, 'the test must follow the printed fix').toBe(true);
   });
+}
+
+/** Runs the action whose label the fix quotes, as the screen does. */
+export async function runAdvisedAction({ text }: PrintedFix, project: string, member: string): Promise<void> {
+  // Most of these tests need no action, and the catalogue is slow to load.
+  const { loadActionCatalogue } = await import('../../source/actions/catalogue.ts');
+  const { withActions } = await import('../helpers/action-driver.ts');
+  const action = (await loadActionCatalogue()).find(({ label }) => text.includes(`"${label}"`));
+  const { progress } = await withActions(({ act }) => act(action?.id ?? text, { on: member }), project);
+  expect(progress.stage, progress.result ?? '').toBe('done');
 }

@@ -1,8 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { defineRiskyFix } from '../../source/systems/kit/risky-fixes/risky-fix.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import { findCopySource } from '../../source/systems/kit/copy-source.ts';
+import { findCrashCause } from '../../source/systems/kit/restart-causes.ts';
+import { defineRiskyFix, isRiskyFix } from '../../source/systems/kit/risky-fixes/risky-fix.ts';
 import { findSuiteOf, listLiveFiles } from '../setup/suites.ts';
+import { primary, silent, snapshotOf, standby, stopped } from '../systems/postgres/servers.ts';
 import { riskyFixes } from './tables.ts';
 
 test('every risky fix has a live test in the suite "advice"', () => {
@@ -32,4 +36,35 @@ test.each([
     otherwise: () => 'Look.',
   });
   expect(fix.advise(observed)).toBe(expected);
+});
+
+test.each([
+  ['member 2cc3 has already been bootstrapped', 'e1', true],
+  ['member 2cc3 has already been bootstrapped', null, false],
+  ['walpb: crc mismatch', null, false],
+  ['request cluster ID mismatch', 'e1', false],
+])('after "%s" with the leader %s, the data may be replaced: %s', (line, source, isRisky) => {
+  expect(isRiskyFix(findCrashCause([line], undefined, source)?.fix ?? '')).toBe(isRisky);
+});
+
+test.each([
+  ['a leader that answers', primary('a'), 'paws-b-1', 'a'],
+  ['a silent leader', silent(primary('a')), 'paws-b-1', null],
+  ['a stopped leader', stopped(primary('a')), 'paws-b-1', null],
+  ['the leader itself', primary('a'), 'paws-a-1', null],
+  ['a container that is no member', primary('a'), 'paws-web-1', null],
+])('the source of a copy: %s', (_, leader, container, source) => {
+  expect(findCopySource(assessSnapshot(snapshotOf(leader, standby('b', 'a'))), container)).toBe(source);
+});
+
+const withIdleSlot = primary('a', { physicalSlots: [{ name: 'second', isActive: false, wasUsed: true }] });
+
+test.each([
+  ['a slot that no member uses', [withIdleSlot], true],
+  ['a slot that may be that of a stopped standby', [withIdleSlot, stopped({ name: 'b', status: null })], false],
+  ['two primaries on different timelines', [primary('a'), primary('b', { timeline: 2 })], true],
+  ['two primaries on one timeline', [primary('a', { timeline: 2 }), primary('b', { timeline: 2 })], false],
+])('whether a risky fix is advised for %s', (_, servers, isAdvised) => {
+  const { reasons } = assessSnapshot(snapshotOf(...servers)).verdict;
+  expect(reasons.some(({ fix = '' }) => isRiskyFix(fix))).toBe(isAdvised);
 });

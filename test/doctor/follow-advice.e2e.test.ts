@@ -1,5 +1,4 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createSubprocessRunner } from '../../source/base/run.ts';
 import { patroniAccessList, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { withActions } from '../helpers/action-driver.ts';
@@ -75,8 +74,8 @@ test('a changed Redis master password is reported with the new master, the data 
     'config set requirepass by-hand\nclient kill type pubsub\nclient kill type normal',
   );
   const text = /master before \w+.* lost/;
-  const [, ...args] = fixCommandOf(await waitForFinding('redis.password', text)).split(' ');
-  expect((await createSubprocessRunner(process.env)(['docker', ...args])).exitCode).toBe(0);
+  const command = fixCommandOf(await waitForFinding('redis.password', text)).replace('PASSWORD', '"$REDIS_PASSWORD"');
+  await execInService(master, `REDISCLI_AUTH=by-hand redis-cli ${command}`);
   await waitUntilHealthy();
 });
 

@@ -90,7 +90,7 @@ export function judgeWait(log: ClassifiedLog, running: readonly ClassifiedLog[],
     log.details.ports.some(({ hostPort }) => hostPort !== null);
   const text = `${log.name} has been waiting for ${formatDuration(wait.forMs)}, and listens on no port`;
   const fix = /changelog lock/i.test(wait.text)
-    ? 'If no migration is running, release the lock that one has left: UPDATE databasechangeloglock SET locked = false;'
+    ? 'A migration that was killed leaves its lock behind. To see who took it and when, run: select * from databasechangeloglock;'
     : undefined;
   const finding = createReason('containers.client-waiting', shouldStart ? 'degraded' : 'ok', log.name, text, fix);
   return { ...finding, evidence: [quote(log, wait.text)] };

@@ -174,8 +174,7 @@ function describeSubnetFix(
 ): string {
   if (variable === null) return `change the subnet in ${project.path}`;
   if (hasData && project.addresses?.defaults[variable] !== undefined) {
-    const deletion = `delete the data with \`paws-top down --volumes --project ${project.name}\``;
-    return `the stack's data contains addresses in this subnet, so remove that network or route, or ${deletion}`;
+    return "the stack's data contains addresses in this subnet, so remove that network or route, or start a new stack with --project NAME";
   }
   const example = freePrefix === null ? '' : `, for example ${variable}=${freePrefix}`;
   return `set ${variable} to a free prefix${example}`;
@@ -238,7 +237,7 @@ export function checkFreeDisk(
 
   const purpose = willBuild ? ' to build the images' : '';
   const problem = `${dataFolder} has ${formatMegabytes(free)} free, but about ${formatMegabytes(neededBytes)} is needed`;
-  const message = `${problem}${purpose}; free some space (docker system prune removes unused data)`;
+  const message = `${problem}${purpose}; free some space (docker system df shows what uses it)`;
   return [{ id: 'disk', code: 'precondition.low-disk', message }];
 }
 

@@ -144,10 +144,9 @@ function quoteValue(name: string, value: string): string {
 
 function lostSecretsError(project: string, path: string, volumes: readonly string[]): StackError {
   const volumeList = volumes.slice(0, 3).join(', ') + (volumes.length > 3 ? ` and ${volumes.length - 3} more` : '');
-  const projectFlag = project === 'paws' ? '' : ` --project ${project}`;
   return new StackError(
     'precondition.lost-passwords',
     `the passwords of "${project}" are lost, but volumes that need them still exist (${volumeList}): ${path} was not found, and the passwords cannot be recovered from a container; ` +
-      `restore the file (another user, such as root, may have it), or delete the data with \`paws-top down --volumes${projectFlag}\``,
+      'restore the file (another user, such as root, may have it), or start a new stack with --project NAME',
   );
 }

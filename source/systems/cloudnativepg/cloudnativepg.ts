@@ -48,7 +48,6 @@ function describeOperator(settings: OperatorSettings | undefined): Omit<ManagerS
     failover: { voters: 1, steps, deadlineMs: slowestMs + deadlineMarginMs },
     isSyncOptional: settings.isSyncOptional,
     demotesOldPrimary: true,
-    howToRejoin: 'delete its pod; the instance manager rewinds it when it starts',
   };
 }
 

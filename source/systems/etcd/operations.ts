@@ -43,7 +43,7 @@ export const etcdScaleDownRules: ScaleDownRules = {
     if (remaining.length === 0 && !hasDependents) return null;
 
     const left = remaining.length === 0 ? 'none' : `only ${formatList(remaining)}`;
-    return `etcd requires ${etcd.quorum.needed} of its ${etcd.quorum.size} members, but ${left} would remain: first remove the departing members from the cluster (etcdctl member remove ID)`;
+    return `etcd requires ${etcd.quorum.needed} of its ${etcd.quorum.size} members, but ${left} would remain: keep more of them in the profile`;
   },
   effects: (_state, sizes) => redundancyWarnings('etcd', sizes),
 };

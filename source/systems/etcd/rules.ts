@@ -13,6 +13,7 @@ import {
   type MemberWithAvailability,
 } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import { etcdRiskyFixes } from '../kit/risky-fixes/etcd.ts';
 import type { EtcdAlarm, EtcdPeer, EtcdProbeResult, EtcdReport, EtcdRow } from './types.ts';
 
 type EtcdMember = ProbedMember<EtcdProbeResult>;
@@ -68,9 +69,7 @@ export function assessEtcd(
     ...disagreementReasons(nodes, peers),
     ...unknownVoters.map(({ name, memberId }) => {
       const text = `etcd lists ${name || memberId} as a voter, but no container in this stack matches it`;
-      // Removing a member is a write (etcd.io, "Runtime reconfiguration").
-      const fix =
-        state === 'lost' ? 'Start it, or the other stopped voters. It can be removed only with a quorum.' : undefined;
+      const fix = etcdRiskyFixes.removeVoter.advise({ memberId, needed, answering: healthy });
       return createReason('etcd.unknown-voter', 'degraded', null, text, fix);
     }),
     ...conditionReasons(nodes, rows, peers),
@@ -158,9 +157,7 @@ function raisedAlarms(nodes: readonly EtcdNode[]): readonly EtcdAlarm[] {
 
 function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[], peers: MemberList): Finding {
   if (memberId === wholeClusterId && alarm === 'CORRUPT') {
-    const advice =
-      'run `etcdctl endpoint hashkv --cluster`, replace the member whose hash differs, and disarm the alarm';
-    return createReason('etcd.corrupt', 'down', null, `etcd members hold different data (CORRUPT alarm): ${advice}`);
+    return createReason('etcd.corrupt', 'down', null, 'etcd members hold different data (CORRUPT alarm)');
   }
 
   const node = nodes.find((member) => member.reading.value?.memberId === memberId) ?? null;
@@ -172,8 +169,7 @@ function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[],
     return down('etcd.no-space', `is out of space${size}: ${effect}`);
   }
 
-  const fix = 'remove it from the cluster and add it again with an empty data directory';
-  if (alarm === 'CORRUPT') return down('etcd.corrupt', `has corrupt data (CORRUPT alarm): ${fix}`);
+  if (alarm === 'CORRUPT') return down('etcd.corrupt', 'has corrupt data (CORRUPT alarm)');
   return down('etcd.alarm', `raised the ${sanitizeLine(alarm)} alarm`);
 }
 

@@ -5,6 +5,7 @@ import type { Finding, FindingCode } from '../../model/finding.ts';
 import { createFinding } from './check.ts';
 import type { DoctorFacts } from './doctor-facts.ts';
 import { type CrashCause, findCrashCause } from './restart-causes.ts';
+import type { CopySource } from './risky-fixes/risky-fix.ts';
 
 /** Returns the latest probe results of a system's members, by name. Unresponsive and absent members are skipped. */
 export function listProbeResults<S extends SystemName>(
@@ -30,9 +31,13 @@ export function diagnoseReplicationFromLog(
   code: FindingCode,
   { name, container }: { readonly name: string; readonly container: string | null },
   summary: string,
-  { lastLogLines, causes }: Pick<DoctorFacts, 'lastLogLines'> & { readonly causes: readonly CrashCause[] },
+  {
+    lastLogLines,
+    causes,
+    source,
+  }: Pick<DoctorFacts, 'lastLogLines'> & Partial<CopySource> & { readonly causes: readonly CrashCause[] },
 ): readonly Finding[] {
-  const match = findCrashCause(lastLogLines[container ?? ''] ?? [], causes);
+  const match = findCrashCause(lastLogLines[container ?? ''] ?? [], causes, source);
   if (match === null) return [];
   const { cause, fix, line } = match;
   const finding = createFinding(code, 'bad', name, `${summary}: ${cause}`, `log: ${clip(line.trim(), 200)}`, fix);

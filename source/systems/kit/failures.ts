@@ -85,7 +85,7 @@ export const tlsNotOfferedCode = 'TLS_NOT_OFFERED';
 /** Hints by Node's error code (Node manual, "X509 certificate error codes"); the first match wins. */
 const tlsHints: readonly (readonly [nodeCodes: RegExp, errorCase: string, hint: string])[] = [
   [/^TLS_NOT_OFFERED$/, 'tls-not-offered', 'enable TLS on the server, or set sslmode to "prefer" for this member'],
-  [/^ERR_TLS_CERT_ALTNAME/, 'tls-name-mismatch', 'use a host name from the certificate, or set sslmode to "verify-ca"'],
+  [/^ERR_TLS_CERT_ALTNAME/, 'tls-name-mismatch', 'use a host name from the certificate, or add this one to it'],
   [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/, 'tls-expired', "renew the certificate, or correct this machine's clock"],
   [/^CERT_REVOKED$|CRL/, 'tls-revoked', 'replace the certificate, or give sslcrl a current list from each CA'],
   [

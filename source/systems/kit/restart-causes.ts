@@ -1,19 +1,18 @@
 import { sanitizeLine } from '../../base/format.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { quoteForShell } from './connection-strings.ts';
+import { compareEtcdMembers, etcdRiskyFixes } from './risky-fixes/etcd.ts';
+import type { CopySource } from './risky-fixes/risky-fix.ts';
 
 /** A known cause of a crash loop, matched against the last log lines. The first match wins, so specific ones go first. */
 export type CrashCause = {
   readonly pattern: RegExp;
   /** A sentence fragment, such as `the disk is full`. `$1` is replaced by the first capture group that matched. */
   readonly cause: string;
-  readonly fix: string;
+  /** A fix that replaces the member's data comes from a table of risky fixes. */
+  readonly fix: string | ((observed: CopySource) => string);
   readonly source: string;
 };
-
-/** The fix for an etcd member that has lost its data or holds the data of another cluster. */
-export const etcdRejoinFix =
-  'Remove the member (etcdctl member remove ID), empty its data directory, add it again (member add) and start it once with --initial-cluster-state existing. In the terminal UI, one action does all of this:\npress x on the member and choose "Rejoin cluster"';
 
 export const knownCrashCauses: readonly CrashCause[] = [
   {
@@ -50,26 +49,27 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /cluster ID mismatch|request sent was ignored.*cluster ID/i,
     cause: 'this etcd member has a different cluster ID from its peers (old data or a different cluster token)',
-    fix: etcdRejoinFix,
+    // The members on both sides log this, so it does not show whose data is wrong.
+    fix: compareEtcdMembers,
     source: 'https://etcd.io/docs/v3.5/op-guide/clustering/',
   },
   {
     pattern: /member \S+ has already been bootstrapped/,
     cause: 'this etcd member lost its data but is still registered in the cluster',
-    fix: etcdRejoinFix,
+    fix: etcdRiskyFixes.rejoin.advise,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
     pattern: /the member has been permanently removed from the cluster|removed.*rejoin/i,
     cause:
       'this etcd member is no longer registered in the cluster: it was removed, or it lost its data after rejoining',
-    fix: etcdRejoinFix,
+    fix: etcdRiskyFixes.rejoin.advise,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
     pattern: /\b(?:wal|walpb|snap): (?:crc mismatch|file not found|max entry size limit exceeded)/,
     cause: 'the data of this etcd member is corrupt',
-    fix: etcdRejoinFix,
+    fix: etcdRiskyFixes.rejoin.advise,
     source: 'https://etcd.io/docs/v3.5/op-guide/data_corruption/',
   },
   {
@@ -81,7 +81,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /[Aa]ddress already in use|EADDRINUSE/,
     cause: 'its port is already in use',
-    fix: 'Find the process that listens on the port (ss -ltnp) and stop it, or change the port.',
+    fix: 'Change the port; ss -ltnp shows which process listens on it.',
     source: 'PAWS360 troubleshooting',
   },
   {
@@ -94,7 +94,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
     pattern:
       /Bad file format reading the append only file|Unknown AOF file type|Wrong signature trying to load DB|RDB.*(?:CRC|corrupt)/i,
     cause: 'the Redis data files are corrupt',
-    fix: 'Run redis-check-aof --fix (or redis-check-rdb) on a copy of the files, or empty the volume so that the node resyncs from its master.',
+    fix: 'Copy the files before any repair. To see how much is damaged, run redis-check-aof or redis-check-rdb on the file that the log names.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/',
   },
   {
@@ -112,14 +112,33 @@ export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /system ID (?:mismatch|has changed)/i,
     cause: "this member's data belongs to a different PostgreSQL cluster from the one registered in etcd",
-    fix: 'If all members log this, keep their data and run patronictl remove CLUSTER. If another member leads with the right data, move this one’s data directory aside, and keep it until the member has been cloned again.',
+    fix: 'Check that it has the right volume and scope. Compare the system identifier that pg_controldata shows on each member with the one in the title of patronictl list.',
     source: 'patroni/ha.py, "system ID mismatch"',
   },
   {
     pattern: /database files are incompatible with server|initialized by PostgreSQL version (\d+)/,
     cause: 'its data directory was created by a different PostgreSQL version',
-    fix: 'Dump the data with the version that created it and restore it into the new version, or empty the volume to discard the data.',
+    fix: 'Go back to the major version that created the data, which its file PG_VERSION names. To upgrade, dump the data there, and restore it into a new volume.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, ValidatePgVersion',
+  },
+  {
+    // Moving the mount cannot hide old data, because the image looks for it at the new place too.
+    pattern: /in 18\+, these Docker images are configured to store database data/,
+    cause: 'since PostgreSQL 18, the image refuses a volume at /var/lib/postgresql/data, and data of an older version',
+    fix: "Mount the volume at /var/lib/postgresql instead of /var/lib/postgresql/data. If it holds an older version's data, go back to that image instead, and dump the data before you upgrade.",
+    source: 'github.com/docker-library/postgres: docker-entrypoint.sh, docker_error_old_databases',
+  },
+  {
+    pattern: /Database is uninitialized and superuser password is not specified/,
+    cause: 'its data directory is empty, and POSTGRES_PASSWORD is not set',
+    fix: 'Set POSTGRES_PASSWORD in the service’s environment. If it should have data already, check its volume first.',
+    source: 'github.com/docker-library/postgres: docker-entrypoint.sh, docker_verify_minimum_env',
+  },
+  {
+    pattern: /initdb: (?:error: )?directory "([^"]+)" exists but is not empty/,
+    cause: 'the directory $1 holds other files, but no database',
+    fix: 'Set PGDATA to a subdirectory of $1: the one that has the file PG_VERSION, or else a new one.',
+    source: 'the messages of initdb 15',
   },
   {
     pattern: /exec format error/i,
@@ -155,15 +174,21 @@ export const knownCrashCauses: readonly CrashCause[] = [
   },
 ];
 
-/** Finds why a container exited from its last log lines (oldest first). Returns null if no known cause matches. */
+/**
+ * Finds why a container exited from its last log lines (oldest first). Returns null if no known cause matches. Without
+ * a `source` to copy from, no fix replaces the member's data.
+ */
 export function findCrashCause(
   lines: readonly string[],
   causes: readonly CrashCause[] = knownCrashCauses,
+  source: CopySource['source'] = null,
 ): { readonly cause: string; readonly fix: string; readonly line: string } | null {
   for (const { pattern, cause, fix } of causes) {
     const line = lines.findLast((candidate) => pattern.test(candidate));
     if (line === undefined) continue;
-    return { cause: fillPlaceholder(cause, pattern, line), fix: fillPlaceholder(fix, pattern, line), line };
+
+    const advice = typeof fix === 'string' ? fillPlaceholder(fix, pattern, line) : fix({ source });
+    return { cause: fillPlaceholder(cause, pattern, line), fix: advice, line };
   }
   return null;
 }

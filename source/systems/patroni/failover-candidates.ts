@@ -7,6 +7,8 @@
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason, noCandidateReasons } from '../../model/member-reasons.ts';
+import { isKnownDown } from '../../model/presence.ts';
+import { patroniRiskyFixes } from '../kit/risky-fixes/patroni.ts';
 import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { isCutOffFromDcs, type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
@@ -43,8 +45,7 @@ function findPromotionObstacle(
   leader: PatroniNode | null,
 ): { why: string; fix: string } | null {
   if (status?.isWatchdogFailed) {
-    const fix =
-      'Give the member a watchdog device that it can open, or set watchdog.mode to automatic and restart Patroni';
+    const fix = 'Give the member a watchdog device that it can open, which watchdog.mode requires, and restart Patroni';
     return { why: 'its watchdog is required but cannot be used', fix };
   }
 
@@ -146,7 +147,7 @@ export function failoverLagReasons(
   const behind = formatList(lags.map(({ name, bytes }) => `${name} is ${formatBytes(bytes)} behind`));
   const text = `no replica can be promoted: ${behind}, and maximum_lag_on_failover is ${formatBytes(maximumLagBytes)}`;
   const reason = createReason('patroni.failover-obstacle', 'degraded', null, text);
-  return [{ ...reason, fix: 'Find out why the replicas receive WAL slowly, or raise maximum_lag_on_failover' }];
+  return [{ ...reason, fix: 'Find out why the replicas receive WAL slowly: select * from pg_stat_replication' }];
 }
 
 /** Whether Patroni would promote the replica, not considering synchronous mode. */
@@ -173,7 +174,7 @@ export function noFailoverCandidateReason(
   if (replicas.every(({ row }) => hasNofailoverTag(row)))
     return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
 
-  const remedy = 'start the last leader, or promote a replica manually (patronictl failover), which may lose data';
+  const remedy = `start the last leader. ${adviseFailover(replicas, nodes)}`;
   const exclusions = replicas.map((replica) => findExclusion(replica, maximumLagBytes));
   if (exclusions.every((exclusion) => exclusion !== null)) {
     const isAnyLagging = exclusions.some(({ cause }) => cause === 'lag');
@@ -185,6 +186,17 @@ export function noFailoverCandidateReason(
   const hasSyncStandby = replicas.some(({ node }) => node.status?.syncStandby === true);
   if (syncMode !== 'on' || hasSyncStandby || replicas.length === nodes.length) return null;
   return `only the last leader or its sync standby can be promoted, not ${names}; ${remedy}`;
+}
+
+function adviseFailover(replicas: readonly NodeWithRow[], nodes: readonly PatroniNode[]): string {
+  const [best] = replicas
+    .filter(({ node, row }) => !hasNofailoverTag(row) && !node.status?.isWatchdogFailed)
+    .toSorted((a, b) => (a.row?.lagBytes ?? Infinity) - (b.row?.lagBytes ?? Infinity));
+  const others = nodes.filter((node) => !replicas.some((replica) => replica.node === node));
+  return patroniRiskyFixes.failOver.advise({
+    candidate: best && sanitizeLine(best.node.status?.name || best.node.name),
+    areOthersDown: others.every(isKnownDown),
+  });
 }
 
 type Exclusion = { readonly cause: 'tag' | 'watchdog' | 'lag'; readonly text: string };

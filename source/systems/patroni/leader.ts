@@ -256,6 +256,6 @@ function assessMissingSyncStandby(
   if (isRecentlyLost) return uncertain({ code, text: `${text}; Patroni picks another in its next cycle` });
 
   const fix =
-    'Start a replica, or allow commits without one: patronictl edit-config --set synchronous_mode_strict=false';
+    'Start a replica, because synchronous_mode_strict allows no commit without one. To see their states and tags, run: patronictl list';
   return unwritable({ code, text, fix });
 }

@@ -7,6 +7,7 @@
 import { readingAgeMs } from '../../base/reading.ts';
 import { commonRowFields, isKnownDown, rowErrorFields } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import { patroniRiskyFixes } from '../kit/risky-fixes/patroni.ts';
 import { isOlderVersion } from '../kit/version.ts';
 import { describeRefusals, findPostgresClientProblems } from '../postgres/index.ts';
 import {
@@ -187,12 +188,16 @@ function findMissingMembers(
     ({ name, isActive, wasUsed }) => wasUsed && !isActive && !explained.includes(name),
   );
 
-  return slots.map(({ name }) =>
+  return slots.map(({ name, isActive }) =>
     settings.slots?.includes(name)
       ? {
           code: 'patroni.slot-inactive',
           text: `has no standby on its permanent replication slot ${name}`,
-          fix: `Start the standby, or remove the slot: patronictl edit-config --set slots.${name}=null`,
+          fix: patroniRiskyFixes.dropSlot.advise({
+            name,
+            isActive,
+            mayBeOfMember: names.map(toSlotName).includes(name),
+          }),
         }
       : {
           code: 'patroni.member-dropped',

@@ -46,7 +46,7 @@ export const patroniScaleDown: ScaleDownRules = {
     const [survivor, ...otherSurvivors] = members.filter(({ name }) => remains(name));
     const isLeftAlone = survivor !== undefined && otherSurvivors.length === 0 && members.length > 1;
     if (!isOn(settings.synchronous_mode_strict) || syncMode === 'off' || !isLeftAlone) return null;
-    return `${survivor.name} alone would not accept writes, because synchronous_mode_strict is on: turn that setting off first`;
+    return `${survivor.name} alone would not accept writes, because synchronous_mode_strict is on: keep a second member`;
   },
   planSwitchover,
   /** Commits wait for a stopped sync standby until Patroni's next cycle. */

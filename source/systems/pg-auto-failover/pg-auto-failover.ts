@@ -15,7 +15,6 @@ const traits = {
   ownsSlots: true,
   relaxesSync: true,
   demotesOldPrimary: true,
-  howToRejoin: 'start it with pg_autoctl run, which rewinds it',
 } as const;
 
 /** A node loads no library, but keeps a slot for each other node (tested with 2.0). The monitor is not queried. */

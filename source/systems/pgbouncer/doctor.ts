@@ -18,7 +18,7 @@ const checks: readonly DoctorCheck[] = [
     area: 'pgbouncer',
     what: 'the pool sizes fit within max_connections',
     why: 'If the pools open more connections than the database allows, clients wait and then get errors.',
-    fix: 'Lower default_pool_size or set max_db_connections, or raise max_connections.',
+    fix: 'Lower default_pool_size or set max_db_connections, or raise max_connections, on any standbys first.',
     source: `${docs}#default_pool_size`,
     find(facts) {
       const servers = facts.stackState === null ? [] : postgresServersIn(facts.stackState.snapshot);

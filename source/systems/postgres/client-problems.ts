@@ -82,7 +82,7 @@ function describeConnectionShortage(
   return {
     code,
     text: shares.length === 0 ? usage : `${usage}; ${formatList(shares)}`,
-    fix: `End idle sessions, or raise max_connections (${howToRaiseLimit}) and restart Postgres`,
+    fix: `Make the clients' pools smaller, or raise max_connections (${howToRaiseLimit}) and restart, on any standbys first`,
   };
 }
 
@@ -202,7 +202,7 @@ function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: rea
 
   if (by.prepared !== undefined) {
     const gid = quoteLiteral(by.prepared.gid);
-    return `Ask its transaction manager for the outcome. Then, in the database ${sanitizeLine(by.prepared.database)}, run COMMIT PREPARED ${gid}, or ROLLBACK PREPARED ${gid}, which discards its changes`;
+    return postgresRiskyFixes.rollBackPrepared.advise({ gid, database: sanitizeLine(by.prepared.database), ms: by.ms });
   }
   if (by.state === 'waiting for a sync standby') return 'Restore the sync standby, so that the commit can complete';
 

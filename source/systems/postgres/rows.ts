@@ -4,6 +4,7 @@ import { findMemberByAddress } from '../../base/members.ts';
 import type { Container } from '../../base/topology.ts';
 import { commonRowFields, isKnownDown, type MemberWithAvailability } from '../../model/presence.ts';
 import { joinHostPort } from '../find/ports.ts';
+import { postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
 import { describeRefusals, type ServerProblem } from './client-problems.ts';
 import { findUpstreamMember, type PostgresMember } from './clusters.ts';
 import type { PostgresProbeResult, PostgresReport, PostgresRow } from './types.ts';
@@ -117,14 +118,16 @@ export function findInactiveSlots(
   ]);
   const slots = (node.status?.physicalSlots ?? []).filter(({ name, isActive }) => !isActive && !explained.has(name));
 
-  return slots.map(({ name, wasUsed }): Problem => {
+  // The slot of a member that has never answered is unknown.
+  const mayBeOfMember = nodes.some(({ reading }) => reading.value === null);
+
+  return slots.map(({ name, isActive, wasUsed }): Problem => {
     const code = 'slot-inactive';
     if (!wasUsed) return { code, level: 'ok', text: `has a replication slot ${name} that no standby has used yet` };
 
     const text = `has no standby on its replication slot ${name}, which retains WAL`;
     const fix =
-      adviseOnManagedSlot(node.status, name) ??
-      `Start the standby, or drop the slot: select pg_drop_replication_slot('${name}')`;
+      adviseOnManagedSlot(node.status, name) ?? postgresRiskyFixes.dropSlot.advise({ name, isActive, mayBeOfMember });
     return providerOf(node) === undefined ? { code, level: 'degraded', text, fix } : { code, level: 'ok', text };
   });
 }
@@ -132,7 +135,7 @@ export function findInactiveSlots(
 /** Returns what to do instead of dropping a slot that a manager maintains; null for any other slot. */
 export function adviseOnManagedSlot(status: PostgresNode['status'] | undefined, slot: string): string | null {
   if (!status?.manager?.ownsSlots || !status.physicalSlots?.some(({ name }) => name === slot)) return null;
-  return `Start the standby, or remove it from ${status.manager.name}, which maintains the slots.`;
+  return `Start the standby. ${status.manager.name} keeps its slot for as long as it is registered there.`;
 }
 
 /** Without pg_monitor, a stream shows only its name (PostgreSQL manual, "Viewing Statistics"). */

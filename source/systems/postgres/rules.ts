@@ -21,6 +21,7 @@ import {
 import { addMemberAvailability, isKnownDown } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { joinHostPort } from '../find/ports.ts';
+import { postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
 import { findPostgresClientProblems, formatClientName } from './client-problems.ts';
 import { findUpstreamMember } from './clusters.ts';
 import {
@@ -260,12 +261,9 @@ function noPrimaryReason(nodes: readonly PostgresNode[], possibleManager: string
   const areManagersChecked = standbys.every(({ status }) => status?.manager?.unchecked === undefined);
   const failoverNote =
     areManagersChecked && possibleManager === undefined ? ', and there is no automatic failover' : '';
-  const text = `no server is primary, so writes fail${failoverNote}: start the primary, or promote a standby, which may lose data`;
+  const text = `no server is primary, so writes fail${failoverNote}: start the primary`;
   return createReason('postgres.no-primary', 'down', null, text);
 }
-
-const howToRejoin = (node: PostgresNode): string =>
-  node.reading.value?.manager?.howToRejoin ?? 'pg_rewind, or a new pg_basebackup';
 
 /** After a promotion, a stopped server that was not seen as a standby may be the former primary, and would start as one. */
 function warnOfFormerPrimary(finding: Finding, nodes: readonly PostgresNode[], primary: PostgresNode | null): Finding {
@@ -275,7 +273,7 @@ function warnOfFormerPrimary(finding: Finding, nodes: readonly PostgresNode[], p
   const wasPromoted = (timeline ?? 1) >= 2;
   if (!wasPromoted || wasStandby || manager?.demotesOldPrimary) return finding;
 
-  const fix = `If it was a standby, start it. A former primary would accept writes too, so first make it a standby: ${howToRejoin(primary)}`;
+  const fix = `A former primary would accept writes too, so start it only if its data directory has the file standby.signal. Otherwise keep its data, and add a new standby with ${manager?.name ?? 'pg_basebackup'}.`;
   return { ...finding, fix };
 }
 
@@ -288,12 +286,9 @@ function splitBrainReasons(nodes: readonly PostgresNode[], intervalMs: number): 
   const names = formatList(primaries.map(({ name }) => name));
   const quantifier = primaries.length > 2 ? 'all' : 'both';
   const text = `split brain: ${names} ${quantifier} accept writes; writes to one side will be lost`;
-  return [
-    {
-      ...createReason('postgres.split-brain', 'down', oldest.name, text),
-      fix: `Stop the former primary, save the writes that only it has, and make it a standby: ${howToRejoin(oldest)}`,
-    },
-  ];
+  const isSuperseded = rankAsPrimary(oldest) < rankAsPrimary(other) && oldest.status?.timeline != null;
+  const fix = postgresRiskyFixes.stopFormerPrimary.advise({ name: oldest.name, isSuperseded });
+  return [createReason('postgres.split-brain', 'down', oldest.name, text, fix)];
 }
 
 /** Whether the loss of these standbys would leave too few to confirm commits. */
@@ -338,7 +333,7 @@ function findShutdown({ shutdown, inRecovery }: PostgresServerStatus, containers
     code: 'shutting-down',
     level: inRecovery ? 'degraded' : 'down',
     text: `is shutting down: it refuses new clients, and waits for ${formatList(clients)}`,
-    fix: 'Make these clients disconnect, or stop the server with SIGINT, which ends their sessions',
+    fix: 'Make these clients disconnect. With stop_signal: SIGINT, a later shutdown does not wait for them',
   };
 }
 
@@ -351,7 +346,7 @@ function findServerProblems(status: PostgresServerStatus, containers: Snapshot['
       code: 'archive-failing',
       level: 'degraded',
       text: 'cannot archive its WAL, which it keeps until the disk is full',
-      fix: 'Read the error of archive_command in its log, then fix or remove the command',
+      fix: 'Read the error of archive_command in its log, then correct the command or its destination',
     });
   }
   return problems;
@@ -367,7 +362,7 @@ function findWriteBlocker(status: PostgresServerStatus, nodes: readonly Postgres
   if (needed === 0 || status.refused?.standbys !== undefined) return null;
 
   const fix =
-    "Start the standby, or allow commits without it: ALTER SYSTEM SET synchronous_standby_names = ''; select pg_reload_conf()";
+    'Start the sync standby, or restore its connection. To see which standbys confirm commits, run: select * from pg_stat_replication';
   // A provider's standbys need not be listed as streams.
   if (confirming.length < needed && !nodes.some(providerOf)) {
     const text = `has ${confirming.length} of the ${plural(needed, 'sync standby')} that it needs, so commits wait`;

@@ -186,8 +186,6 @@ export type ManagerStatus = {
   readonly isUnread?: true;
   /** The host of the separate program that decides on failovers. */
   readonly monitor?: string;
-  /** How to turn a former primary into a standby. */
-  readonly howToRejoin?: string;
   /** The servers that are registered with the manager. */
   readonly servers?: readonly ServerAddress[];
   /** The servers that only vote. */

@@ -91,7 +91,7 @@ export function requiredRedisServicesByRole(
 /**
  * Requires every Redis node and Sentinel that has data but is outside the profile. Moving the master back into the profile
  * needs a majority of all known Sentinels. Only they may move it, because every start relies on their saved state.
- * If the master's data is gone, no service can help, and `why` says how to recover by hand.
+ * If the master's data is gone, no service can help, and `why` says what to look at.
  */
 function requireRedisAndSentinels(master: string, declared: readonly DeclaredMember[]): RequiredMembers {
   const absent = declared.filter(({ role, isInProfile }) => (role === 'redis' || role === 'sentinel') && !isInProfile);
@@ -101,7 +101,7 @@ function requireRedisAndSentinels(master: string, declared: readonly DeclaredMem
   }
 
   const staying = declared.find(({ role, isInProfile }) => role === 'redis' && isInProfile)?.service ?? 'another node';
-  const fix = `run \`replicaof no one\` on ${staying} to make it master; any writes that it did not receive are lost`;
+  const fix = `compare INFO replication on ${staying} and the other nodes to see which has the most data, before you choose a new master`;
   return { services: [], why: `the last Redis master was ${master}, and its data is gone; ${fix}` };
 }
 

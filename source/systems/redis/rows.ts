@@ -73,19 +73,18 @@ type Refusal = { readonly pattern: RegExp; readonly cause: string; readonly fix:
 
 export const raiseMaxClients =
   'Find the clients that stay connected (CLIENT LIST on an open connection), then raise maxclients or set a timeout.';
-const shutdownCost = 'loses every write that is neither on disk nor on a replica';
 
 /** The replies are from Redis's src/server.c and src/networking.c. The first match wins. */
 export const redisRefusals: readonly Refusal[] = [
   {
     pattern: /\bBUSY .*(SCRIPT|FUNCTION) KILL/,
     cause: 'a script blocks all commands',
-    fix: `Run SCRIPT KILL, or FUNCTION KILL for a function, which loses nothing. If the script has written, wait for it: only SHUTDOWN NOSAVE ends it, which ${shutdownCost}.`,
+    fix: 'Run SCRIPT KILL, or FUNCTION KILL for a function, which loses nothing. If the script has written, Redis refuses that. Wait for it then, because a restart loses the writes that are not saved.',
   },
   {
     pattern: /\bBUSY /,
     cause: 'a module blocks all commands',
-    fix: `Wait for the command to end. Only SHUTDOWN NOSAVE interrupts it, which ${shutdownCost}.`,
+    fix: 'Wait for the command to end, because a restart loses the writes that are not saved.',
   },
   {
     pattern: /max number of clients/,

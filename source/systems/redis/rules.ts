@@ -12,6 +12,7 @@ import type { Finding, FindingCode } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
 import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import { redisRiskyFixes } from '../kit/risky-fixes/redis.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import {
   buildRedisRow,
@@ -283,27 +284,38 @@ function disagreementReasons(
 
   // An address that answers the Sentinels may be the master's behind a NAT.
   const leadsNowhere = sdownCount >= quorum && !nodes.some(({ name }) => name === reported);
+  const fix = redisRiskyFixes.monitorAgain.advise({
+    masterName: sanitizeLine(masterName ?? 'NAME'),
+    master,
+    quorum,
+    leadsNowhere,
+  });
   if (!leadsNowhere) {
     const text = `${master} reports being master, but the Sentinels report ${reported} as master`;
-    return [createReason('redis.leader-disagreement', 'degraded', master, text)];
+    return [createReason('redis.leader-disagreement', 'degraded', master, text, fix)];
   }
 
   const text = `the Sentinels send clients to ${reported}, which is no member and does not answer them, instead of the master ${master}`;
-  const fix = `Unless a failover is under way or ${masterName} is another cluster, run on every Sentinel: SENTINEL REMOVE ${masterName}, then SENTINEL MONITOR with the address of ${master}, then SENTINEL SET for the password and the timeouts.`;
-  return [createReason('redis.leader-disagreement', 'down', master, sanitizeLine(text), sanitizeLine(fix))];
+  return [createReason('redis.leader-disagreement', 'down', master, sanitizeLine(text), fix)];
 }
 
 /** Time to agree and to vote after the failure is detected. A vote times out after 10 s (sentinel.c, SENTINEL_ELECTION_TIMEOUT). */
 const electionMs = 13_000;
 
-const promoteFirstFix =
-  'Wait for a failover or promote a replica before you start it: without persistence it returns empty, and its replicas copy that.';
+function advisePromotion(
+  sentinels: SentinelConsensus | null,
+  replicas: readonly RedisNode[],
+  snapshot: Snapshot,
+): string {
+  if (sentinels !== null) {
+    const masterName = sanitizeLine(sentinels.masterName ?? 'NAME');
+    return redisRiskyFixes.forceFailover.advise({ masterName, survivor: sentinels.survivor });
+  }
 
-/** SENTINEL FAILOVER needs no votes (redis.io, "Sentinel commands"). */
-function advisePromotion(sentinels: SentinelConsensus | null): string {
-  if (sentinels?.survivor === undefined) return promoteFirstFix;
-  const command = sanitizeLine(`SENTINEL FAILOVER ${sentinels.masterName}`);
-  return `Run ${command} on ${sentinels.survivor} until it answers OK. Start the old master only after that failover: it may return empty, and its replicas would copy that.`;
+  const [newest] = replicas.toSorted((a, b) => (b.status?.offset ?? 0) - (a.status?.offset ?? 0));
+  const haveAllAnswered = replicas.every(({ status }) => status?.role === 'slave');
+  const replica = haveAllAnswered ? newest?.name : undefined;
+  return redisRiskyFixes.promoteReplica.advise({ replica, hasSentinels: snapshot.sentinel != null });
 }
 
 /**
@@ -317,8 +329,8 @@ function masterDownReason(
   snapshot: Snapshot,
 ) {
   const hasEnded = node.presence === 'gone' && node.containerInfo?.state !== 'paused';
-  const mayBeCopied = nodes.some((other) => other !== node && other.presence !== 'gone');
-  const advice = hasEnded && mayBeCopied ? { fix: advisePromotion(sentinels) } : {};
+  const replicas = nodes.filter((other) => other !== node && other.presence !== 'gone');
+  const advice = hasEnded && replicas.length > 0 ? { fix: advisePromotion(sentinels, replicas, snapshot) } : {};
   const down = (detail: string) =>
     ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}`, ...advice }) as const;
 
@@ -412,7 +424,7 @@ function writeRefusalReasons(master: RedisNode): readonly Finding[] {
     memory: [
       'redis.out-of-memory',
       `memory is full (${formatBytes(status.maxMemoryBytes)})`,
-      'Delete keys or raise maxmemory',
+      'Raise maxmemory; redis-cli --memkeys shows what uses the memory',
     ],
     disk: ['redis.disk-error', 'disk writes fail', 'Free up disk space; Redis then recovers automatically'],
     snapshot: [
@@ -423,7 +435,7 @@ function writeRefusalReasons(master: RedisNode): readonly Finding[] {
     replicas: [
       'redis.too-few-replicas',
       `too few replicas are in sync (min-replicas-to-write${figures})`,
-      'Restore the replicas or lower min-replicas-to-write',
+      'Start as many replicas as min-replicas-to-write asks for; INFO replication lists those that are connected',
     ],
     cluster: [
       'redis.cluster-down',

@@ -152,7 +152,6 @@ function toAddress({ conninfo }: NodeRow): { readonly host: string; readonly por
 function toStatus(nodes: readonly NodeRow[], local: NodeRow | undefined, settings: Settings | string | null): Status {
   const witnesses = nodes.filter(({ type, active }) => type === 'witness' && active).map(toAddress);
   const common = {
-    howToRejoin: "repmgr node rejoin --force-rewind -d 'host=NEW_PRIMARY dbname=repmgr user=repmgr'",
     servers: nodes.filter(({ type }) => type !== 'witness').map(toAddress),
     ...(witnesses.length > 0 && { witnesses }),
   };

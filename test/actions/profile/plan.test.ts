@@ -271,7 +271,7 @@ test('a plan that would cost etcd its quorum is refused, since stopped members s
     ),
   );
   const plan = planProfile(factsOf(full(), { project: { name: 'paws', file: smaller, isShipped: true } }), 'minimal');
-  expect(plan.missing).toEqual([expect.stringMatching(/2 of its 3 .*etcd1.*etcdctl member remove/)]);
+  expect(plan.missing).toEqual([expect.stringMatching(/2 of its 3 .*etcd1.*keep more/)]);
 });
 
 test('remaining Sentinels are reset after Redis nodes are removed', () => {

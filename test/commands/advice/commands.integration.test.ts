@@ -24,6 +24,7 @@ const placeholders: Readonly<Record<string, string>> = {
   ID: 'abc',
   URL: `http://127.0.0.1:${await freePort()}`,
   NUMBER: '1',
+  PASSWORD: 'secret',
 };
 
 function commandsLike(pattern: RegExp): readonly string[] {

@@ -48,7 +48,7 @@ export const applicationCases = {
   'new-required-column': {
     sql: `${orders} alter table orders add tenant int not null`,
     work: insert,
-    expected: /tenant DROP NOT NULL/,
+    expected: /send tenant.*tenant SET DEFAULT/,
   },
   'missing-parent-row': {
     sql: `${orders} create table tenants (id int primary key); alter table orders add tenant int default 1 references tenants`,
@@ -80,7 +80,7 @@ export const applicationCases = {
   'short-statement-timeout': {
     sql: `${orders} insert into orders default values; alter role shop in database shop set statement_timeout = 50`,
     work: `await query('select pg_sleep(0.2) from orders')`,
-    expected: /RESET statement_timeout/,
+    expected: / SET statement_timeout/,
   },
   'failing-query': {
     sql: `${orders} insert into orders (note) values ('a'), ('a')`,

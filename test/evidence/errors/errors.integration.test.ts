@@ -70,9 +70,9 @@ test('an application that logs nothing degrades the verdict while its inserts fa
   onTestFinished(terminal.quit);
   await terminal.waitFor(/silent: null value in column/, 60_000);
 
-  const findAlter = ({ verdict }: Report): string => /ALTER TABLE [^;]*/.exec(JSON.stringify(verdict))?.[0] ?? '';
+  const findAlter = ({ verdict }: Report): string => /ALTER TABLE [^…]*…/.exec(JSON.stringify(verdict))?.[0] ?? '';
   const report = await stack.waitForReport((latest) => findAlter(latest) !== '');
   expect(problemsOf(report.verdict)).toMatchObject([{ code: 'containers.client-errors', member: 'silent' }]);
-  await runSql(findAlter(report));
+  await runSql(findAlter(report).replace('…', '1'));
   await terminal.waitFor((screen) => /\bOK\b/.test(screen) && !screen.includes('DEGRADED'), 30_000);
 });

@@ -124,6 +124,6 @@ test('a stack with data keeps its subnet, and the conflict is an error', async (
   expect(await choosePrefix(owner, subnets, true)).toBe('172.28');
   const networks = [{ name: 'theirs', project: null, subnets, bridge: 'br-1' }];
   expect(findSubnetConflicts({ project: await load(owner), networks, hasData: true }, [])).toEqual([
-    errorWith('precondition.subnet-conflict', 'down --volumes'),
+    errorWith('precondition.subnet-conflict', '--project NAME'),
   ]);
 });

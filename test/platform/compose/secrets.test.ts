@@ -77,7 +77,7 @@ test('if the secrets are lost but volumes remain, it fails before writing anythi
   const lost = ensure({ containers: [cache], volumes: ['paws_db', 'a', 'b', 'c'] });
   await expect(lost).rejects.toMatchObject({
     code: 'precondition.lost-passwords',
-    message: expect.stringMatching(/paws_db, a, b and 1 more.*paws-top down --volumes/),
+    message: expect.stringMatching(/paws_db, a, b and 1 more.*restore the file/),
   });
   await expect(lost).rejects.not.toThrow('cache-secret');
   expect(() => storedSecrets()).toThrow('ENOENT');

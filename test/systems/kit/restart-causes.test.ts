@@ -57,6 +57,9 @@ const samples: readonly LogSample[] = [
     'DETAIL:  The data directory was initialized by PostgreSQL version 14, which is not compatible with this version 15.18.',
   ],
   ['observed', /etcd member is corrupt/, '{"level":"fatal","msg":"discovery failed","error":"walpb: crc mismatch"}'],
+  ['source', /PostgreSQL 18/, 'Error: in 18+, these Docker images are configured to store database data in a'],
+  ['source', /POSTGRES_PASSWORD/, 'Error: Database is uninitialized and superuser password is not specified.'],
+  ['source', /data holds other files/, 'initdb: error: directory "/var/lib/postgresql/data" exists but is not empty'],
   ['observed', /architecture/, 'sh: 1: exec: /tmp/x: Exec format error'],
   ['observed', /variable REDIS_PASSWORD/, 'bash: line 1: REDIS_PASSWORD: unbound variable'],
   ['source', /not found/, 'sh: 1: patroni: not found'],
@@ -72,8 +75,9 @@ test.each(samples.map(([origin, cause, ...lines]) => ({ origin, cause, lines }))
 );
 
 test('the samples cover every known cause', () => {
-  const found = new Set(samples.map(([, , ...lines]) => findCrashCause(lines)?.fix));
-  expect(knownCrashCauses.map(({ fix }) => fix).filter((mend) => !found.has(mend))).toEqual([]);
+  const lines = samples.flatMap(([, , ...sample]) => sample);
+  const matched = lines.map((line) => knownCrashCauses.find(({ pattern }) => pattern.test(line)));
+  expect(knownCrashCauses.filter((cause) => !matched.includes(cause))).toEqual([]);
 });
 
 test('returns null for log lines that match no known cause', () => {

@@ -251,5 +251,5 @@ test.each<[string, Server[], boolean]>([
   const { reasons } = assessSnapshot(snapshotOf(...servers)).verdict;
   const finding = reasons.find(({ code }) => code === 'postgres.member-down');
   expect(finding).toBeDefined();
-  expect(finding?.fix?.includes('pg_rewind') ?? false).toBe(mustRejoin);
+  expect(finding?.fix?.includes('standby.signal') ?? false).toBe(mustRejoin);
 });

@@ -89,7 +89,10 @@ test('a queue is traced to the idle transaction at its root, but only once it is
   await enqueue('migration', 'alter table orders add note text');
   await enqueue('shop', 'table orders');
   expect(await findingsOf()).toMatchObject(
-    lockWait(/2 sessions .*forgetful .*idle in transaction.*migration/, `rolls back.*\nselect pg_terminate_backend\\(${pid}\\)`),
+    lockWait(
+      /2 sessions .*forgetful .*idle in transaction.*migration/,
+      `rolls back.*\nselect pg_terminate_backend\\(${pid}\\)`,
+    ),
   );
   expect(await findingsOf(primary, -60_000)).toEqual([]);
 });
@@ -130,7 +133,7 @@ test('workers that take turns on an advisory lock are a note, unless one of them
 });
 
 test.each(['update orders set id = 1 where id = 1', 'truncate orders'])(
-  'the prepared transaction that blocks "%s" is named',
+  'the prepared transaction that blocks "%s" is named, and left alone while it is new',
   async (sql) => {
     await primary.query("begin; insert into notes values (1); prepare transaction 'other'");
     await primary.query("begin; update orders set id = 1 where id = 1; prepare transaction 'it''s'");
@@ -138,7 +141,7 @@ test.each(['update orders set id = 1 where id = 1', 'truncate orders'])(
     const findings = await findingsOf();
     await primary.query(`select pg_terminate_backend(${pid}, 30000)`);
     for (const gid of ['other', "it''s"]) await primary.query(`rollback prepared '${gid}'`);
-    expect(findings).toMatchObject(lockWait(/'it''s', prepared for/, /ROLLBACK PREPARED 'it''s'.*discards/));
+    expect(findings).toMatchObject(lockWait(/'it''s', prepared for/, /^Wait .*pg_prepared_xacts$/));
   },
 );
 

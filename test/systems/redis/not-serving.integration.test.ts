@@ -57,7 +57,7 @@ const notServing = (level: string, fix: RegExp) => ({
 test('the only server is down while a script blocks it, and ok after SCRIPT KILL', async () => {
   const kill = await spin(ports.other);
   const address = `redis://127.0.0.1:${ports.other}`;
-  await poll(() => verdictOf(address)).toMatchObject(notServing('down', /SCRIPT KILL.*SHUTDOWN NOSAVE.*loses/));
+  await poll(() => verdictOf(address)).toMatchObject(notServing('down', /SCRIPT KILL.*restart loses/));
   await kill();
   await poll(() => verdictOf(address)).toMatchObject({ level: 'ok' });
 });

@@ -170,7 +170,7 @@ export async function undoPartition(namespace: Namespace, undo: PartitionUndo): 
     if (timer.hasFailed && timer.isSuccessor)
       throw new StackError(
         'rejected.network-undo',
-        `cannot remove the network rules of ${name}; delete the pod ${podName}`,
+        `cannot remove the network rules of ${name}; they last as long as the pod ${podName}; to see why, run kubectl describe pod ${podName}`,
       );
 
     wasRunning = true;

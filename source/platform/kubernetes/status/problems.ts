@@ -141,7 +141,7 @@ function checkBudgetAllowsDrain(budget: DisruptionBudget, pods: readonly Pod[]):
   if (status.desiredHealthy < status.expectedPods + absent) return null;
 
   const why = isForLeader
-    ? 'it protects the leader, and no standby can take over; add a standby, or remove the budget'
+    ? 'it protects the leader, and no standby can take over; add a standby'
     : `it requires ${status.desiredHealthy} of ${plural(status.expectedPods, 'pod')}; set maxUnavailable to 1`;
   return degraded('drain-blocked', `the disruption budget ${metadata.name} blocks every drain: ${why}`);
 }
@@ -178,7 +178,7 @@ export function postgresClusterProblems(cluster: PostgresCluster): readonly Orch
   const problems: OrchestratorProblem[] = [];
 
   if (fenced.length > 0) {
-    const text = `CloudNativePG has fenced ${names} of ${metadata.name}; lift it with kubectl cnpg fencing off`;
+    const text = `CloudNativePG has fenced ${names} of ${metadata.name}`;
     problems.push(degraded('fenced', text));
   }
   if (currentPrimary && targetPrimary && currentPrimary !== targetPrimary) {

@@ -1,10 +1,11 @@
 import { formatBytes, formatDuration, formatList, plural } from '../../../base/format.ts';
 import type { LimitRow } from '../../../model/evidence.ts';
 import type { Finding } from '../../../model/finding.ts';
+import { describeCode } from '../../../model/finding.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { listProbeResults } from '../../kit/facts-state.ts';
-import { etcdRejoinFix } from '../../kit/restart-causes.ts';
+import { compareEtcdMembers } from '../../kit/risky-fixes/etcd.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { quotaGaugeName } from '../inspection.ts';
 import { type EtcdFacts, readEtcdFacts } from './examine.ts';
@@ -49,7 +50,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     area: 'etcd',
     what: 'all members belong to one cluster',
     why: 'Members of different clusters never agree: each group elects its own leader, or no group has a quorum.',
-    fix: etcdRejoinFix,
+    fix: compareEtcdMembers,
     source: `${docs}/op-guide/clustering/ (initial-cluster-token)`,
     find: ({ etcd }) => findSplitClusters(etcd),
   },
@@ -67,7 +68,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     area: 'etcd',
     what: 'the number of voters is odd',
     why: 'An even number of voters adds no fault tolerance: four voters survive one failure, as three do, but need more votes for a majority.',
-    fix: 'Add a member or remove one: etcdctl member add NAME --peer-urls=URL, or etcdctl member remove ID.',
+    fix: 'Add a member as a learner, which cannot cost the quorum: etcdctl member add NAME --peer-urls=URL --learner',
     source: `${docs}/faq/ (why an odd number of cluster members)`,
     find: ({ etcd }) => findEvenVoterCounts(etcd),
   },
@@ -113,7 +114,7 @@ function findAlarms(facts: DoctorFacts): readonly Finding[] {
       null,
       text,
       evidence,
-      alarm === 'CORRUPT' ? etcdRejoinFix : undefined,
+      alarm === 'CORRUPT' ? describeCode('etcd.corrupt').fix : undefined,
     );
     return { ...finding, members: statuses.map(({ member }) => member), gauge: quotaGaugeName };
   });

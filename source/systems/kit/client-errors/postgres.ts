@@ -1,4 +1,6 @@
 import type { FixContext, KnownClientError } from './known-error.ts';
+import { listTablePrivileges } from './privileges.ts';
+import { listTargets } from './statement-target.ts';
 
 /** `user` is a common name of roles and tables, and a reserved word. */
 export const quoteName = (name: string): string =>
@@ -7,6 +9,30 @@ const runAsSuperuser = ({ database }: FixContext, sql: string): string =>
   `As a superuser in database ${database}, run: ${sql};`;
 const grant = (privileges: string) => (context: FixContext) =>
   runAsSuperuser(context, `GRANT ${privileges} ${quoteName(context.name)} TO ${quoteName(context.role)}`);
+
+function grantOnTable(context: FixContext): string {
+  const { name, role } = context;
+  const statement = context.statement ?? '';
+  const privileges = listTablePrivileges(statement, name).join(', ');
+  const schema = listTargets(statement).find(({ table }) => table === name)?.schema;
+  const table = schema ? `${quoteName(schema)}.${quoteName(name)}` : quoteName(name);
+  if (privileges === '')
+    return `Grant ${quoteName(role)} only what its statement needs on ${table}. To see what it has, run in psql: \\dp ${table}`;
+  return runAsSuperuser(context, `GRANT ${privileges} ON ${table} TO ${quoteName(role)}`);
+}
+
+function grantOnSchema(context: FixContext): string {
+  // By default, every role may use the schema public, but since PostgreSQL 15 not create in it.
+  const creates = context.statement == null ? context.name === 'public' : /\bcreate\s/i.test(context.statement);
+  return grant(creates ? 'USAGE, CREATE ON SCHEMA' : 'USAGE ON SCHEMA')(context);
+}
+
+function grantOnSequence(context: FixContext): string {
+  const statement = context.statement ?? '';
+  if (/\bsetval\b/i.test(statement)) return grant('UPDATE ON SEQUENCE')(context);
+  const isRead = listTargets(statement).some(({ table }) => table === context.name);
+  return grant(isRead ? 'SELECT ON SEQUENCE' : 'USAGE ON SEQUENCE')(context);
+}
 
 /** The types, functions and operator classes by which applications notice that an extension is missing. */
 const objectsByExtension = {
@@ -80,15 +106,14 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'privilege',
     pattern: /permission denied for schema ([\w$-]+)/,
-    fix: (context) =>
-      grant(/\bcreate\b/i.test(context.statement ?? 'create') ? 'USAGE, CREATE ON SCHEMA' : 'USAGE ON SCHEMA')(context),
+    fix: grantOnSchema,
   },
-  { kind: 'privilege', pattern: /permission denied for sequence ([\w$-]+)/, fix: grant('USAGE, SELECT ON SEQUENCE') },
-  { kind: 'privilege', pattern: /permission denied for database ([\w$-]+)/, fix: grant('CREATE, TEMP ON DATABASE') },
+  { kind: 'privilege', pattern: /permission denied for sequence ([\w$-]+)/, fix: grantOnSequence },
+  { kind: 'privilege', pattern: /permission denied for database ([\w$-]+)/, fix: grant('CREATE ON DATABASE') },
   {
     kind: 'privilege',
     pattern: /permission denied for (?:table|relation|view|materialized view|foreign table) ([\w$-]+)/,
-    fix: grant('SELECT, INSERT, UPDATE, DELETE ON'),
+    fix: grantOnTable,
   },
   {
     kind: 'privilege',
@@ -103,8 +128,8 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'privilege',
     pattern: /must be owner of (?:table|relation) ([\w$-]+)/,
-    fix: (context) =>
-      runAsSuperuser(context, `ALTER TABLE ${quoteName(context.name)} OWNER TO ${quoteName(context.role)}`),
+    fix: ({ name }) =>
+      `Run the statement as the table's owner. To see which role that is, run in psql: \\dt *.${quoteName(name)}`,
   },
   {
     kind: 'privilege',
@@ -140,7 +165,7 @@ export const postgresErrors: readonly KnownClientError[] = [
     kind: 'migration',
     pattern: /Migration table is already locked/,
     fix: ({ database }) =>
-      `If no migration is running, run in database ${database}: UPDATE knex_migrations_lock SET is_locked = 0;`,
+      `A migration that was killed leaves its lock in knex_migrations_lock. To see whether one still runs, run in database ${database}: select state, query from pg_stat_activity;`,
   },
   {
     kind: 'read-only',
@@ -151,12 +176,13 @@ export const postgresErrors: readonly KnownClientError[] = [
     kind: 'wrong-server',
     pattern: /cannot use serializable mode in a hot standby/,
     fix: ({ client }) =>
-      `Give ${client} default_transaction_isolation = 'repeatable read' on the replica. Only what must be serializable needs the primary.`,
+      `Connect ${client} to the primary, because a replica cannot run serializable transactions. If it does not ask for them, check default_transaction_isolation.`,
   },
   {
     kind: 'pooler',
     pattern: /unsupported startup parameter(?: in options)?: (\w+)/,
-    fix: ({ name }) => `Add ${name} to ignore_startup_parameters in pgbouncer.ini and reload, or stop sending it.`,
+    fix: ({ name }) =>
+      `Stop sending ${name}, and set it on the role. If the client works without it, add it to ignore_startup_parameters in pgbouncer.ini and reload.`,
   },
   {
     kind: 'pooler',
@@ -173,17 +199,20 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'connections',
     pattern: /sorry, too many clients already|remaining connection slots are reserved/i,
-    fix: ({ member }) => `Make the clients' pools smaller, or raise max_connections and restart ${member}.`,
+    fix: ({ member }) =>
+      `Make the clients' pools smaller, or raise max_connections and restart, first on any standbys and then on ${member}.`,
   },
   {
     kind: 'connections',
     pattern: /too many connections for role "([^"]+)"/,
-    fix: ({ name }) => `Make the pool smaller, or run: ALTER ROLE ${quoteName(name)} CONNECTION LIMIT -1;`,
+    fix: ({ name }) =>
+      `Make the pool smaller, or raise the limit: ALTER ROLE ${quoteName(name)} CONNECTION LIMIT NUMBER;`,
   },
   {
     kind: 'connections',
     pattern: /too many connections for database "([^"]+)"/,
-    fix: ({ name }) => `Make the pool smaller, or run: ALTER DATABASE ${quoteName(name)} CONNECTION LIMIT -1;`,
+    fix: ({ name }) =>
+      `Make the pool smaller, or raise the limit: ALTER DATABASE ${quoteName(name)} CONNECTION LIMIT NUMBER;`,
   },
   {
     kind: 'connections',
@@ -193,7 +222,8 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'pool',
     pattern: /query_wait_timeout(?! ?[=:])/,
-    fix: () => 'End the transactions that hold the pool, or raise default_pool_size in pgbouncer.ini and reload.',
+    fix: () =>
+      'Make the clients finish the transactions that hold the pool, or raise default_pool_size in pgbouncer.ini and reload.',
   },
   {
     // From github.com/knex/knex/issues/2141, npgsql/npgsql#1598 and gpustack/gpustack#1327, and their like.
@@ -205,14 +235,13 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'memory',
     pattern: /could not resize shared memory segment/,
-    fix: ({ member }) =>
-      `/dev/shm is too small: set shm_size: 1gb for ${member}, and recreate its container. Back it up first, unless its data is in a volume.`,
+    fix: ({ member }) => `/dev/shm is too small: set shm_size: 1gb for ${member}, and apply that with: paws-top up .`,
   },
   {
     kind: 'memory',
     pattern: /out of shared memory/,
     fix: ({ member }) =>
-      `Raise the setting in the error's hint, usually max_locks_per_transaction, and restart ${member}.`,
+      `Raise the setting in the error's hint, usually max_locks_per_transaction, and restart, first on any standbys and then on ${member}.`,
   },
   { kind: 'memory', pattern: /(?<=ERROR: {2}|53200: )out of memory/ },
   {
@@ -234,7 +263,7 @@ export const postgresErrors: readonly KnownClientError[] = [
     kind: 'unavailable',
     pattern: /pgpool is not accepting any new connections|all backend nodes are down/,
     fix: ({ member }) =>
-      `Pgpool-II keeps its servers detached. Attach them with pcp_attach_node, or run: docker compose up -d --force-recreate ${member}`,
+      `Pgpool-II keeps its servers detached. Attach them with pcp_attach_node on ${member}, or start it with --discard-status.`,
   },
 
   {
@@ -248,7 +277,7 @@ export const postgresErrors: readonly KnownClientError[] = [
     pattern:
       /invalid page in block|(?:missing|unexpected) chunk number|could not (?:read|write) blocks? \d|could not access status of transaction|could not (?:open|fsync) file "(?:base|global|pg_\w+)\/|compressed \w+ data is corrupt/,
     fix: ({ member }) =>
-      `Copy the data directory of ${member} before any repair. Check its disk and its files' owner. If a file is damaged, switch to a replica or restore a backup.`,
+      `Copy the data directory of ${member} before any repair. Check its disk and its files' owner. pg_amcheck lists what is damaged.`,
   },
 
   { kind: 'constraint', pattern: /violates unique constraint(?: "[^"]*")?/, sqlState: '23505' },

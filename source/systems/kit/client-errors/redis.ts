@@ -4,7 +4,7 @@ function adviseCommand({ name, member, client }: FixContext): string {
   const command = name.toUpperCase();
   if (command === 'SENTINEL') return `Give ${client} the address of a Sentinel, or turn off its Sentinel mode.`;
   if (command.includes('.')) return `Run ${member} from an image with the module that provides ${command}.`;
-  return `If rename-command disables ${command} on ${member}, remove that setting. Otherwise use a version that has it.`;
+  return `Check whether rename-command disables ${command} on ${member}, and whether its version has that command.`;
 }
 
 /**
@@ -19,8 +19,7 @@ export const redisErrors: readonly KnownClientError[] = [
   {
     kind: 'hba',
     pattern: /is running in protected mode/,
-    fix: ({ member, client }) =>
-      `Start ${member} with --requirepass PASSWORD and give that to ${client}, or with --protected-mode no.`,
+    fix: ({ member, client }) => `Start ${member} with --requirepass PASSWORD and give that to ${client}.`,
   },
   // Node.js adds the address to this message. Without one, it is from the connectTimeout of ioredis (built/Redis.js).
   { kind: 'network', pattern: /connect ETIMEDOUT$|(?<=ioredis.{0,50})write EPIPE/ },
@@ -34,7 +33,7 @@ export const redisErrors: readonly KnownClientError[] = [
     kind: 'privilege',
     pattern: /[Nn]o permissions to access (?:a|one of the|the '[^']*') (key|channel)/,
     fix: ({ name, role, member }) =>
-      `ACL LOG on ${member} names the ${name}. To allow all, run: ACL SETUSER ${role} all${name}s`,
+      `ACL LOG on ${member} names the ${name}. To allow it, run: ACL SETUSER ${role} ${name === 'key' ? '~' : '&'}NAME`,
   },
   { kind: 'privilege', pattern: /\bNOPERM\b/ },
   {
@@ -56,7 +55,7 @@ export const redisErrors: readonly KnownClientError[] = [
   {
     kind: 'memory',
     pattern: /command not allowed when used memory|^OOM$/,
-    fix: ({ member }) => `Raise maxmemory on ${member}, or delete keys. For a cache, set maxmemory-policy allkeys-lru.`,
+    fix: ({ member }) => `Raise maxmemory on ${member}; redis-cli --memkeys shows what uses the memory.`,
   },
   {
     kind: 'disk',
@@ -92,7 +91,7 @@ export const redisErrors: readonly KnownClientError[] = [
     kind: 'statement',
     pattern: /\bWRONGTYPE\b/,
     fix: ({ client }) =>
-      `The key holds another type than ${client} expects. Check it with TYPE, and move it aside with RENAME.`,
+      `The key holds another type than ${client} expects. Check it with TYPE, and move it aside with RENAMENX.`,
   },
   {
     kind: 'statement',

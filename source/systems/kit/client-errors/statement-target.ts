@@ -2,7 +2,7 @@
 import { type SqlToken, tokenizeSql } from '../../../base/redact/sql-tokens.ts';
 import type { FailedStatement, StatementTarget } from '../work.ts';
 
-const listTokens = (sql: string): readonly SqlToken[] =>
+export const listTokens = (sql: string): readonly SqlToken[] =>
   tokenizeSql(sql).filter(({ kind }) => kind !== 'space' && kind !== 'comment');
 
 function toName(token: SqlToken | undefined): string | null {
@@ -19,7 +19,7 @@ function findOperation(first = '', second = ''): StatementTarget['operation'] | 
 }
 
 /** The outermost table comes first, because a subquery may never run. */
-function listTargets(sql: string): readonly StatementTarget[] {
+export function listTargets(sql: string): readonly StatementTarget[] {
   const tokens = listTokens(sql).filter(({ text }) => text.toLowerCase() !== 'only');
   const words = tokens.map(({ text }) => text.toLowerCase());
   const isQueryName = (index: number): boolean =>

@@ -1,4 +1,4 @@
-import { defineRiskyFix } from './risky-fix.ts';
+import { type CopySource, defineRiskyFix } from './risky-fix.ts';
 
 /** Sessions that were seen to hold up others. `kind` tells clients from backups and PostgreSQL's own workers. */
 type Sessions = { readonly name: string; readonly kind: string; readonly pids: readonly number[] };
@@ -10,6 +10,26 @@ function formatCall(name: string, pids: readonly number[]): string {
   if (pids.length === 1) return `select ${name}(${pids[0]})`;
   return `select ${name}(pid) from unnest(array[${pids.slice(0, maxListedPids).join(', ')}]) as pid`;
 }
+
+export type SlotUse = {
+  readonly name: string;
+  readonly isActive: boolean;
+  /** Whether the slot may belong to a member that is away, and would need it when it returns. */
+  readonly mayBeOfMember: boolean;
+};
+
+export const isAbandoned = ({ isActive, mayBeOfMember }: SlotUse): boolean => !isActive && !mayBeOfMember;
+export const describeSlotUse = ({ name }: SlotUse): string =>
+  `Keep the slot, because it may be in use. To see its state, run: select * from pg_replication_slots where slot_name = '${name}'`;
+
+/** `gid` is an SQL literal. */
+type PreparedTransaction = { readonly gid: string; readonly database: string; readonly ms: number };
+
+/** A transaction manager that works finishes a prepared transaction within moments. */
+const stalePreparedMs = 8_000;
+
+/** `isSuperseded` means that the other primary's timeline, or this one's past as its standby, shows which must yield. */
+type SecondPrimary = { readonly name: string; readonly isSuperseded: boolean };
 
 export const postgresRiskyFixes = {
   endSessions: defineRiskyFix<Sessions>({
@@ -28,5 +48,40 @@ export const postgresRiskyFixes = {
     cost: 'that rolls back its transaction',
     command: ({ pids }) => formatCall('pg_cancel_backend', pids),
     otherwise: ({ blocker }) => `Wait for ${blocker} to finish`,
+  }),
+
+  rollBackPrepared: defineRiskyFix<PreparedTransaction>({
+    precondition: ({ ms }) => ms >= stalePreparedMs,
+    advice: ({ gid, database }) =>
+      `Ask its transaction manager for the outcome. Then, in the database ${database}, run COMMIT PREPARED ${gid}, or roll it back.`,
+    cost: 'a rollback discards changes that other databases may have committed',
+    command: ({ gid }) => `ROLLBACK PREPARED ${gid}`,
+    otherwise: () => 'Wait for its transaction manager. To see its age, run: select * from pg_prepared_xacts',
+  }),
+
+  dropSlot: defineRiskyFix<SlotUse>({
+    precondition: isAbandoned,
+    advice: () => "Start the slot's consumer. If it is gone for good, drop the slot.",
+    cost: 'the consumer could return only with a new copy of the data',
+    command: ({ name }) => `select pg_drop_replication_slot('${name}')`,
+    otherwise: describeSlotUse,
+  }),
+
+  /** For a standby whose log shows that it lacks WAL or has diverged. */
+  rebuildStandby: defineRiskyFix<CopySource>({
+    precondition: ({ source }) => source !== null,
+    advice: ({ source }) => `Copy ${source} into a new directory. If that succeeds, restart the standby on the copy.`,
+    cost: 'rows that only the standby has are not in the copy, so keep its old directory',
+    command: () =>
+      'pg_basebackup --host HOST --username ROLE --pgdata DIRECTORY --write-recovery-conf --checkpoint fast',
+    otherwise: () => 'Keep its data, because no primary answers. Compare the servers with pg_controldata.',
+  }),
+
+  stopFormerPrimary: defineRiskyFix<SecondPrimary>({
+    precondition: ({ isSuperseded }) => isSuperseded,
+    advice: ({ name }) => `Stop ${name}, send its clients to the other primary, and add a new standby in its place.`,
+    cost: 'the writes that only it has stay behind, so keep its data directory',
+    otherwise: () =>
+      'Find out which server the clients use, by running on each: select client_addr, usename, state from pg_stat_activity',
   }),
 };

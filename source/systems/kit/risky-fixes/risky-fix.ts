@@ -37,3 +37,9 @@ export function defineRiskyFix<Facts>(definition: Definition<Facts>): RiskyFix<F
 
   return { cost, advise };
 }
+
+/** A risky fix must be shown whole, because its command alone does not say what it costs. */
+export const isRiskyFix = (fix: string): boolean => fix.includes(` ${costLabel} `);
+
+/** What a fix that replaces a member's data must know. `source` is another member that leads its cluster and answers. */
+export type CopySource = { readonly source: string | null };

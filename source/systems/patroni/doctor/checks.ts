@@ -4,6 +4,7 @@ import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { countSystemMembers, listProbeResults } from '../../kit/facts-state.ts';
 import { isUnknownRecord, recordOrEmpty } from '../../kit/fields.ts';
+import { patroniRiskyFixes } from '../../kit/risky-fixes/patroni.ts';
 import { isOlderVersion } from '../../kit/version.ts';
 import { loadPostgresDoctor } from '../../postgres/index.ts';
 import { hasNofailoverTag } from '../failover-candidates.ts';
@@ -59,7 +60,7 @@ export const patroniChecks: readonly DoctorCheck[] = [
     area: 'patroni',
     what: 'data checksums detect corrupt pages',
     why: 'Without checksums, a page that is corrupted on disk is served to clients and copied to replicas unnoticed.',
-    fix: 'Stop one member at a time, run pg_checksums --enable on its data, and start it again. Do the leader last.',
+    fix: 'Add data-checksums to bootstrap.initdb for new clusters. For this one, plan a maintenance window with the manual of pg_checksums.',
     source: 'postgresql.org/docs/current/checksums.html',
     find: ({ patroni }) => patroni.flatMap(checkDataChecksums),
   },
@@ -117,7 +118,7 @@ export const patroniChecks: readonly DoctorCheck[] = [
       member,
       postgres,
       ownerOf: (slot) => owners.get(slot) ?? null,
-      howToDrop: (slot) => dropSlotAdvice(slot, config),
+      howToDrop: (slot) => (slot.name in recordOrEmpty(config?.slots) ? patroniRiskyFixes.dropSlot.advise(slot) : null),
     }));
   }),
   {
@@ -288,9 +289,3 @@ function findSlotOwners({ stackState, patroni, compose }: DoctorFacts): Readonly
   }
   return owners;
 }
-
-/** Explains how to drop a slot. Patroni recreates a permanent slot within one cycle unless it is removed from the config. */
-const dropSlotAdvice = (name: string, config: PatroniFacts['config']): string | null =>
-  name in recordOrEmpty(config?.slots)
-    ? `If the slot is no longer needed, drop it by removing it from Patroni's configuration:\npatronictl edit-config --set slots.${name}=null`
-    : null;

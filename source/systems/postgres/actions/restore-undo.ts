@@ -47,7 +47,7 @@ export const cleanUpInterruptedRestore: RunUndo = async ({ system, data }, { pla
 
   const members = postgresExecTargets(system, access, await platform.list());
   if (members.length === 0) {
-    const hint = 'start the stack and run heal again, or remove its data with down --volumes';
+    const hint = 'start the stack and run heal again';
     throw new StackError('unreachable.no-container', `no PostgreSQL container was found; ${hint}`);
   }
 

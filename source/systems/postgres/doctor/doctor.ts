@@ -21,7 +21,7 @@ export const postgresDoctor: SystemDoctor<TypesBySystem['postgres']['doctorFacts
     createSlotCheck('postgres', ({ postgres, stackState }) =>
       postgres.map((server) => {
         const status = stackState?.snapshot.postgres?.find(({ name }) => name === server.member)?.reading.value;
-        return { ...server, howToDrop: (slot: string) => adviseOnManagedSlot(status, slot) };
+        return { ...server, howToDrop: ({ name }) => adviseOnManagedSlot(status, name) };
       }),
     ),
     createArchiveCheck('postgres'),

@@ -11,7 +11,7 @@ export const createArchiveCheck = (system: PostgresSystemName): DoctorCheck => (
   area: system,
   what: 'WAL is archived',
   why: 'Segments that cannot be archived are kept until the disk is full, and they delay a shutdown of the leader.',
-  fix: 'Check the log of the leader for the error from archive_command, then fix or remove the command.',
+  fix: 'Check the log of the leader for the error from archive_command, then correct the command or its destination.',
   source:
     'postgresql.org/docs/current/monitoring-stats.html (pg_stat_archiver); https://github.com/patroni/patroni/issues/1905',
   find: (facts) =>

@@ -2,6 +2,7 @@ import { formatBytes, formatDuration } from '../../../base/format.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import { postgresRiskyFixes, type SlotUse } from '../../kit/risky-fixes/postgres.ts';
 import type { PostgresSystemName } from '../servers.ts';
 import type { PostgresFacts } from './facts.ts';
 
@@ -18,7 +19,7 @@ type ExaminedServer = {
   /** Returns the member that a slot is kept for. */
   readonly ownerOf?: (slot: string) => string | null;
   /** Returns advice for a slot that SQL alone cannot drop. */
-  readonly howToDrop?: (slot: string) => string | null;
+  readonly howToDrop?: (slot: SlotUse) => string | null;
 };
 
 /** The check reports each slot once, on the primary if possible, because a slot may be kept on the standbys too. */
@@ -30,7 +31,7 @@ export const createSlotCheck = (
   area: system,
   what: 'no unused replication slot retains WAL',
   why: 'WAL retained for an unused slot fills the disk; if it exceeds max_slot_wal_keep_size, the WAL is removed and the consumer must be synchronised from scratch.',
-  fix: 'Start the consumer of the slot, or drop the slot.',
+  fix: 'Start the consumer of the slot.',
   source: 'postgresql.org/docs/current/view-pg-replication-slots.html (wal_status); max_slot_wal_keep_size',
   find(facts) {
     const reported = new Set<string>();
@@ -46,6 +47,12 @@ export const createSlotCheck = (
 
 const rankPrimaryFirst = ({ postgres }: ExaminedServer): number => (postgres?.inRecovery === false ? 0 : 1);
 
+/** The slot of a standby that has never answered is unknown. */
+function mayBeOfStandby(slot: string, stackState: DoctorFacts['stackState']): boolean {
+  const servers = stackState?.snapshot.postgres;
+  return servers == null || servers.some(({ reading }) => reading.value === null || reading.value.slotName === slot);
+}
+
 function findSlotProblems(
   system: PostgresSystemName,
   slot: Slot,
@@ -55,9 +62,9 @@ function findSlotProblems(
   const query = 'select * from pg_replication_slots';
   const { name, walStatus } = slot;
   const owner = ownerOf?.(name) ?? null;
-  const drop =
-    howToDrop?.(name) ??
-    `If the slot is no longer needed, drop it on the leader:\nselect pg_drop_replication_slot('${name}')`;
+  const mayBeOfMember = ownerOf === undefined ? mayBeOfStandby(name, stackState) : owner !== null;
+  const use = { name, isActive: slot.active, mayBeOfMember };
+  const drop = howToDrop?.(use) ?? postgresRiskyFixes.dropSlot.advise(use);
   const fix = owner === null ? drop : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
   if (walStatus === 'lost' || walStatus === 'unreserved') {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;

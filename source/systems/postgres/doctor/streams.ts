@@ -1,11 +1,13 @@
 import type { MemberRowBase } from '../../../model/report.ts';
 import type { DoctorCheck } from '../../kit/check.ts';
+import { findCopySource } from '../../kit/copy-source.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { diagnoseReplicationFromLog } from '../../kit/facts-state.ts';
 import type { CrashCause } from '../../kit/restart-causes.ts';
+import { postgresRiskyFixes } from '../../kit/risky-fixes/postgres.ts';
 import type { PostgresSystemName } from '../servers.ts';
 
-type StreamFixes = Readonly<Record<'password' | 'hba' | 'removedWal' | 'diverged' | 'settings', string>>;
+type StreamFixes = Readonly<Record<'password' | 'hba' | 'removedWal' | 'diverged' | 'settings', CrashCause['fix']>>;
 
 const postgresSource = 'postgresql.org: src/backend';
 
@@ -38,7 +40,7 @@ export const streamCauses = (fixes: StreamFixes): readonly CrashCause[] => [
   {
     pattern: /exceeds "?max_wal_senders/,
     cause: 'the leader has no free WAL sender (max_wal_senders)',
-    fix: 'On the leader, end the senders that are not needed (see pg_stat_replication), or raise max_wal_senders on every server and restart them.',
+    fix: 'Raise max_wal_senders and restart, first on the standbys and then on the leader. Its pg_stat_replication shows what uses the senders.',
     source: `${postgresSource}/storage/lmgr/proc.c, InitProcess`,
   },
   {
@@ -61,15 +63,12 @@ export const streamCauses = (fixes: StreamFixes): readonly CrashCause[] => [
   },
 ];
 
-const rebuild =
-  'Rebuild the standby: run pg_basebackup --write-recovery-conf into a new directory, and replace its data directory only if that succeeds.';
-
 /** For servers that Patroni does not manage. */
 export const plainStreamFixes: StreamFixes = {
   password: "Correct the password in the standby's primary_conninfo or password file, or change it on the primary.",
   hba: 'Allow replication from $1 in pg_hba, above any rule that rejects it, and reload.',
-  removedWal: `${rebuild} A replication slot (--slot) or wal_keep_size prevents this.`,
-  diverged: `Stop the standby and run pg_rewind, which discards those writes. ${rebuild.replace('Rebuild', 'Or rebuild')}`,
+  removedWal: postgresRiskyFixes.rebuildStandby.advise,
+  diverged: postgresRiskyFixes.rebuildStandby.advise,
   settings: "Raise the setting to the primary's value, and restart the standby.",
 };
 
@@ -96,6 +95,7 @@ export const createStreamCheck = (
       diagnoseReplicationFromLog(`${system}.not-streaming`, row, 'the replica cannot stream', {
         lastLogLines: { [row.container]: sinceLastFailedConnection(lastLogLines[row.container] ?? []) },
         causes: streamCauses(fixes),
+        source: findCopySource(stackState?.report, row.container),
       }),
     ),
 });

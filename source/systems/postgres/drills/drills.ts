@@ -38,7 +38,7 @@ export const postgresDrills: DrillSupport = {
   roles: {
     primary: {
       membersIn: ({ postgres }) => optionalNameToList(postgres?.leader),
-      missingMessage: 'PostgreSQL has no primary: start it, or promote a standby',
+      missingMessage: 'PostgreSQL has no primary: start it first',
     },
     standby: {
       membersIn: ({ postgres }) =>

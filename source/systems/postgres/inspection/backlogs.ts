@@ -52,7 +52,7 @@ export function judgeArchiving(
 
   const { segments, bytes, ageMs, idleMs } = backlog;
   const text = `has ${plural(segments, 'WAL segment')} (${formatBytes(bytes)}) waiting to be archived`;
-  const fix = `Check archive_command and its destination, and the log of ${member}. End the command's process if it hangs: PostgreSQL runs it again.`;
+  const fix = `Check archive_command and its destination, and the log of ${member}. If the command hangs, give it a timeout.`;
   return judgeBacklog(system, { member, text, ageMs, idleMs, fix });
 }
 

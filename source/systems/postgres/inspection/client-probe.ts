@@ -125,12 +125,12 @@ export const knownPostgresErrors: readonly KnownError[] = [
     pattern: /too many connections for (role|database)/,
     cause: 'a CONNECTION LIMIT is reached',
     mayBeIntended: true,
-    fix: 'End idle sessions, or raise the limit: ALTER ROLE name CONNECTION LIMIT …, or ALTER DATABASE name CONNECTION LIMIT …',
+    fix: 'Make the pools smaller, or raise the limit: ALTER ROLE name CONNECTION LIMIT …, or ALTER DATABASE name CONNECTION LIMIT …',
   },
   {
     pattern: /too many clients|connection slots are reserved/,
     cause: 'max_connections is reached',
-    fix: 'End idle sessions, or raise max_connections and restart PostgreSQL.',
+    fix: 'Make the pools smaller, or raise max_connections and restart, on any standbys first.',
   },
   {
     pattern: /password has expired/,

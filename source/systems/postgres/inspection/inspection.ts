@@ -106,7 +106,7 @@ export const postgresLogRules = {
     {
       pattern: /does not have a replica identity/,
       cause: 'a published table has no replica identity',
-      fix: 'Give the table a primary key, run ALTER TABLE … REPLICA IDENTITY FULL, or take it out of the publication.',
+      fix: 'Give the table a primary key, or run ALTER TABLE … REPLICA IDENTITY FULL.',
       source: 'postgresql.org: src/backend/executor/execReplication.c, CheckCmdReplicaIdentity',
     },
     {
@@ -370,7 +370,7 @@ function leaderGauges(member: string, facts: LeaderFacts): readonly Gauge[] {
   const { transactionIdAge, retainedWalBytes, retainedWalLimitBytes, archiveBacklog } = facts;
   const judge = judgeLimit(
     'rejects writes to prevent transaction ID wraparound',
-    'End old transactions, drop unused replication slots, then run: vacuumdb --all --freeze',
+    'Look for what holds back vacuum in pg_stat_activity, pg_prepared_xacts and pg_replication_slots. Then run: vacuumdb --all --freeze',
     failsafeAge,
   );
   const gauges: Gauge[] = [

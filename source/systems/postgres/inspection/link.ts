@@ -143,7 +143,7 @@ function checkPassword(known: Case): LinkProblem | null {
     return {
       step: 'login',
       text: `the password of ${role} has expired`,
-      fix: adviseSql(known, `${alter} VALID UNTIL 'infinity'`),
+      fix: adviseSql(known, `${alter} VALID UNTIL '…' (with a later date)`),
     };
   if (facts.isPasswordRight ?? !isRejected) return null;
 

@@ -104,7 +104,10 @@ export async function findReplicationLoginProblem(
   const rules = mayReadHba ? await readHbaRules(client) : null;
   if (rules === null || !needsReplicationPassword(rules, user)) return null;
   if (row.has_expired === true)
-    return toProblem(`the password of ${user} has expired`, `Run: ALTER ROLE ${quoted} VALID UNTIL 'infinity'`);
+    return toProblem(
+      `the password of ${user} has expired`,
+      `Run: ALTER ROLE ${quoted} VALID UNTIL '…' (with a later date)`,
+    );
 
   const password = typeof row.digest === 'string' ? await findPassword(target, conninfo) : null;
   const verifier = password === null ? null : computeVerifier(user, password, stringOrNull(row.salting));

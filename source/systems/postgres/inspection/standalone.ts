@@ -32,7 +32,7 @@ export const postgresInspection: SystemInspection = {
       {
         pattern: /promote command (?:failed|exited)/,
         cause: "repmgr's promote_command failed",
-        fix: 'Correct promote_command in repmgr.conf on every node. To restore writes now, run on one standby:\nrepmgr standby promote',
+        fix: 'Correct promote_command in repmgr.conf on every node, and restart repmgrd. To see whether a standby can take over, run on it:\nrepmgr standby promote --dry-run',
         source: 'verified by experiment',
       },
       ...streamCauses(plainStreamFixes),

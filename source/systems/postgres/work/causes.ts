@@ -1,4 +1,4 @@
-/** Finds in the catalog why a statement fails. No fix here deletes or overwrites a row. */
+/** Finds in the catalog why a statement fails. No fix here changes a row, or lifts a rule that the rows must meet. */
 import { formatList } from '../../../base/format.ts';
 import { quoteName } from '../../kit/client-errors/postgres.ts';
 import { isLeftToDefault } from '../../kit/client-errors/statement-target.ts';
@@ -67,7 +67,7 @@ const findRequiredColumn: Rule = (failure, table) => {
     text: `${table.name}.${column.name} is NOT NULL and has no default, and the statement leaves it out`,
     fix: isKey
       ? `Give it a sequence or another default: ${alter} SET DEFAULT …`
-      : `Give it a default, or allow nulls. ${run(failure, `${alter} DROP NOT NULL`)}`,
+      : `Make the client send ${column.name}. If one value is right for all new rows, make it the default: ${alter} SET DEFAULT …`,
   };
 };
 
@@ -76,7 +76,7 @@ const findShortColumn: Rule = (failure, table) => {
     ({ name, type }) => failure.text === `value too long for type ${type}` && !usesDefault(failure, table, name),
   );
   if (column === undefined || other !== undefined) return undefined;
-  const fix = `Send shorter values, or widen it. ${run(failure, `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE varchar`)}`;
+  const fix = `Send shorter values, or raise the limit. ${run(failure, `ALTER TABLE ${table.sql} ALTER ${column.sql} TYPE varchar(LENGTH)`)}`;
   return { text: `${table.name}.${column.name} is ${column.type}`, fix };
 };
 
@@ -110,18 +110,18 @@ const findRejectingPolicy: Rule = ({ text }, { name, sql, policies }) => {
     };
   return {
     text: `no policy of ${name} (${formatList(policies)}) allows the row`,
-    fix: `Compare the client's role and settings with pg_policies, and correct them, or use CREATE POLICY or ALTER POLICY.`,
+    fix: `Compare the client's role and settings with pg_policies, and correct them.`,
   };
 };
 
-const findFailingTrigger: Rule = ({ context = '' }, { name, sql, triggers }) => {
+const findFailingTrigger: Rule = ({ context = '' }, { name, triggers }) => {
   const trigger = triggers.find((candidate) =>
     [' ', '.'].some((before) => context.includes(`${before}${candidate.function}()`)),
   );
   if (trigger === undefined) return undefined;
   return {
     text: `the error comes from the trigger ${trigger.sql} on ${name}`,
-    fix: `Correct the function ${trigger.function}(). If the trigger is obsolete, run: ALTER TABLE ${sql} DISABLE TRIGGER ${trigger.sql};`,
+    fix: `Correct the client's statement or the trigger's function. To read that in psql, run: \\sf ${trigger.function}`,
   };
 };
 
@@ -166,7 +166,7 @@ function findTimeout({ text }: FailedStatement, { catalog, session }: WorkReadin
     text: `${name} is ${value} for ${isSystem ? 'the whole server' : scope}`,
     fix: isSystem
       ? `Raise ${name} in the server's configuration, and reload it; pg_settings shows where it is set.`
-      : `Raise it, or run: ALTER ${scope} RESET ${name}; then restart the client.`,
+      : `Raise it with ALTER ${scope} SET ${name} = '…'; then restart the client.`,
   };
 }
 

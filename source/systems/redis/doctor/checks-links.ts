@@ -18,7 +18,7 @@ export const linkCauses: readonly CrashCause[] = [
   {
     pattern: /WRONGPASS|invalid password|NOAUTH|NOPERM|Unable to AUTH to MASTER/,
     cause: 'the master rejects the password of this replica (masterauth)',
-    fix: 'If the container is configured with the correct password, use the action "Restart". Otherwise, run this in redis-cli on the replica (`E` in the UI):\nCONFIG SET masterauth PASSWORD',
+    fix: 'Run this in redis-cli on the replica (`E` in the UI):\nCONFIG SET masterauth PASSWORD',
     source: `${replication}, syncWithMaster`,
   },
   {
@@ -42,7 +42,7 @@ export const linkCauses: readonly CrashCause[] = [
 ];
 
 const passwordFix =
-  'Restart the node to discard the change made with CONFIG SET. To change the password permanently, change it on every node.';
+  'Log in with its present password, and restore the one that its container has. To change the password permanently, change it on every node.\nCONFIG SET requirepass PASSWORD';
 
 export const redisReplicationLinkChecks: readonly DoctorCheck[] = [
   {
@@ -68,7 +68,7 @@ export const redisReplicationLinkChecks: readonly DoctorCheck[] = [
 /** Finds nodes that reject our password. NOAUTH is ignored: it means that we have no password, not that it changed. */
 function findChangedPasswords({ stackState }: DoctorFacts): readonly Finding[] {
   const master = stackState?.report.redis?.master ?? null;
-  return (stackState?.snapshot.redis ?? []).flatMap(({ name, container, reading: { problem, value } }) => {
+  return (stackState?.snapshot.redis ?? []).flatMap(({ name, reading: { problem, value } }) => {
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
 
     // Warn about lost writes unless the node is known to be a replica: it may be a former master.
@@ -77,8 +77,7 @@ function findChangedPasswords({ stackState }: DoctorFacts): readonly Finding[] {
       ? `; if it was the master before ${master} took over, any writes that it still accepts will be lost`
       : '';
     const text = `the node rejects the password that its container was started with${warning}`;
-    const fix = `${passwordFix}\ndocker restart ${container}`;
-    return [createFinding('redis.member-unauthorized', 'bad', name, text, `AUTH: ${problem.message}`, fix)];
+    return [createFinding('redis.member-unauthorized', 'bad', name, text, `AUTH: ${problem.message}`)];
   });
 }
 

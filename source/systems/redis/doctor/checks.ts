@@ -44,7 +44,7 @@ export const redisChecks: readonly DoctorCheck[] = [
     area: 'redis',
     what: 'no master has restarted without its data in the last 5 minutes',
     why: 'A master that is back before the Sentinels replace it stays master, and its replicas discard their data to copy it.',
-    fix: 'Restore the data from a backup. Keep the files of Redis on a volume, with appendonly yes.',
+    fix: 'Look for the lost keys in a backup. Keep the files of Redis on a volume, with appendonly yes.',
     source: `${replication} (safety of replication when master has persistence turned off)`,
     find: (facts) => redisFactsByReplicationSet(facts).flatMap((nodes) => findEmptyRestart(nodes, facts)),
   },

@@ -50,7 +50,11 @@ export function skipIfNotPermitted(error: unknown): ProbeOutcome {
 /** The messages are from Redis's src/networking.c and src/server.c. */
 export const knownRedisErrors: readonly KnownError[] = [
   ...redisRefusals,
-  { pattern: /^OOM/, cause: 'its memory is full', fix: 'Delete keys or raise maxmemory.' },
+  {
+    pattern: /^OOM/,
+    cause: 'its memory is full',
+    fix: 'Raise maxmemory; redis-cli --memkeys shows what uses the memory.',
+  },
   {
     pattern: /^(WRONGPASS|NOAUTH)/,
     cause: 'the password has changed',
@@ -59,6 +63,6 @@ export const knownRedisErrors: readonly KnownError[] = [
   {
     pattern: /did not answer within/,
     cause: 'new clients hang',
-    fix: 'Look for a slow command (SLOWLOG GET), or end a pause with CLIENT UNPAUSE.',
+    fix: 'Look for a slow command (SLOWLOG GET), or for a client that has sent CLIENT PAUSE.',
   },
 ];

@@ -58,7 +58,7 @@ async function readFacts({ server, error: clientError }: LinkAttempt): Promise<F
 function checkTransport({ settings, server, error, sourceAddress }: LinkAttempt, facts: Facts): LinkProblem | null {
   const { name } = server.access.member;
   if (facts.isProtected && sourceAddress !== '127.0.0.1') {
-    const fix = `Give ${name} and its clients a password (--requirepass), or start it with --protected-mode no.`;
+    const fix = `Give ${name} and its clients a password (--requirepass).`;
     return { step: 'listener', text: `${name} is in protected mode, which rejects other containers`, fix };
   }
 

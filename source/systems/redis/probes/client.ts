@@ -230,7 +230,7 @@ const isReply = (error: Error): boolean => error.name === 'ReplyError';
 export function translateRedisError(error: unknown, subject: string): StackError | null {
   const text = errorMessageOf(error);
   if (error instanceof Error && isDenied(error)) {
-    const why = 'rejects connections from outside its container: set a password or turn off protected-mode';
+    const why = 'rejects connections from outside its container: protected-mode requires a password';
     return new StackError('rejected.protected-mode', `${subject} ${why}`, { cause: error });
   }
   if (error instanceof Error && isReply(error)) {

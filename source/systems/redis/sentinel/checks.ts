@@ -5,6 +5,7 @@ import type { Finding } from '../../../model/finding.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { listProbeResults } from '../../kit/facts-state.ts';
+import { redisRiskyFixes } from '../../kit/risky-fixes/redis.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { sentinelQuorumChecks } from './checks-votes.ts';
 import { readSentinelFacts, type SentinelFacts } from './examine.ts';
@@ -80,7 +81,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'all Sentinels report the same master',
     why: 'Applications that query different Sentinels write to different nodes (split brain), and the writes to one node are lost.',
-    fix: 'Run SENTINEL RESET NAME on the Sentinel that is wrong. If that does not help, run SENTINEL REMOVE and then SENTINEL MONITOR with the correct address.',
+    fix: 'Compare SENTINEL MASTER NAME on each Sentinel with ROLE on each node, and check the network of the Sentinel that is wrong.',
     source: docs,
     find: findMasterDisagreement,
   },
@@ -89,7 +90,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'every replica and Sentinel known to the Sentinels is reachable',
     why: 'Sentinels never forget a peer: a removed Sentinel still counts as a voter, and a removed replica can delay a failover.',
-    fix: 'Start the missing member again, or run SENTINEL RESET NAME on each Sentinel in turn while the master is up.',
+    fix: 'Start the missing member again.',
     source: `${docs} (removing the old master or unreachable replicas)`,
     find: findLongDownPeers,
   },
@@ -224,6 +225,9 @@ function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Find
   );
   const stalePeers = allDownPeers.filter(({ ms, kind }) => ms >= stalePeerMs && !(isReported && kind === 'sentinel'));
   const groups = Object.values(Object.groupBy(stalePeers, ({ kind, address, name }) => `${kind} ${address} ${name}`));
+  const isMasterUp =
+    stackState?.report.redis?.master != null &&
+    stackState.report.verdict.reasons.every(({ code }) => !/^sentinel\.[so]down$/.test(code));
 
   return groups.map((group = []) => {
     const [first] = group;
@@ -232,7 +236,9 @@ function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Find
     const reporters = formatList(group.map(({ member }) => member));
     const text = `this ${kind} of ${first?.name} has been down for ${formatDuration(longestMs)} but is still listed by ${reporters}`;
     const evidence = 'SENTINEL REPLICAS, SENTINEL SENTINELS: s-down-time';
-    return createFinding('sentinel.stale', 'warning', first?.address ?? null, text, evidence);
+    const reset = redisRiskyFixes.resetSentinels.advise({ masterName: first?.name ?? 'NAME', isMasterUp });
+    const fix = `Start the missing member again. If it is gone for good, the Sentinels must forget it. ${reset}`;
+    return createFinding('sentinel.stale', 'warning', first?.address ?? null, text, evidence, fix);
   });
 }
 

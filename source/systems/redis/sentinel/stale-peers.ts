@@ -6,6 +6,7 @@ import { majorityOf } from '../../../base/tolerance.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
+import { redisRiskyFixes } from '../../kit/risky-fixes/redis.ts';
 import type { SentinelMaster, SentinelPeer } from './types.ts';
 
 /** Docker's networks are /16 at most. */
@@ -51,9 +52,8 @@ export function findStalePeers(views: readonly View[], snapshot: Snapshot): Find
   const counters = `${formatList(names)} still ${names.length === 1 ? 'counts' : 'count'}`;
   const text = `${counters} ${gone}, so a failover needs ${plural(required, 'vote')} from the ${existing} that remain`;
 
-  // A Sentinel learns of the replicas only from the master, so after a reset without one it could promote none.
-  const when = affected.some((view) => view.master?.sdown) ? 'Only when Redis has a master again, run' : 'Run';
-  const fix = `${when} SENTINEL RESET ${sanitizeLine(master.name)} on each Sentinel, 30 s apart, or use the action "Reset Sentinels".`;
+  const isMasterUp = affected.every((view) => view.master?.sdown === false);
+  const fix = redisRiskyFixes.resetSentinels.advise({ masterName: sanitizeLine(master.name), isMasterUp });
   const level = required > Math.max(master.quorum, majorityOf(existing)) ? 'degraded' : 'ok';
   return createReason('sentinel.stale-peers', level, null, text, fix);
 }

@@ -26,7 +26,9 @@ test('replaced Sentinels explain the lost quorum, and those that count correctly
 test('without a master and a quorum, the fix forces a failover', () => {
   const master = assessSnapshot(healthySnapshot()).redis?.master ?? '';
   const reasons = reasonsWith(remembers(4), stopped(master), stopped('sentinel1'));
-  expect(reasons.find(({ code }) => code === 'redis.leader-down')?.fix).toMatch(/SENTINEL FAILOVER \S+ on sentinel2/);
+  expect(reasons.find(({ code }) => code === 'redis.leader-down')?.fix).toMatch(
+    /on sentinel2.*\nSENTINEL FAILOVER \S+$/,
+  );
 });
 
 test.each([

@@ -25,6 +25,7 @@ import {
   toBase64,
 } from '../../../kit/etcd-api/gateway.ts';
 import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../../../kit/fields.ts';
+import { patroniRiskyFixes } from '../../../kit/risky-fixes/patroni.ts';
 import { parseEtcdJsonValue } from './patroni-keys.ts';
 
 export const patroniRestartRequirements: ColdStartRequirements = {
@@ -69,10 +70,11 @@ export function requiredPatroniMembers(
     return { services: serviceNamesOfMembers(outsidersWithData), why: 'the last Patroni leader is unknown' };
   }
   if (withData.length === 0) {
-    const staying = members.find(({ isInProfile }) => isInProfile)?.service ?? 'NAME';
+    const staying = members.find(({ isInProfile }) => isInProfile)?.service;
+    const fix = patroniRiskyFixes.failOver.advise({ candidate: staying, areOthersDown: withData.length === 0 });
     return {
       services: [],
-      why: `Patroni can promote only ${formatList(promotableNames)}, whose data is gone; \`patronictl failover --candidate ${staying} --force\` promotes ${staying}, but any writes that ${staying} never received are lost`,
+      why: `Patroni can promote only ${formatList(promotableNames)}, whose data is gone. ${fix}`,
     };
   }
   if (stored.quorum) {
