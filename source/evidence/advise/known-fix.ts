@@ -1,4 +1,5 @@
 import type { Explanation } from '../../model/evidence.ts';
+import { findCopySource } from '../../systems/kit/copy-source.ts';
 import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/kit/restart-causes.ts';
 import type { ExplainInput, Source } from '../explain/scope.ts';
 
@@ -6,12 +7,13 @@ import type { ExplainInput, Source } from '../explain/scope.ts';
 export function findKnownFix(
   line: string,
   { system, details }: Source,
-  { inspections }: ExplainInput,
+  { inspections, report }: ExplainInput,
 ): Pick<Explanation, 'fix'> {
   if (details === null) return {};
   if (system === null) return findStalePidFix(line, details);
 
   const systemCauses = inspections.get(system)?.log.knownCauses ?? [];
-  const cause = findCrashCause([line], [...systemCauses, ...knownCrashCauses]);
+  const source = findCopySource(report, details.container.name);
+  const cause = findCrashCause([line], [...systemCauses, ...knownCrashCauses], source);
   return cause === null ? findStalePidFix(line, details) : { fix: cause.fix };
 }

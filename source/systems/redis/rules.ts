@@ -167,7 +167,27 @@ function collectReasons(
   // Without Sentinels, a second master is an independent server, and not a successor.
   const isNeeded = (node: RedisNode): boolean =>
     isMissingMaster(node, state) || (sentinels === null && wasMaster(node));
-  return reasons.map((finding) => explainRefusal(finding, all, isNeeded));
+  return reasons
+    .map((finding) => warnOfUnrecognisedMaster(finding, state, sentinels, snapshot))
+    .map((finding) => explainRefusal(finding, all, isNeeded));
+}
+
+/** A stopped container has no address, so a master that its replicas know by address looks like any other node. */
+function warnOfUnrecognisedMaster(
+  finding: Finding,
+  state: ReplicationState,
+  sentinels: SentinelConsensus | null,
+  snapshot: Snapshot,
+): Finding {
+  const { nodes } = state;
+  if (finding.code !== 'redis.member-down' || nodes.some((node) => isMissingMaster(node, state))) return finding;
+
+  const node = nodes.find(({ name }) => name === finding.member);
+  const mayBeMaster = node?.reading.value === null && node.containerInfo?.state !== 'paused';
+  const replicas = nodes.filter(({ presence }) => presence !== 'gone');
+  const haveLostMaster = replicas.length > 0 && replicas.every(({ status }) => status?.link === 'down');
+  if (!mayBeMaster || !haveLostMaster) return finding;
+  return { ...finding, fix: `It may have been the master. ${advisePromotion(sentinels, replicas, snapshot)}` };
 }
 
 /** Whether Redis is down for lack of this node: it should be master, and no node reports being master. */

@@ -24,7 +24,7 @@ type Redirection = {
 };
 
 const emptyMasterWarning = 'without persistence it returns empty, and its replicas copy that';
-const compareReplicas = `Do not start it before a replica has taken over: ${emptyMasterWarning}. INFO replication shows each node's role and offset.`;
+const compareReplicas = `Start it only if it saves its data, or after a replica has taken over: ${emptyMasterWarning}. INFO replication shows each node's role and offset.`;
 
 export const redisRiskyFixes = {
   /** For a master whose process has ended. */
