@@ -47,9 +47,7 @@ const withoutUndefined = (record: object): object =>
 
 const systemLimits = z
   .strictObject({
-    outage: duration
-      .optional()
-      .describe('Maximum downtime (RTO), which is the length of the longest outage.'),
+    outage: duration.optional().describe('Maximum downtime (RTO), which is the length of the longest outage.'),
     writable: duration.optional().describe('Maximum time from the fault until writes are accepted again.'),
     lost: between(0, 1_000_000).optional().describe('Maximum data loss (RPO), in acknowledged writes.'),
   })
