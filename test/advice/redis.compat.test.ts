@@ -68,11 +68,11 @@ testRiskyFix('redis.promoteReplica', 'the keys survive a master that saves nothi
   expect(await send('master', 'get order')).toBe('42');
 });
 
-testRiskyFix('redis.forceFailover', 'one Sentinel of two promotes the replica', async (waitForFix) => {
-  const { compose, send, monitor, waitForPeers } = await startShop('sentinel1', 'sentinel2');
+testRiskyFix('redis.forceFailover', 'a Sentinel without a quorum promotes the replica', async (waitForFix) => {
+  const { compose, send, monitor, waitForPeers } = await startShop('sentinel1');
   await monitor(2);
-  await waitForPeers(2);
-  await compose('kill', 'sentinel2', 'master');
+  await waitForPeers(1);
+  await compose('kill', 'master');
 
   const { text, commands } = await waitForFix(...status);
   await expect.poll(() => send(/this on (\w+)/.exec(text)?.[1] ?? '', ...commands)).toBe('OK');
