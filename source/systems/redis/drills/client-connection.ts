@@ -1,55 +1,38 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
-import { resolveAdvertisedHost } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ClientConnection, ServerIdentity } from '../../kit/drills/client-route.ts';
 import { ledgerRequestTimeoutMs, type WriteOutcome } from '../../kit/drills/ledger-store.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { parseInfoReply, type RedisClient, type RedisCommand } from '../probes/client.ts';
-import { classifyRedisWriteError, openRedisMemberClient, placeholderElement } from './ledger.ts';
-
-/** The servers that a client contacts first (`targets`), and how it reaches the servers that they refer it to. */
-export type RedisPath = {
-  readonly targets: readonly string[];
-  readonly hosts: readonly string[];
-  readonly isDiscovered: boolean;
-  /** Set if the targets are Sentinels. */
-  readonly masterName?: string;
-  accessTo(target: string): Promise<MemberAccess>;
-  /** Returns the name by which `accessTo` knows the server. */
-  addTarget(host: string, port: number): string;
-};
+import { withMemberTimeout } from '../../kit/timeout.ts';
+import { parseInfoReply, type RedisClient, type RedisCommand, translateRedisError } from '../probes/client.ts';
+import { classifyRedisWriteError, ledgerKeyOf, openRedisMemberClient, placeholderElement } from './ledger.ts';
+import { registerAdvertisedServer, type ServerDirectory } from './server-directory.ts';
 
 export type RedisRouteConnection = Omit<ClientConnection, 'asTestData'> & Pick<RedisClient, 'send'>;
-
-/**
- * Registers a server that another one has referred us to, and returns its name. An empty host stands for that of the
- * server that was asked: https://redis.io/commands/cluster-slots/
- */
-export function addAdvertisedTarget(path: RedisPath, host: unknown, port: unknown, asked: MemberAccess): string {
-  const askedHost = asked.endpoint?.host ?? '';
-  const advertisedHost = stringOrEmpty(host) || askedHost;
-  return path.addTarget(resolveAdvertisedHost(advertisedHost, askedHost), Number(port));
-}
 
 /**
  * Opens a connection that adds test writes to the set `key`. The first `identify` moves on to the master that a
  * Sentinel or a redirection names. After that, the server is fixed.
  */
-export function openRedisRouteConnection(path: RedisPath, target: string, key: string): RedisRouteConnection {
+export function openRedisRouteConnection(
+  directory: ServerDirectory,
+  server: string,
+  key: string,
+): RedisRouteConnection {
   let current: { readonly client: RedisClient; readonly access: MemberAccess } | null = null;
   let isClosed = false;
   let hasIdentified = false;
 
   async function connectTo(name: string) {
     current?.client.close();
-    const access = await path.accessTo(name);
+    const access = await directory.accessTo(name);
     if (isClosed) throw new StackError('closed', `the request to ${name} was cancelled`);
     current = { client: openRedisMemberClient(access, ledgerRequestTimeoutMs), access };
     return current;
   }
 
-  const ensureConnected = async () => current ?? (await connectTo(target));
+  const ensureConnected = async () => current ?? (await connectTo(server));
 
   async function send(commands: readonly RedisCommand[]): Promise<readonly unknown[]> {
     const { client } = await ensureConnected();
@@ -58,27 +41,27 @@ export function openRedisRouteConnection(path: RedisPath, target: string, key: s
 
   async function moveTo(host: unknown, port: unknown): Promise<void> {
     const { access } = await ensureConnected();
-    await connectTo(addAdvertisedTarget(path, host, port, access));
+    await connectTo(registerAdvertisedServer(directory, host, port, access));
   }
 
   async function askSentinel(masterName: string): Promise<void> {
     const [reply] = await send([['sentinel', 'get-master-addr-by-name', masterName]]);
     if (reply instanceof Error) throw reply;
     const [host, port] = arrayOrEmpty(reply);
-    if (port === undefined) throw new StackError('rejected.no-leader', `${target} knows no master ${masterName}`);
+    if (port === undefined) throw new StackError('rejected.no-leader', `${server} knows no master ${masterName}`);
     await moveTo(host, port);
   }
 
   async function identify(): Promise<ServerIdentity> {
     const isFirst = !hasIdentified;
     hasIdentified = true;
-    if (isFirst && path.masterName !== undefined) await askSentinel(path.masterName);
+    if (isFirst && directory.masterName !== undefined) await askSentinel(directory.masterName);
 
     // The count is not used. Reading the key tests reads, and makes a cluster node that does not own it answer MOVED.
     const [readReply, ...details] = await send([['scard', key], ...identityCommands]);
     if (!(readReply instanceof Error)) {
       const { access } = await ensureConnected();
-      return parseIdentity(details, access, path.isDiscovered);
+      return parseIdentity(details, access, directory.isDiscovered);
     }
 
     const [, host, port] = /^MOVED \d+ (.*):(\d+)$/.exec(readReply.message) ?? [];
@@ -113,6 +96,27 @@ export function openRedisRouteConnection(path: RedisPath, target: string, key: s
       current?.client.close();
     },
   };
+}
+
+/** Uses a new connection and closes it afterwards. @throws StackError */
+export async function withConnection<T>(
+  directory: ServerDirectory,
+  server: string,
+  run: string,
+  use: (connection: RedisRouteConnection) => Promise<T>,
+  timeoutMs = ledgerRequestTimeoutMs,
+): Promise<T> {
+  const connection = openRedisRouteConnection(directory, server, ledgerKeyOf(run));
+  return awaitReply(use(connection), server, timeoutMs).finally(connection.close);
+}
+
+/** @throws StackError */
+export async function awaitReply<T>(reply: Promise<T>, server: string, timeoutMs = ledgerRequestTimeoutMs): Promise<T> {
+  try {
+    return await withMemberTimeout(reply, timeoutMs, server);
+  } catch (error) {
+    throw translateRedisError(error, server) ?? error;
+  }
 }
 
 /** An ACL may forbid any of these, and CLIENT INFO needs Redis 6.2, so every field is optional. */

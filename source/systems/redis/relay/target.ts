@@ -8,8 +8,8 @@ import type { RelaySource, RelayTarget } from '../../kit/relay/types.ts';
 import { formatUrlLogin, redirectUrl } from '../../kit/relay/urls.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import { memberTlsOptions } from '../../kit/tls.ts';
-import { pathToAddress } from '../drills/client-route.ts';
 import { openRedisMemberClient } from '../drills/ledger.ts';
+import { createAddressDirectory } from '../drills/server-directory.ts';
 import { type RedisCommand, translateRedisError } from '../probes/client.ts';
 import { parseWriteCommands } from './commands.ts';
 import { describeCommand } from './effect.ts';
@@ -27,9 +27,9 @@ function redirectingServerError(kind: string): StackError {
 /** @throws StackError */
 export async function openRedisRelayTarget(source: RelaySource): Promise<RelayTarget> {
   if (/^\w+[+-]sentinel:/i.test(source.text)) throw redirectingServerError('a Sentinel');
-  const path = await pathToAddress(source);
-  if (path.targets.length > 1) throw redirectingServerError('a group of Sentinels or a Redis Cluster');
-  const access = await path.accessTo(path.targets[0] ?? '');
+  const directory = createAddressDirectory(source);
+  if (directory.seeds.length > 1) throw redirectingServerError('a group of Sentinels or a Redis Cluster');
+  const access = await directory.accessTo(directory.seeds[0] ?? '');
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw noEndpointError(member.name);
 
