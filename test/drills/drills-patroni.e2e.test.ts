@@ -2,13 +2,14 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { drill, findDrillLeftovers, resultOf, runDrillWithReport, startDrill } from '../helpers/drill.ts';
 import { ensureStack, project, waitUntilHealthy } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
+import { runsLongScenarios, selectRows } from '../setup/long-scenarios.ts';
 
 beforeAll(ensureStack);
 
 const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: project } };
 const nothingLost = { lost: 0, unexpected: 0 };
 
-test.each(['patroni-leader-partition', 'patroni-leader-pause'])(
+test.each(selectRows(['patroni-leader-partition', 'patroni-leader-pause']))(
   '%s loses no data, reports writes to the old primary, and blocks a second drill',
   async (id) => {
     const first = startDrill([id, '--yes', '--json']);
@@ -33,15 +34,17 @@ test.each(['patroni-leader-partition', 'patroni-leader-pause'])(
   },
 );
 
-test('patroni-postgres-crash measures an outage and keeps the same leader', async () => {
-  const run = await runDrillWithReport('patroni-postgres-crash');
-  expect(run, run.report.why).toMatchObject(passed);
-  const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');
-  expect(leaderAfter).toBe(leaderBefore);
-  expect(phases.writableMs).toBeGreaterThan(0);
-  expect(outageMs).toBeGreaterThan(250);
-  expect(writes).toMatchObject(nothingLost);
-});
+if (runsLongScenarios()) {
+  test('patroni-postgres-crash measures an outage and keeps the same leader', async () => {
+    const run = await runDrillWithReport('patroni-postgres-crash');
+    expect(run, run.report.why).toMatchObject(passed);
+    const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');
+    expect(leaderAfter).toBe(leaderBefore);
+    expect(phases.writableMs).toBeGreaterThan(0);
+    expect(outageMs).toBeGreaterThan(250);
+    expect(writes).toMatchObject(nothingLost);
+  });
+}
 
 test('nothing is left behind', async () => {
   await waitUntilHealthy();

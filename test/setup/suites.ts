@@ -118,7 +118,6 @@ export const filesOutsideGate = [
   'drills/app/stranded.integration.test.ts',
   'drills/drills-etcd.e2e.test.ts',
   'drills/drills-loss.e2e.test.ts',
-  'drills/drills-patroni.e2e.test.ts',
   'drills/measure/failovers.integration.test.ts',
   'drills/measure/own-trouble.integration.test.ts',
   'drills/measure/routes.integration.test.ts',

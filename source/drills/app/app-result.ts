@@ -17,6 +17,7 @@ export const appFailures = (app: AppDrillResult): readonly string[] => [
 const excuses = {
   database: 'Its database was failing too, so this does not count against the application.',
   stopped: 'The drill was stopped, so this does not count against the application.',
+  attached: 'A relay was attached, so this does not count against the application.',
 } as const;
 
 /** Returns a sentence such as `http://… recovered after 34.2 s, 12.3 s later than its databases.` */

@@ -58,7 +58,8 @@ function listLibraryRemedies(
 
 /** Adds the known remedies for the observed client problems to the report, for each system that was measured. */
 export async function addRemediesToReport(report: DrillReport): Promise<DrillReport> {
-  const { apps = [], stranded = [] } = report;
+  const { stranded = [] } = report;
+  const apps = report.apps?.filter(({ unproven }) => unproven !== 'attached') ?? [];
   // The remedies are for the connections that serve requests, not for those of a worker.
   const failing = apps.filter((app) => isAppAtFault(app) && app.code !== 'app.write-unreadable');
   const late = apps.filter((app) => failing.includes(app) || (app.ownMs ?? 0) >= slowRecoveryMs);

@@ -35,6 +35,8 @@ export type AgentFunctions = TunnelFunctions & {
   redirect(routes: readonly Route[]): Promise<void>;
   /** Resets connections that were opened before their redirection. Returns how many are left. */
   renew(renewal: Renewal): Promise<number>;
+  /** Returns how many connections `renew` could not reset at once. Each is reset when it is next used. */
+  countLingering(): number;
   /** Shows that paws-top is not suspended. */
   keepAlive(): void;
   takeBatch(): TraceBatch | undefined;
@@ -46,6 +48,8 @@ export type AgentFunctions = TunnelFunctions & {
 
 export type OwnerFunctions = TunnelFunctions & {
   acceptTunnelled(connection: Readonly<{ system: string; clientId: number; serverId: number }>): void;
+  /** Closes each tunnelled connection once it is between two transactions. */
+  closeWhenIdle(): void;
   /** The agent is ending by itself. */
   reportEnd(reason: Problem): void;
 };

@@ -12,7 +12,8 @@ import type { AttachContext, AttachTarget } from './plan.ts';
 /** A suspended owner does the client no harm, so this only ends an attachment that was forgotten. */
 const maxAttachedMs = 24 * 3_600_000;
 
-function listUndoSteps({ plan, prepared: { undo } }: AttachTarget): readonly UndoStep[] {
+async function listUndoSteps({ plan, prepared }: AttachTarget): Promise<readonly UndoStep[]> {
+  const undo = await prepared.createUndo({ coversRestarts: plan.purpose === 'rehearsal' });
   if (plan.purpose === 'trace') return [undo];
   const { container, name } = undo;
   return [{ op: 'unpause', container, name }, undo, { op: 'start', container, name }];
@@ -33,6 +34,7 @@ export async function journalAttachments(
     env,
   });
 
+  const steps = await Promise.all(targets.map(listUndoSteps));
   const createdAt = Date.now();
   const id = `attach-${createdAt}-${randomBytes(3).toString('hex')}`;
   await journal.write({
@@ -45,7 +47,7 @@ export async function journalAttachments(
     what: `relay: ${formatList(targets.map(({ plan }) => plan.client))}`,
     createdAt,
     deadlineAt: createdAt + maxAttachedMs,
-    undo: targets.flatMap(listUndoSteps),
+    undo: steps.flat(),
     owner,
   });
 

@@ -1,6 +1,7 @@
 /** Attaches a relay to one client, and follows its statements until it is detached or the client fails. */
 
 import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
+import { plural } from '../../base/format.ts';
 import { pause, withTimeout } from '../../base/wait.ts';
 import type { RelayFault } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { ObservedRequest } from '../rows/types.ts';
@@ -10,12 +11,11 @@ import { addRows, LiveRows } from './live-rows.ts';
 import type { AttachContext, AttachTarget } from './plan.ts';
 import { renewConnections } from './renew.ts';
 import { listRoutes, listServers } from './servers.ts';
-import { type Agent, startAgent } from './start-agent.ts';
+import { type Agent, drainTimeoutMs, startAgent } from './start-agent.ts';
 import type { ArmedCut, LiveStatement, LiveTrace, TraceListener } from './types.ts';
 
 const batchIntervalMs = 100;
-/** Neither a hung agent nor a slow listener may hold up the undo for longer. */
-const lastBatchesTimeoutMs = 3_000;
+const exitHint = 'if a lost connection made it exit, its log says why';
 
 /** Leaves nothing behind if it fails. @throws StackError */
 export async function startLiveTrace(
@@ -39,6 +39,9 @@ export async function startLiveTrace(
     await agent.call('redirect', listRoutes(servers));
     onStep('renewing its open connections');
     await renewConnections(agent.call, servers, signal);
+    const lingering = await agent.call('countLingering');
+    if (lingering > 0)
+      onStep(`this kernel cannot close ${plural(lingering, 'idle connection')}; each fails at its next use`);
     const trace = new AttachedTrace({ context, target, listener, agent, undo });
     await trace.catchUpWithRows(signal);
     return trace;
@@ -58,10 +61,7 @@ async function findClientExit(
   if (current?.container.startedAt === details.container.startedAt) return null;
   const exitCode = current?.container.exitCode ?? null;
   const what = exitCode === null ? 'was restarted or removed' : `has exited with code ${exitCode}`;
-  return new StackError(
-    'not-running.client-exited',
-    `${plan.client} ${what}; if a lost connection made it exit, its log says why`,
-  );
+  return new StackError('not-running.client-exited', `${plan.client} ${what}; ${exitHint}`);
 }
 
 /** The agent ends with its client, and cannot tell why. */
@@ -95,6 +95,7 @@ class AttachedTrace implements LiveTrace {
     for (const rows of this.#rows) rows.follow(this.#ending.signal).catch((error: unknown) => this.#detachAfter(error));
     this.#following = this.#followStatements().catch((error: unknown) => void this.#detachAfter(error));
     this.#watchContainers().catch((error: unknown) => this.#detachAfter(error));
+    this.#watchApplication().catch((error: unknown) => this.#detachAfter(error));
   }
 
   async catchUpWithRows(signal = this.#ending.signal): Promise<void> {
@@ -116,7 +117,7 @@ class AttachedTrace implements LiveTrace {
 
   detach(): Promise<void> {
     this.#ending.abort();
-    this.#detaching ??= withTimeout(this.#drain(), lastBatchesTimeoutMs, () => {})
+    this.#detaching ??= withTimeout(this.#drain(), drainTimeoutMs, () => {})
       .catch(fallbackOnStackError(undefined))
       .finally(this.#parts.agent.close)
       .finally(() => this.#undo());
@@ -190,6 +191,12 @@ class AttachedTrace implements LiveTrace {
         throw new StackError('rejected.client-failed', message);
       }
     }
+  }
+
+  async #watchApplication(): Promise<void> {
+    const { plan, prepared } = this.#parts.target;
+    if (!(await prepared.waitForApplicationExit(this.#ending.signal))) return;
+    throw new StackError('not-running.client-exited', `the application in ${plan.client} has exited; ${exitHint}`);
   }
 
   /** A member that starts may be new, or have another address. */

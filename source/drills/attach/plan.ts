@@ -11,7 +11,12 @@ import { guardChanges, harmCodes } from '../../guard/guard.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
 import type { Harm } from '../../model/guard.ts';
-import { type ClientAttacher, type PreparedAttachment, withoutAttachingHint } from '../../platform/attach/attacher.ts';
+import {
+  type ClientAttacher,
+  type PreparedAttachment,
+  transactionGraceMs,
+  withoutAttachingHint,
+} from '../../platform/attach/attacher.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { hasNameOrId } from '../../platform/container-reference.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -20,7 +25,6 @@ import type { KnownClient } from '../../systems/kit/relay/attach-support.ts';
 import type { RowReader } from '../../systems/kit/relay/rows.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { type ProtocolFacts, plainConnectionHint } from './agent-types.ts';
-import { renewalMs } from './renew.ts';
 import { listAddresses, listRoutes, listServers, openSessions, type Server } from './servers.ts';
 import type { AttachPlan, AttachPurpose } from './types.ts';
 
@@ -214,7 +218,7 @@ async function readFacts(uses: readonly ServerUse[]): Promise<ProtocolFacts> {
 function listEffects(purpose: AttachPurpose, client: string, members: readonly string[]): readonly string[] {
   const effects = [
     `Leads the connections of ${client} to ${formatList(members)} through a relay.`,
-    `Closes its open connections, now and at the end, so it must reconnect. Open transactions get ${formatSeconds(renewalMs)} to end.`,
+    `Closes its open connections, now and at the end, so it must reconnect. Open transactions get ${formatSeconds(transactionGraceMs)} to end.`,
   ];
   if (purpose === 'trace') return [...effects, `If ${client} crashes, paws-top detaches and starts it again.`];
   return [

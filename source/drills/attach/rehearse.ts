@@ -35,12 +35,15 @@ export async function rehearseAttached(
 
   const facts = await Promise.all(targets.map(({ readFacts }) => readFacts()));
   const routes = targets.flatMap(({ servers }) => listRoutes(servers));
-  const { all: relays, accept } = createAttachedRelays(Object.assign({}, ...facts.toReversed()), routes);
+  const attachedRelays = createAttachedRelays(Object.assign({}, ...facts.toReversed()), routes);
+  const relays = attachedRelays.all;
   const rowSources = await Promise.all(
     relays.map(async ({ system }) => ({ system, open: await findRowSource(system) })),
   );
   const onRelayLost = (error: unknown): void => failure.abort(error);
-  const containers = targets.map((target) => new RehearsedContainer({ context, target, accept, signal, onRelayLost }));
+  const containers = targets.map(
+    (target) => new RehearsedContainer({ context, target, relays: attachedRelays, signal, onRelayLost }),
+  );
 
   async function followEvents(): Promise<void> {
     for await (const event of context.platform.events(finished.signal, () => {})) {

@@ -1,14 +1,15 @@
 /** A client's container during a rehearsal. It gets a new agent whenever it is restarted. */
 import { ignoreError } from '../../base/debug.ts';
 import { errorCodeOf, fallbackOnStackError, StackError } from '../../base/errors.ts';
-import { waitUntil } from '../../base/wait.ts';
+import { waitUntil, withTimeout } from '../../base/wait.ts';
 import type { ContainerEvent } from '../../platform/container.ts';
 import { readLogLines } from '../../platform/log-lines.ts';
 import { createOutputTail } from '../workload/output.ts';
 import type { AttachContext, AttachTarget } from './plan.ts';
+import type { AttachedRelays } from './relays.ts';
 import { renewConnections } from './renew.ts';
 import { listRoutes } from './servers.ts';
-import { type AcceptTunnelled, type Agent, startAgent } from './start-agent.ts';
+import { type Agent, drainTimeoutMs, startAgent } from './start-agent.ts';
 
 /** How long the engine may take to report an exit. */
 const exitReportMs = 2_000;
@@ -19,7 +20,7 @@ const shownLogLines = 20;
 type Options = {
   readonly context: AttachContext;
   readonly target: AttachTarget;
-  readonly accept: AcceptTunnelled;
+  readonly relays: AttachedRelays;
   readonly signal: AbortSignal;
   /** The agent has ended although its client has not, so further results would say nothing about the client. */
   onRelayLost(error: StackError): void;
@@ -42,12 +43,13 @@ export class RehearsedContainer {
     const { call } = await this.#startAgent();
     const renewal = renewConnections(call, target.servers, signal);
     await renewal.catch(fallbackOnStackError(null));
-    await ((await this.#waitForExit()) ? this.restart() : renewal);
+    const hasExited = (await this.#waitForExit()) || (await target.prepared.hasApplicationExited());
+    await (hasExited ? this.restart() : renewal);
   }
 
   async restart(): Promise<void> {
     const { prepared } = this.#options.target;
-    await this.release();
+    await this.#closeAgent();
     await prepared.restartClient(async () => {
       const { call } = await this.#startAgent();
       this.exit = null;
@@ -55,7 +57,14 @@ export class RehearsedContainer {
     });
   }
 
+  /** Lets the client's open transactions end, and then closes the agent. */
   async release(): Promise<void> {
+    const draining = this.#agent?.call('drain').catch(fallbackOnStackError(undefined));
+    if (draining !== undefined) await withTimeout(draining, drainTimeoutMs, () => {});
+    await this.#closeAgent();
+  }
+
+  async #closeAgent(): Promise<void> {
     await this.#explainingEnd;
     this.#agent?.close();
     this.#agent = null;
@@ -64,14 +73,26 @@ export class RehearsedContainer {
   async handleEvent({ containerId, type, exitCode }: ContainerEvent): Promise<void> {
     const { plan } = this.#options.target;
     if (containerId !== plan.containerId || type !== 'exited' || this.#agent === null) return;
+    await this.#noteExit(`exited with ${exitCode ?? 'an unknown code'}`);
+  }
+
+  async #noteExit(what: string): Promise<void> {
     const output = await this.#readLog().catch(ignoreError('read the log of a client', []));
-    this.exit ??= { why: `exited with ${exitCode ?? 'an unknown code'} (${plan.client})`, output };
+    this.exit ??= { why: `${what} (${this.#options.target.plan.client})`, output };
+  }
+
+  async #watchApplication({ ended }: Agent): Promise<void> {
+    const watching = new AbortController();
+    void ended.then(() => watching.abort());
+    const hasExited = await this.#options.target.prepared.waitForApplicationExit(watching.signal);
+    if (hasExited) await this.#noteExit('exited while its container kept running');
   }
 
   async #startAgent(): Promise<Agent> {
-    const { context, target, accept, onRelayLost } = this.#options;
-    const agent = await startAgent(context.agentFile, target.prepared, accept);
+    const { context, target, relays, onRelayLost } = this.#options;
+    const agent = await startAgent(context.agentFile, target.prepared, relays);
     this.#agent = agent;
+    this.#watchApplication(agent).catch(onRelayLost);
     void agent.ended.then((reason) => {
       if (this.#agent !== agent) return;
       const report = () => onRelayLost(new StackError(errorCodeOf(reason), reason.message));

@@ -8,6 +8,8 @@ import type { ProtocolFacts, Route } from './agent-types.ts';
 
 type Sockets = { readonly client: RelaySocket; readonly server: RelaySocket };
 
+export type AttachedRelays = ReturnType<typeof createAttachedRelays>;
+
 /** `routes` give the relays their names. */
 export function createAttachedRelays(facts: ProtocolFacts, routes: readonly Route[]) {
   const all = Object.entries(facts).map(([system, systemFacts]) => {
@@ -32,5 +34,9 @@ export function createAttachedRelays(facts: ProtocolFacts, routes: readonly Rout
     });
   }
 
-  return { all, accept };
+  function closeWhenIdle(): void {
+    for (const relay of all) relay.closeWhenIdle();
+  }
+
+  return { all, accept, closeWhenIdle };
 }

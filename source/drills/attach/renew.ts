@@ -1,11 +1,11 @@
 /** An open connection cannot be redirected, so it is reset, between two transactions if possible. */
 import { waitUntil } from '../../base/wait.ts';
+import { transactionGraceMs } from '../../platform/attach/attacher.ts';
 import type { Session } from '../../systems/kit/sessions.ts';
 import type { AgentFunctions, Renewal } from './agent-types.ts';
 import type { Call } from './channel.ts';
 import { openSessions, type Server } from './servers.ts';
 
-export const renewalMs = 5_000;
 /** Allows for the call's way to the agent. */
 const marginMs = 50;
 
@@ -35,7 +35,7 @@ export async function renewConnections(
   }
 
   try {
-    await waitUntil(renewIdleConnections, { intervalMs: 100, timeoutMs: renewalMs, signal });
+    await waitUntil(renewIdleConnections, { intervalMs: 100, timeoutMs: transactionGraceMs, signal });
     signal.throwIfAborted();
     await call('renew', { busy: [], minQuietMs: 0 });
   } finally {

@@ -4,14 +4,16 @@ import { fallbackOnStackError, type Problem, StackError, toProblem } from '../..
 import { sanitizeLine } from '../../base/format.ts';
 import { withTimeout } from '../../base/wait.ts';
 import { findLastError } from '../../logs/last-error.ts';
-import type { PreparedAttachment } from '../../platform/attach/attacher.ts';
-import type { RelaySocket } from '../relay/connection.ts';
+import { type PreparedAttachment, transactionGraceMs } from '../../platform/attach/attacher.ts';
 import type { AgentFunctions, OwnerFunctions } from './agent-types.ts';
 import { type Call, type Channel, openChannel } from './channel.ts';
+import type { AttachedRelays } from './relays.ts';
 import { createTunnel, type Tunnel } from './tunnel.ts';
 
 const keepAliveIntervalMs = 500;
 const callTimeoutMs = 30_000;
+/** A hung agent must not hold up the undo for longer. */
+export const drainTimeoutMs = transactionGraceMs + 1_000;
 
 export type Agent = {
   readonly call: Call<AgentFunctions>;
@@ -21,10 +23,8 @@ export type Agent = {
   close(): void;
 };
 
-export type AcceptTunnelled = (system: string, sockets: { client: RelaySocket; server: RelaySocket }) => void;
-
-/** @throws StackError */
-export async function startAgent(file: URL, prepared: PreparedAttachment, accept?: AcceptTunnelled): Promise<Agent> {
+/** `relays` get the connections that the agent tunnels. @throws StackError */
+export async function startAgent(file: URL, prepared: PreparedAttachment, relays?: AttachedRelays): Promise<Agent> {
   const program = await readFile(file);
   const { stream, readErrors } = await prepared.startHelper(program);
   let reason: Problem | null = null;
@@ -33,7 +33,8 @@ export async function startAgent(file: URL, prepared: PreparedAttachment, accept
   const functions: OwnerFunctions = {
     ...tunnel.functions,
     acceptTunnelled: ({ system, clientId, serverId }) =>
-      accept?.(system, { client: tunnel.open(clientId), server: tunnel.open(serverId) }),
+      relays?.accept(system, { client: tunnel.open(clientId), server: tunnel.open(serverId) }),
+    closeWhenIdle: () => relays?.closeWhenIdle(),
     reportEnd(problem) {
       reason = problem;
     },

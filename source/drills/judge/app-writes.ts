@@ -1,6 +1,7 @@
 /** The rules for the writes that were made through an application. It has promised each one that it acknowledged. */
 import { formatCount } from '../../base/format.ts';
 import type { AppDrillResult, DrillReason } from '../../systems/kit/drills/types.ts';
+import { attachedText } from './attached.ts';
 import { reasonIf } from './reasons.ts';
 
 export function findAppWriteFailures({ app, writes }: AppDrillResult): readonly DrillReason[] {
@@ -22,6 +23,7 @@ const unprovenTexts: Readonly<Record<NonNullable<AppDrillResult['unproven']>, st
   'not-read-back': 'acknowledged writes although it had lost its database, and they were not read back; add --app-read',
   redirected: 'redirects to a page that also answered while the database was down; check a URL that uses the database',
   'undone-early': 'was not seen to do its work before the fault was undone; hold the fault for longer',
+  attached: attachedText,
 };
 
 export function findAppWriteDoubts(result: AppDrillResult): readonly DrillReason[] {

@@ -84,6 +84,8 @@ export type DrillEvidence = {
   readonly error?: DrillReason;
   /** The route that all test writes take was lost, so a gap in them may not be the database's. */
   readonly wasConnectionLost?: boolean;
+  /** A relay was attached to a client, which therefore met another fault than the one that was injected. */
+  readonly wasChangedByRelay?: boolean;
   /** Absent if paws-top did not change the stack. */
   readonly healed?: boolean;
   readonly measurements: readonly WriteMeasurement[];

@@ -9,6 +9,7 @@ import type {
 } from '../../systems/kit/drills/types.ts';
 import { describeAppResult, isAppAtFault, isAppFailing } from '../app/app-result.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from './app-writes.ts';
+import { discountAppResult } from './attached.ts';
 import { type DrillEvidence, type WriteMeasurement, wasHealedExternally } from './evidence.ts';
 import { describePass, findDoubts, findUnmetExpectations, forbidsLoss, isAsPredicted } from './expectations.ts';
 import { describeImitation, findImitationDoubts } from './imitation.ts';
@@ -33,7 +34,8 @@ export type DrillJudgement = Required<Pick<DrillReport, 'verdict' | 'why' | 'cod
  * Any failure fails the drill. Otherwise, any doubt makes it inconclusive. No rule removes another rule's failure, and a
  * time outside the prediction is not one. Pure.
  */
-export function judgeDrill(evidence: DrillEvidence): DrillJudgement {
+export function judgeDrill(observed: DrillEvidence): DrillJudgement {
+  const evidence = observed.wasChangedByRelay ? { ...observed, apps: observed.apps.map(discountAppResult) } : observed;
   const doubts = findAllDoubts(evidence);
   const context = { ...evidence, isComplete: doubts.length === 0 };
 
@@ -44,7 +46,7 @@ export function judgeDrill(evidence: DrillEvidence): DrillJudgement {
   }));
   const apps = evidence.apps.map((app) => ({ app, exceeded: findExceededAppLimits(app, context) }));
   const appsAtFault = evidence.apps.filter((app) => isBlamed(app, evidence));
-  const workload = judgeWorkload(evidence.workload);
+  const workload = judgeWorkload(evidence.workload, evidence);
   const { healed = true } = evidence;
   const fault = judgeFault(evidence);
   const failures = [
@@ -165,7 +167,7 @@ const findMeasurementDoubts = (measurement: WriteMeasurement, evidence: DrillEvi
 function findAllDoubts(evidence: DrillEvidence): readonly DrillReason[] {
   const { error, stopped, wasConnectionLost = false, measurements, apps } = evidence;
   const excusedApps = apps.filter((app) => isAppFailing(app) && !isBlamed(app, evidence));
-  const workloadDoubts = judgeWorkload(evidence.workload).doubts;
+  const workloadDoubts = judgeWorkload(evidence.workload, evidence).doubts;
   const isExplained = evidence.fault.kind === 'rehearsed' || error !== undefined || workloadDoubts.length > 0;
 
   return [

@@ -67,7 +67,7 @@ export function findExceededLimits(measurement: WriteMeasurement, context: Limit
 
 export function findExceededAppLimits(app: AppDrillResult, context: LimitContext): readonly DrillReason[] {
   const limits = context.limits.app;
-  if (limits === undefined || context.wasConnectionLost) return [];
+  if (limits === undefined || context.wasConnectionLost || context.wasChangedByRelay) return [];
 
   const isComplete = context.isComplete && app.excused === undefined;
   const check = createLimitCheck(app.app, isComplete);

@@ -1,6 +1,8 @@
 /** The rules for `--workload`. Its exit code counts only if it was running and connected during the fault. */
 import type { WorkloadResult } from '../../systems/kit/drills/app-types.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import { attachedText } from './attached.ts';
+import type { DrillEvidence } from './evidence.ts';
 
 type WorkloadJudgement = Readonly<{
   failures: readonly DrillReason[];
@@ -15,6 +17,8 @@ export function describeExit({ exitCode, signal }: Pick<WorkloadResult, 'exitCod
   if (exitCode !== null) return `exited with ${exitCode}`;
   return signal === null ? 'is still running' : `was ended by ${signal}`;
 }
+
+const attachedDoubt: DrillReason = { code: 'drill.app-unproven', text: `The workload ${attachedText}` };
 
 function findDoubt(workload: WorkloadResult): DrillReason | null {
   if (workload.ending === 'before-fault') {
@@ -34,9 +38,12 @@ function findDoubt(workload: WorkloadResult): DrillReason | null {
   return { code: 'drill.workload-unfinished', text };
 }
 
-export function judgeWorkload(workload: WorkloadResult | undefined): WorkloadJudgement {
+export function judgeWorkload(
+  workload: WorkloadResult | undefined,
+  { wasChangedByRelay }: Pick<DrillEvidence, 'wasChangedByRelay'> = {},
+): WorkloadJudgement {
   if (workload === undefined) return { failures: [], doubts: [], result: null };
-  const doubt = findDoubt(workload);
+  const doubt = findDoubt(workload) ?? (wasChangedByRelay ? attachedDoubt : null);
   if (doubt !== null) return { failures: [], doubts: [doubt], result: { ...workload, code: doubt.code } };
 
   const { exitCode, ending } = workload;

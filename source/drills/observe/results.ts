@@ -30,7 +30,7 @@ export type LedgerObservations = Pick<LedgerMeasurement, 'service' | 'stopsByMs'
   readonly durability: string;
 };
 
-export type DrillRunData = Pick<DrillEvidence, 'stopped'> & {
+export type DrillRunData = Pick<DrillEvidence, 'stopped' | 'wasChangedByRelay'> & {
   readonly healed: boolean;
   readonly wasHealedExternally: boolean;
   readonly wasConnectionLost: boolean;
@@ -81,6 +81,7 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
     fault: imitation === undefined ? { kind: 'injected', ...undo } : { kind: 'imitated', ...undo, ...imitation },
     stopped,
     wasConnectionLost,
+    wasChangedByRelay: runData.wasChangedByRelay ?? false,
     healed,
     measurements: measured.map(({ measurement }) => measurement),
     apps: measureApps(runData, direct, injectedAt),

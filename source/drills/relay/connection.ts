@@ -60,6 +60,7 @@ export class RelayConnection {
   #server: RelaySocket | null = null;
   #state: 'open' | 'silent' | 'closed' = 'open';
   #isDelayed = false;
+  #closesWhenIdle = false;
 
   constructor(client: RelaySocket, target: ConnectionTarget, events: ConnectionEvents) {
     this.#client = client;
@@ -113,6 +114,13 @@ export class RelayConnection {
     this.#client.resume();
   }
 
+  /** Closes the connection as soon as it is between two transactions. */
+  closeWhenIdle(): void {
+    this.#closesWhenIdle = true;
+    if (this.#state === 'silent') this.destroy();
+    else if (this.#session.isIdle()) this.#cut();
+  }
+
   destroy(): void {
     this.#state = 'closed';
     this.#session.end();
@@ -162,6 +170,7 @@ export class RelayConnection {
       this.#cut();
     }
     this.#flush();
+    if (this.#closesWhenIdle) this.closeWhenIdle();
   }
 
   #flush(): void {

@@ -106,6 +106,9 @@ export function createRelay(system: string, name: string, target: ProtocolReader
     },
     /** Release one fault before holding the next. */
     hold,
+    closeWhenIdle(): void {
+      for (const connection of connections) connection.closeWhenIdle();
+    },
     close(): void {
       for (const connection of connections) connection.destroy();
     },

@@ -6,7 +6,9 @@ import { addRemediesToReport } from '../app/remedies.ts';
 import { addStrandedClientsToReport } from '../app/stranded.ts';
 import { prepareImitationHold } from '../imitation/await-recovery.ts';
 import { injectFaults } from '../inject/inject-faults.ts';
+import { describeAttachments } from '../journal/attachments.ts';
 import type { DrillSafetyNet } from '../journal/safety-net.ts';
+import { isChangedByRelay } from '../judge/attached.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
 import { watchForLostConnection } from '../observe/lost-connection.ts';
 import { noteOrchestratorResponse } from '../observe/platform-response.ts';
@@ -36,10 +38,12 @@ export async function injectAndMeasure(
   const connection = watchForLostConnection(monitor, access);
   onClose(connection.stop);
 
+  const wasAttachedBefore = await isFaultChangedByRelay(session);
   const { injectedAt, allInjectedMs, healingAt, healOutcome, isRedundant, imitation } = await breakAndHeal(
     session,
     before,
   );
+  const wasChangedByRelay = wasAttachedBefore || (await isFaultChangedByRelay(session));
   await session.startedWorkload?.finish();
   if (imitation === undefined) await endAppChecks(session.probes, signal);
   if (isRedundant && (session.probes.length > 0 || session.startedWorkload !== undefined)) {
@@ -86,6 +90,7 @@ export async function injectAndMeasure(
     stopped: signal.aborted,
     wasHealedExternally: healOutcome === 'already-undone',
     wasConnectionLost: connection.wasLost(),
+    wasChangedByRelay,
   });
   await noteOrchestratorResponse(session, before);
 
@@ -93,6 +98,12 @@ export async function injectAndMeasure(
   const clientContext = { ...context, connections: access, signal, note: recorder.note };
   const withStrandedClients = await addStrandedClientsToReport(report, after, clientContext);
   return addRemediesToReport(withStrandedClients);
+}
+
+async function isFaultChangedByRelay({ plan, context }: WritingSession): Promise<boolean> {
+  if (!plan.breaks.some(({ fault }) => isChangedByRelay(fault))) return false;
+  const attachments = await describeAttachments(context.env, context.project);
+  return attachments.length > 0;
 }
 
 /**

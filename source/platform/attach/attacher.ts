@@ -1,7 +1,10 @@
 /** The contract for running a relay inside the network namespace of a client's container. */
 import type { Duplex } from 'node:stream';
 import type { ContainerDetails } from '../container.ts';
-import type { DetachUndo } from '../faults/undo-steps.ts';
+import type { DetachUndo, SupervisedApplication } from '../faults/undo-steps.ts';
+
+/** How long an open transaction may go on before its connection is closed, when attaching and when detaching. */
+export const transactionGraceMs = 5_000;
 
 export type HelperProcess = {
   /** Its standard input and output. The helper removes its rules as soon as its program ends. */
@@ -11,8 +14,12 @@ export type HelperProcess = {
 };
 
 export type PreparedAttachment = {
-  /** Must be in the journal before `startHelper` is called. */
-  readonly undo: DetachUndo;
+  /** Notes what runs in the client. The result must be in the journal before `startHelper` is called. */
+  createUndo(options: Pick<SupervisedApplication, 'coversRestarts'>): Promise<DetachUndo>;
+  /** Whether the application has exited while its container runs on, as under nodemon. A yes takes a few seconds. */
+  hasApplicationExited(): Promise<boolean>;
+  /** Resolves with true once that has happened, and with false if it cannot happen or the signal aborts. */
+  waitForApplicationExit(signal: AbortSignal): Promise<boolean>;
   /** False while no helper has been created. An engine that rejects one would reject the undo's too. */
   isUndoNeeded(): boolean;
   /** `program` is the source of a CommonJS module for Node.js 20. */
@@ -34,7 +41,7 @@ export type ClientAttacher = {
   prepare(client: ContainerDetails, all: readonly ContainerDetails[], project: string): PreparedAttachment;
   /** Builds the helper's image, unless it is up to date. */
   setUp(options: HelperSetUp): Promise<void>;
-  /** Ends the helper, verifies that its rules are gone, and starts the client if it has crashed. Returns what was done. */
+  /** Ends the helper, verifies that its rules are gone, and restarts a client that has crashed. Returns what was done. */
   detach(undo: DetachUndo, project: string): Promise<string>;
 };
 

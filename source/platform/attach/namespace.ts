@@ -2,15 +2,20 @@
 import { execFile } from 'node:child_process';
 import { isIPv6 } from 'node:net';
 import { StackError } from '../../base/errors.ts';
-import { exceptRelay, formatRedirection, type Redirection, relayChain } from './rules.ts';
+import { formatRedirection, type Redirection, relayChains } from './rules.ts';
 
 const timeoutMs = 20_000;
 
 /** `quietMs` is the time since it last sent or received data. */
-export type OpenSocket = Readonly<{ localPort: number; address: string; port: number; quietMs: number }>;
+export type OpenSocket = Readonly<{
+  localAddress: string;
+  localPort: number;
+  address: string;
+  port: number;
+  quietMs: number;
+}>;
 
-export const socketKeyOf = ({ localPort, address, port }: Omit<OpenSocket, 'quietMs'>): string =>
-  `${localPort} ${address} ${port}`;
+export const socketKeyOf = ({ localPort, address, port }: OpenSocket): string => `${localPort} ${address} ${port}`;
 
 function run(program: string, args: readonly string[], input = ''): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -25,13 +30,18 @@ function run(program: string, args: readonly string[], input = ''): Promise<stri
   });
 }
 
+type Table = 'nat' | 'filter' | 'raw';
+type Hook = keyof typeof relayChains;
+
 /** Our chain in one table, for one version of IP. It is created with its first rule. */
 class Chain {
   readonly #program: string;
-  readonly #table: string;
+  readonly #table: Table;
+  readonly #hook: Hook;
   #variant: string | null = null;
 
-  constructor(program: 'iptables' | 'ip6tables', table: 'nat' | 'filter') {
+  constructor(program: 'iptables' | 'ip6tables', table: Table, hook: Hook) {
+    this.#hook = hook;
     this.#program = program;
     this.#table = table;
   }
@@ -39,10 +49,11 @@ class Chain {
   /** Atomically puts rules ahead of the earlier ones. */
   async insert(rules: readonly string[]): Promise<void> {
     if (rules.length === 0) return;
-    const lines = rules.map((rule) => `-I ${relayChain} 1 ${rule}`);
+    const name = relayChains[this.#hook];
+    const lines = rules.map((rule) => `-I ${name} 1 ${rule}`);
     if (this.#variant !== null) return this.#restore(this.#variant, lines);
 
-    const withChain = [`:${relayChain} - [0:0]`, ...lines, `-I OUTPUT 1 -j ${relayChain}`];
+    const withChain = [`:${name} - [0:0]`, ...lines, `-I ${this.#hook} 1 -j ${name}`];
     await this.#restore('nft', withChain).catch(() => this.#restore('legacy', withChain));
   }
 
@@ -57,14 +68,13 @@ class Chain {
   }
 }
 
-const createChains = (table: 'nat' | 'filter') => ({
-  ipv4: new Chain('iptables', table),
-  ipv6: new Chain('ip6tables', table),
+export const createChains = (table: Table, hook: Hook) => ({
+  ipv4: new Chain('iptables', table, hook),
+  ipv6: new Chain('ip6tables', table, hook),
 });
-const natChains = createChains('nat');
-const filterChains = createChains('filter');
+const natChains = createChains('nat', 'OUTPUT');
 
-async function insertRules<Subject extends { readonly address: string }>(
+export async function insertRules<Subject extends { readonly address: string }>(
   chains: typeof natChains,
   subjects: readonly Subject[],
   formatRule: (subject: Subject) => string,
@@ -87,27 +97,27 @@ export const listOpenSockets = async (): Promise<readonly OpenSocket[]> =>
 
 /** A line has two queue sizes, both addresses, and details. `ss` omits a time that is 0 (iproute2, misc/ss.c). */
 export function parseOpenSockets(output: string): readonly OpenSocket[] {
-  const lines = output.matchAll(/^\d+ +\d+ +\S+:(\d+) +\[?(?:::ffff:)?([^\s\]]+)\]?:(\d+)(.*)$/gm);
-  return [...lines].map(([, localPort, address = '', port, details = '']) => {
+  const lines = output.matchAll(
+    /^\d+ +\d+ +\[?(?:::ffff:)?([^\s\]%]+)\]?(?:%\S+)?:(\d+) +\[?(?:::ffff:)?([^\s\]]+)\]?:(\d+)(.*)$/gm,
+  );
+  return [...lines].map(([, localAddress = '', localPort, address = '', port, details = '']) => {
     const sentMs = Number(/lastsnd:(\d+)/.exec(details)?.[1] ?? 0);
     const receivedMs = Number(/lastrcv:(\d+)/.exec(details)?.[1] ?? 0);
-    return { localPort: Number(localPort), address, port: Number(port), quietMs: Math.min(sentMs, receivedMs) };
+    return {
+      localAddress,
+      localPort: Number(localPort),
+      address,
+      port: Number(port),
+      quietMs: Math.min(sentMs, receivedMs),
+    };
   });
 }
 
-/** `ss -K` needs CONFIG_INET_DIAG_DESTROY (ss(8)). Without it, a rule resets each connection when it is next used. */
-export async function resetSockets(sockets: readonly OpenSocket[]): Promise<void> {
+/** Resets both ends. Without CONFIG_INET_DIAG_DESTROY, it does nothing and reports no error (ss(8)). */
+export async function destroySockets(sockets: readonly OpenSocket[]): Promise<void> {
   if (sockets.length === 0) return;
   const filters = sockets.map(
     ({ localPort, address, port }) => `( sport = :${localPort} and dst [${address}]:${port} )`,
   );
   await run('ss', ['-HKtn', 'state', 'established', filters.join(' or ')]);
-
-  const keys = new Set(sockets.map(socketKeyOf));
-  const remaining = (await listOpenSockets()).filter((socket) => keys.has(socketKeyOf(socket)));
-  await insertRules(filterChains, remaining, formatRejection);
 }
-
-/** The relay may later get the same local port. */
-const formatRejection = ({ localPort, address, port }: OpenSocket): string =>
-  `-d ${address} -p tcp --sport ${localPort} --dport ${port} ${exceptRelay} -j REJECT --reject-with tcp-reset`;

@@ -1,7 +1,8 @@
 /** The firewall rules that lead a client's new connections to a relay on the loopback of its own network namespace. */
 
-/** The name of our chain in the nat table, and of that in the filter table. */
-export const relayChain = 'PAWS-TOP-RELAY';
+const relayChain = 'PAWS-TOP-RELAY';
+/** The names of our chains in any table, by the built-in chain that leads to them. */
+export const relayChains = { OUTPUT: relayChain, POSTROUTING: `${relayChain}-SOURCE` } as const;
 /** The relay's own connections are known by its group. Debian reserves this range, and a rootless engine maps it. */
 export const relayGroupId = 64_917;
 export const exceptRelay = `-m owner ! --gid-owner ${relayGroupId}`;
@@ -14,9 +15,14 @@ export const formatRedirection = ({ address, port, relayPort }: Redirection): st
 
 /** Exits with 0 only if a listing proves that our chains are gone, or the kernel lacks their table. */
 export const clearRelayRulesScript = `
+remove() {
+  case $rules in *$2*) ;; *) return ;; esac
+  while $iptables -D $1 -j $2 2>/dev/null; do :; done
+  $iptables -F $2 && $iptables -X $2
+}
 failed=
 for variant in iptables-nft iptables-legacy ip6tables-nft ip6tables-legacy; do
-  for table in nat filter; do
+  for table in nat filter raw; do
     # Listing a legacy table would create it.
     case $variant in *-legacy) grep -qs $table /proc/net/\${variant%tables-legacy}_tables_names || continue ;; esac
     iptables="$variant -w 5 -t $table"
@@ -25,8 +31,8 @@ for variant in iptables-nft iptables-legacy ip6tables-nft ip6tables-legacy; do
     else
       case $rules in *'not supported'* | *'Table does not exist'* | *'generation id: Invalid argument'*) continue ;; esac
     fi
-    while $iptables -D OUTPUT -j ${relayChain} 2>/dev/null; do :; done
-    $iptables -F ${relayChain} && $iptables -X ${relayChain}
+    remove OUTPUT ${relayChains.OUTPUT}
+    remove POSTROUTING ${relayChains.POSTROUTING}
     rules=$($iptables -S) || failed=1
     case $rules in *${relayChain}*) echo "$variant still lists our rules"; failed=1 ;; esac
   done

@@ -33,6 +33,15 @@ export type DetachUndo = OnContainer & {
   readonly op: 'detach';
   readonly attachment: string;
   readonly startedAt: number;
+  readonly application?: SupervisedApplication;
+};
+
+/** What ran in a container before attaching, if its first process had started others. */
+export type SupervisedApplication = {
+  readonly processCount: number;
+  readonly ports: readonly number[];
+  /** paws-top itself restarts the container, so this also describes its later runs. */
+  readonly coversRestarts: boolean;
 };
 
 /** Resumes or kills stopped processes. `helper` is the pod that reaches them, or '' if their own container does. */
@@ -102,6 +111,12 @@ function isPodUndo(value: unknown): boolean {
 
 const isArgv: Validator = (value) => listOf(string)(value) && text((value as readonly string[])[0]);
 
+const isSupervisedApplication = objectWith({
+  processCount: number,
+  ports: listOf(number),
+  coversRestarts: (value) => typeof value === 'boolean',
+});
+
 const isPortsSign = objectWith({ ports: listOf(objectWith({ host: text, port: number })) });
 const isCheckSign = objectWith({ check: isArgv });
 const isFaultSign: Validator = (value) => isPortsSign(value) || isCheckSign(value);
@@ -111,7 +126,12 @@ export const platformUndoValidators: Readonly<Record<PlatformUndo['op'], Validat
   end: objectWith(onContainer),
   unpause: objectWith(onContainer),
   'clear-network': objectWith(onContainer),
-  detach: objectWith({ ...onContainer, attachment: text, startedAt: number }),
+  detach: objectWith({
+    ...onContainer,
+    attachment: text,
+    startedAt: number,
+    application: (value) => value === undefined || isSupervisedApplication(value),
+  }),
   'clear-host': objectWith({ engine: text, name: text }),
   connect: objectWith({ ...onContainer, networks: listOf(network) }),
   command: objectWith({ name: text, argv: isArgv, folder: text, timeoutMs: number, sign: isFaultSign }),

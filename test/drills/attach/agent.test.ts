@@ -57,9 +57,9 @@ test('open sockets are read in each form of address', () => {
 0      12     [::ffff:172.18.0.4]:41001 [::ffff:172.18.0.2]:5432 cubic lastrcv:700
 0      0      [fd00::4]:41002 [fd00::2]:6379 cubic lastsnd:8 lastrcv:9\n`;
   expect(parseOpenSockets(output)).toEqual([
-    { localPort: 41_000, address: '172.18.0.2', port: 5432, quietMs: 700 },
-    { localPort: 41_001, address: '172.18.0.2', port: 5432, quietMs: 0 },
-    { localPort: 41_002, address: 'fd00::2', port: 6379, quietMs: 8 },
+    { localAddress: '172.18.0.4', localPort: 41_000, address: '172.18.0.2', port: 5432, quietMs: 700 },
+    { localAddress: '172.18.0.4', localPort: 41_001, address: '172.18.0.2', port: 5432, quietMs: 0 },
+    { localAddress: 'fd00::4', localPort: 41_002, address: 'fd00::2', port: 6379, quietMs: 8 },
   ]);
 });
 

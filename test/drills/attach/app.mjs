@@ -1,4 +1,5 @@
-/** An order service for a container. It repeats a failed INSERT, and with FRAGILE it exits when it loses a connection. */
+/** An order service for a container. It repeats a failed INSERT, and with FRAGILE or /tmp/fragile it exits when it loses a connection. */
+import { existsSync } from 'node:fs';
 import http from 'node:http';
 import { Redis } from 'ioredis';
 import pg from 'pg';
@@ -6,6 +7,7 @@ import pg from 'pg';
 const ignore = () => {};
 const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL, idleTimeoutMillis: 0, query_timeout: 2_000 });
 if (!process.env.FRAGILE) pool.on('error', ignore).on('connect', (client) => client.on('error', ignore));
+if (!process.env.FRAGILE) pool.on('error', () => existsSync('/tmp/fragile') && process.exit(1));
 const redis = new Redis('redis://cache', { retryStrategy: () => 50 }).on('error', ignore);
 let held;
 

@@ -1,13 +1,8 @@
-import { pathToFileURL } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
-import { openAttachContext } from '../../../source/commands/attach-context.ts';
-import { defaultFlags } from '../../../source/commands/flags.ts';
-import { startLiveTrace } from '../../../source/drills/attach/live-trace.ts';
-import { planAttachment } from '../../../source/drills/attach/plan.ts';
+import { expect, test } from 'vitest';
 import type { LiveStatement, TraceListener } from '../../../source/drills/attach/types.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { cli, plainEnvironment } from '../../helpers/pty.ts';
+import { attachInProcess } from './attach-in-process.ts';
 import { shopForFile } from './shop-for-file.ts';
 import { patience, startTrace } from './start-trace.ts';
 
@@ -48,13 +43,20 @@ test('trace spares an open transaction and other clients, and neither SIGSTOP no
   expect(await request('fragile', 'session')).toBe(bystander);
 });
 
+test('a second relay is refused and leaves the first alone, whose rules go when its container is killed', async () => {
+  const first = startTrace(['web', '--project', project]);
+  await first.waitForStep();
+  expect(await startTrace(['web', '--project', project]).readErrorCode()).toBe('precondition.already-attached');
+  await request('web', 'order/1');
+  await expect.poll(first.statements, patience).toHaveLength(2);
+
+  await shop.docker('kill', await shop.listHelpers());
+  expect(await first.readErrorCode()).toBe('closed.relay-ended');
+  await shop.expectToWork('web');
+  expect(await shop.hasRules('web')).toBe(false);
+});
+
 test('a cut strikes once, and a fault holds for this client alone', async () => {
-  const options = { flags: { ...defaultFlags, project }, env: plainEnvironment(), program: [process.execPath, cli] };
-  const context = {
-    ...(await openAttachContext(options)),
-    agentFile: new URL('bundle/relay-agent.cjs', pathToFileURL(cli)),
-  };
-  onTestFinished(context.platform.close);
   const statements = new Map<number, LiveStatement>();
   const listener: TraceListener = {
     onStep() {},
@@ -63,8 +65,7 @@ test('a cut strikes once, and a fault holds for this client alone', async () => 
     },
     onDetached: ({ message }) => expect.unreachable(message),
   };
-  const target = await planAttachment(context, 'web', 'trace');
-  const trace = await startLiveTrace(context, target, listener, new AbortController().signal);
+  const trace = await attachInProcess(project, 'web', listener);
 
   for (const kind of ['answer-lost', 'cut-before'] as const) {
     await trace.armCut({ kind, system: 'postgres', shape: insert });

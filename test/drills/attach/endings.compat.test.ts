@@ -32,18 +32,6 @@ test('it asks first, and a closed terminal detaches', async () => {
   expect(await shop.hasRules('web')).toBe(false);
 });
 
-test('a second relay is refused and leaves the first alone, whose rules go when its container is killed', async () => {
-  const first = await attach('web');
-  expect(await trace('web').readErrorCode()).toBe('precondition.already-attached');
-  await request('web', 'order/1');
-  await expect.poll(first.statements, patience).toHaveLength(2);
-
-  await docker('kill', await shop.listHelpers());
-  await shop.expectToWork('web');
-  expect(await first.readErrorCode()).toBe('closed.relay-ended');
-  expect(await shop.hasRules('web')).toBe(false);
-});
-
 test('a real fault runs beside it and reaches the client, and heal detaches', async () => {
   const running = await attach('web');
   const check = `fetch('${shop.urlOf('web', 'count/0')}').then(({ status }) => console.log('status', status))`;

@@ -16,7 +16,13 @@ vi.mock('../../../source/drills/attach/start-agent.ts', () => ({
 
 test('a detach that failed can be tried again', async () => {
   const context = { platform: { events: () => [] } };
-  const target = { plan: {}, servers: [], attacher: { setUp() {} }, readFacts() {} };
+  const target = {
+    plan: {},
+    servers: [],
+    attacher: { setUp() {} },
+    prepared: { waitForApplicationExit() {} },
+    readFacts() {},
+  };
   const listener = { onStep() {}, onBatch() {}, onDetached() {} };
   const trace = await startLiveTrace(context as never, target as never, listener, new AbortController().signal);
 

@@ -28,3 +28,13 @@ services:
 `;
   return { 'compose.yaml': compose, 'app.cjs': outputFiles[0]?.text ?? '' };
 }
+
+/** Leaves web as the only client, under a file watcher that waits for a change after a crash, as nodemon does. */
+export const developmentFiles = {
+  'compose.override.yaml': `
+services:
+  web: { command: node --watch /app.cjs }
+  fragile: { profiles: [unused] }
+  tools: { profiles: [unused] }
+`,
+};

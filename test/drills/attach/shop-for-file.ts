@@ -5,20 +5,20 @@ import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { plainEnvironment } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
-import { createShopFiles } from './shop-files.ts';
+import { createShopFiles, developmentFiles } from './shop-files.ts';
 import { patience } from './start-trace.ts';
 
 /** Starts the shop for the tests of a file, and checks after each that no helper and no journal entry is left. */
-export async function shopForFile(project: string) {
+export async function shopForFile(project: string, layout: 'full' | 'development' = 'full') {
   const ports = { web: await freePort(), fragile: await freePort() };
-  const stack = foreignStackForFile(
-    project,
-    await createShopFiles(await resolveImage('postgres:17'), Object.values(ports)),
-  );
+  const files = await createShopFiles(await resolveImage('postgres:17'), Object.values(ports));
+  const stack = foreignStackForFile(project, layout === 'full' ? files : { ...files, ...developmentFiles });
   const docker = async (...args: string[]) => (await execa('docker', args)).stdout;
   const nameOf = (service: string): string => `${project}-${service}-1`;
   const urlOf = (service: keyof typeof ports, path: string): string => `http://127.0.0.1:${ports[service]}/${path}`;
   const psql = (sql: string, settings = '') => docker('exec', nameOf('tools'), 'psql', settings, '-Atc', sql);
+  const queryServer = (sql: string) =>
+    docker('exec', nameOf('db'), 'psql', 'postgres://postgres:plum-4711@db/postgres', '-Atc', sql);
   const listHelpers = () => docker('ps', '-aq', '--filter', `label=paws-top.helper=${project}`);
 
   async function request(service: keyof typeof ports, path: string): Promise<string> {
@@ -29,8 +29,9 @@ export async function shopForFile(project: string) {
   }
 
   beforeAll(async () => {
-    await vi.waitFor(() => psql('create table orders (id text)'), { ...patience, interval: 500 });
-    await vi.waitFor(() => Promise.all([request('web', 'order/0'), request('fragile', 'order/0')]), patience);
+    await vi.waitFor(() => queryServer('create table orders (id text)'), { ...patience, interval: 500 });
+    await vi.waitFor(() => request('web', 'order/0'), patience);
+    if (layout === 'full') await vi.waitFor(() => request('fragile', 'order/0'), patience);
   });
   afterEach(async () => {
     const journal = openJournal({ env: plainEnvironment(), project });
@@ -44,6 +45,7 @@ export async function shopForFile(project: string) {
     nameOf,
     urlOf,
     psql,
+    queryServer,
     request,
     listHelpers,
     expectToWork: (service: keyof typeof ports) => vi.waitFor(() => request(service, 'order/0'), { timeout: 5_000 }),

@@ -234,3 +234,34 @@ test.each([
   } as const;
   expect(judgeDrill(evidence({ ...times(outageMs), outageMs, availability }))).toMatchObject({ verdict, codes });
 });
+
+const recoveredApp = {
+  app: 'web',
+  requests: 90,
+  failed: 9,
+  slowestMs: 5_000,
+  outageMs: 25_000,
+  backMs: 25_000,
+  ownMs: 4_000,
+  why: null,
+};
+const failedWorkload = {
+  command: 'npm test',
+  exitCode: 1,
+  signal: null,
+  connected: true,
+  ending: 'after-fault',
+  output: [],
+} as const;
+
+test.each<[string, Partial<DrillEvidence>, string, string]>([
+  ['an application that recovers', { apps: [recoveredApp] }, 'passed', 'inconclusive'],
+  ['an application that hangs', { apps: [{ ...recoveredApp, backMs: null }] }, 'failed', 'inconclusive'],
+  ['a slow application', { apps: [recoveredApp], limits: { app: { outageMs: 22_000 } } }, 'failed', 'inconclusive'],
+  ['a failed workload', { workload: failedWorkload }, 'failed', 'inconclusive'],
+  ['a database alone', {}, 'passed', 'passed'],
+  ['a slow database', { apps: [recoveredApp], limits: { patroni: { outageMs: 1 } } }, 'failed', 'failed'],
+])('the verdict on %s, without and with a relay that changes the fault', (_, run, direct, attached) => {
+  expect(judgeDrill(evidence({}, run)).verdict).toBe(direct);
+  expect(judgeDrill(evidence({}, { ...run, wasChangedByRelay: true })).verdict).toBe(attached);
+});

@@ -6,6 +6,7 @@ import process from 'node:process';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { pause, waitUntil } from '../../../base/wait.ts';
+import { transactionGraceMs } from '../../../platform/attach/attacher.ts';
 import { stopRedirecting } from '../../../platform/attach/namespace.ts';
 import type { AgentFunctions, OwnerFunctions } from '../agent-types.ts';
 import { type Channel, openChannel } from '../channel.ts';
@@ -17,7 +18,7 @@ import { Tracer } from './tracer.ts';
 const tickMs = 250;
 /** Counting ticks, and not the time, allows for a machine that has slept or is overloaded. */
 const maxSilentTicks = 12;
-const drainMs = 2_000;
+const drainCheckMs = 20;
 
 const pairs = new Set<SocketPair>();
 let tracer: Tracer | null = null;
@@ -25,6 +26,7 @@ let nextSocketId = 0;
 let silentTicks = 0;
 let draining: Promise<void> | null = null;
 let isEnding = false;
+let isOwnerGone = false;
 
 const tunnel: Tunnel = createTunnel(() => owner.call);
 const functions: AgentFunctions = {
@@ -77,11 +79,16 @@ async function drain(): Promise<void> {
   await stopRedirecting();
   tracer?.setFault(null);
 
-  function closeIdleConnections(): boolean {
-    for (const pair of pairs) if (!tracer?.isInTransaction(pair)) pair.client.destroySoon();
-    return pairs.size === 0;
-  }
-  await waitUntil(closeIdleConnections, { intervalMs: 2, timeoutMs: drainMs });
+  // A connection that was accepted just before may still arrive, so the request is repeated.
+  await waitUntil(closeIdleConnections, { intervalMs: drainCheckMs, timeoutMs: transactionGraceMs });
+}
+
+/** Returns true once no connection is left that could end its transaction. A tunnelled one cannot without paws-top. */
+function closeIdleConnections(): boolean {
+  if (tracer !== null) tracer.closeWhenIdle();
+  else if (isOwnerGone || silentTicks >= maxSilentTicks) return true;
+  else owner.call('closeWhenIdle').catch(ignoreError('close idle connections'));
+  return pairs.size === 0;
 }
 
 async function end(reason: StackError | null): Promise<void> {
@@ -107,4 +114,7 @@ function tick(): void {
 
 setInterval(tick, tickMs);
 process.on('SIGTERM', () => void end(null));
-void owner.closed.then(() => end(null));
+void owner.closed.then(() => {
+  isOwnerGone = true;
+  return end(null);
+});

@@ -1,11 +1,6 @@
 /** Leads the client's connections to the entrances: new ones by rules, and open ones by resetting them. */
-import {
-  addRedirections,
-  listOpenSockets,
-  type OpenSocket,
-  resetSockets,
-  socketKeyOf,
-} from '../../../platform/attach/namespace.ts';
+import { addRedirections, listOpenSockets, type OpenSocket, socketKeyOf } from '../../../platform/attach/namespace.ts';
+import { resetSockets } from '../../../platform/attach/reset.ts';
 import type { Redirection } from '../../../platform/attach/rules.ts';
 import type { Renewal, Route } from '../agent-types.ts';
 import { Entrance, type EntranceEvents } from './entrance.ts';
@@ -16,6 +11,7 @@ export function createRedirector(events: EntranceEvents) {
   const entrances = new Map<string, Entrance>();
   /** The connections that were open when their rule was added. */
   let directKeys = new Set<string>();
+  let lingeringCount = 0;
 
   /** The kernel lists a redirected socket with the server's address, like a direct one. */
   async function listDirectSockets(): Promise<readonly OpenSocket[]> {
@@ -50,8 +46,10 @@ export function createRedirector(events: EntranceEvents) {
         busy.some(({ address, port }) => port === socket.localPort || address === socket.address);
       const direct = (await listDirectSockets()).filter((socket) => directKeys.has(socketKeyOf(socket)));
       directKeys = new Set(direct.filter(isSpared).map(socketKeyOf));
-      await resetSockets(direct.filter((socket) => !isSpared(socket)));
+      lingeringCount += await resetSockets(direct.filter((socket) => !isSpared(socket)));
       return directKeys.size;
     },
+
+    countLingering: (): number => lingeringCount,
   };
 }

@@ -6,7 +6,7 @@ import type { HeldRelayFault } from '../../relay/relay.ts';
 import { recordStatements } from '../../trace/record.ts';
 import type { TracedStatement } from '../../trace/types.ts';
 import { maxBatchStatements, type ProtocolFacts } from '../agent-types.ts';
-import { createAttachedRelays } from '../relays.ts';
+import { type AttachedRelays, createAttachedRelays } from '../relays.ts';
 import type { ArmedCut, LiveStatement, TraceBatch } from '../types.ts';
 import type { SocketPair } from './entrance.ts';
 
@@ -27,9 +27,8 @@ function countCharacters({ text, changes }: TracedStatement, source: string): nu
 }
 
 export class Tracer {
-  readonly #relays: ReturnType<typeof createAttachedRelays>;
+  readonly #relays: AttachedRelays;
   readonly #pairsBySession = new WeakMap<object, SocketPair>();
-  readonly #lastStatements = new WeakMap<SocketPair, TracedStatement>();
   readonly #details = new WeakMap<TracedStatement, Details>();
   readonly #waiting = new Map<TracedStatement, Details>();
   #waitingCharacters = 0;
@@ -63,8 +62,8 @@ export class Tracer {
     this.#relays.accept(pair.route.system, pair, (session) => this.#pairsBySession.set(session, pair));
   }
 
-  isInTransaction(pair: SocketPair): boolean {
-    return this.#lastStatements.get(pair)?.fate === 'open';
+  closeWhenIdle(): void {
+    this.#relays.closeWhenIdle();
   }
 
   armCut(cut: ArmedCut | null): void {
@@ -118,7 +117,6 @@ export class Tracer {
   #remember(statement: TracedStatement, session: object, text: string): void {
     const pair = this.#pairsBySession.get(session);
     if (pair === undefined) return;
-    this.#lastStatements.set(pair, statement);
     if (this.#waiting.size >= maxWaitingStatements || this.#waitingCharacters >= maxWaitingCharacters) {
       this.#skipped++;
       return;

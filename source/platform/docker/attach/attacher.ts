@@ -9,6 +9,7 @@ import { hasNameOrId } from '../../container-reference.ts';
 import type { DetachUndo } from '../../faults/undo-steps.ts';
 import type { ContainerPlatform } from '../../platform.ts';
 import { helperContainerLabel } from '../details.ts';
+import { describeApplication, hasApplicationExited, waitForApplicationExit } from './application.ts';
 import { detach, endHelper } from './detach.ts';
 import { alreadyAttachedError, createRelayHelper, helperNameOf, relayImage, startHelper } from './helper.ts';
 
@@ -20,7 +21,7 @@ export function createEngineAttacher(docker: Docker, engine: ContainerPlatform):
       const name = displayName(client.container);
       requireLocalContainer(engine, client, name);
       requireOwnNetwork(client, all, name);
-      const undo: DetachUndo = {
+      let undo: DetachUndo = {
         op: 'detach',
         container: id,
         name,
@@ -31,7 +32,13 @@ export function createEngineAttacher(docker: Docker, engine: ContainerPlatform):
       let isUndoNeeded = false;
 
       return {
-        undo,
+        async createUndo({ coversRestarts }) {
+          const application = await describeApplication({ docker, engine, undo }).catch(fallbackOnStackError(null));
+          if (application !== null) undo = { ...undo, application: { ...application, coversRestarts } };
+          return undo;
+        },
+        hasApplicationExited: () => hasApplicationExited({ docker, engine, undo }),
+        waitForApplicationExit: (signal) => waitForApplicationExit({ docker, engine, undo }, signal),
         isUndoNeeded: () => isUndoNeeded,
         async startHelper(program) {
           if ((await engine.inspect(helperNameOf(id))) !== null) throw alreadyAttachedError(name);

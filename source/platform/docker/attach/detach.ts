@@ -2,18 +2,22 @@
 import type Docker from 'dockerode';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { pause, pollUntilTrue, retryOnce } from '../../../base/wait.ts';
+import { transactionGraceMs } from '../../attach/attacher.ts';
 import { clearRelayRulesScript } from '../../attach/rules.ts';
 import type { ContainerDetails } from '../../container.ts';
 import type { DetachUndo } from '../../faults/undo-steps.ts';
 import type { ContainerPlatform } from '../../platform.ts';
 import { removeHelper } from '../control.ts';
 import { undoEngineFault } from '../faults/undo.ts';
+import { hasApplicationExited } from './application.ts';
 import { attachmentLabel, helperNameOf, relayImage } from './helper.ts';
 
 /** Enough for the relay to let open transactions end. */
-const helperGraceS = 4;
+const helperGraceS = transactionGraceMs / 1_000 + 2;
 /** A client that does not survive the end of its connections has exited by then. */
 const crashWaitMs = 700;
+/** A shell as the first process ignores SIGTERM, and the default of 10 s would delay Ctrl+C too long. */
+const supervisorGraceS = 3;
 /** 128 plus SIGKILL or SIGTERM. */
 const signalExitCodes = [137, 143];
 
@@ -42,6 +46,11 @@ export async function detach(
   const { container, name } = undo;
   if (!(await endHelper(docker, engine, undo))) return `${name} is attached to another relay by now`;
   await Promise.all([clearRules(engine, undo, project), pause(crashWaitMs)]);
+
+  if (await hasApplicationExited({ docker, engine, undo })) {
+    await engine.control.restart(container, supervisorGraceS);
+    return `detached from ${name}, and restarted it, because its application had exited`;
+  }
 
   const client = await engine.inspect(container);
   if (client === null || !(await hasCrashed(engine, client, undo))) return `detached from ${name}`;

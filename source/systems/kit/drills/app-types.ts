@@ -40,9 +40,10 @@ export type AppObservations = {
   readonly unnoticedOutageMs?: number;
   /**
    * Why successful checks are no proof. `not-read-back`, `redirected`: they also succeeded without the database.
-   * `undone-early`: a fault of fixed length ended before the application worked again.
+   * `undone-early`: a fault of fixed length ended before the application worked again. `attached`: a relay changed
+   * how clients met the fault.
    */
-  readonly unproven?: 'not-read-back' | 'redirected' | 'undone-early';
+  readonly unproven?: 'not-read-back' | 'redirected' | 'undone-early' | 'attached';
   /** It failed for as long as the fault held, although its databases had recovered, and worked again afterwards. */
   readonly neededUndo?: true;
   readonly connectsPerRequest?: true;

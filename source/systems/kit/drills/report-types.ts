@@ -123,8 +123,8 @@ export type AppDrillResult = AppObservations & {
   readonly code?: string;
   /** The time from injection to the last successful response; absent unless the application was failing at the end. */
   readonly failingSinceMs?: number;
-  /** Why a still failing application is not to blame: its database was failing too, or the drill was stopped. */
-  readonly excused?: 'database' | 'stopped';
+  /** Why a still failing application is not to blame: its database was failing too, the drill was stopped, or a relay was attached. */
+  readonly excused?: 'database' | 'stopped' | 'attached';
   /** The drill file limits that the application exceeded; absent if none. */
   readonly brokenLimits?: readonly string[];
   readonly brokenLimitCodes?: readonly string[];

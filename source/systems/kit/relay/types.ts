@@ -52,6 +52,8 @@ export type RelaySession = {
   fromServer(chunk: Buffer): void;
   /** While demoted, the connection refuses writes as a replica does. */
   setDemoted(isDemoted: boolean): void;
+  /** Whether closing the connection now would interrupt neither a statement nor a transaction. */
+  isIdle(): boolean;
   /** No further answer will arrive. Settles the fate of the open statements. */
   end(): void;
 };

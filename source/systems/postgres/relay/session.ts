@@ -71,6 +71,7 @@ export class PostgresRelaySession implements RelaySession {
   /** The round of the last statement, if that used the extended protocol. */
   #executeRound: number | null = null;
   #transaction: object = {};
+  #isInTransaction = false;
   #lastGuardedRound = -1;
   #rowsInAnswer = 0;
   /** The portal that was executed last, until the next Bind. */
@@ -100,6 +101,10 @@ export class PostgresRelaySession implements RelaySession {
 
   setDemoted(isDemoted: boolean): void {
     this.#demotion.isActive = isDemoted;
+  }
+
+  isIdle(): boolean {
+    return !this.#isInTransaction && this.#answered.round === this.#sent.round && this.#sent.step === 0;
   }
 
   end(): void {
@@ -309,6 +314,7 @@ export class PostgresRelaySession implements RelaySession {
     }
     while ((this.#guardSteps[0]?.round ?? round) < round) this.#guardSteps.shift();
     const isIdle = head[headerBytes] === 'I'.charCodeAt(0);
+    this.#isInTransaction = !isIdle;
     this.#commits.endRound(isIdle);
     // Npgsql sends DISCARD ALL, BEGIN and the first command at once (NpgsqlConnector.cs), so the next has begun already.
     const hasBegunNext = this.#pending.some(({ statement }) => beginsTransaction.test(statement.text));

@@ -60,6 +60,12 @@ export class RedisRelaySession implements RelaySession {
     this.#link.cut();
   }
 
+  isIdle(): boolean {
+    // A worker may wait for its next job for ever.
+    const isBlocked = isBlocking(this.#pending.get(this.#answered)?.text ?? '');
+    return this.#transaction === null && (this.#answered === this.#sent || isBlocked);
+  }
+
   end(): void {
     for (const statement of this.#pending.values()) this.#settle(statement, withoutAnswer('unknown'));
     for (const statement of this.#transaction?.splice(0) ?? []) this.#settle(statement, withoutAnswer('rolled-back'));
