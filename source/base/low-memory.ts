@@ -17,9 +17,22 @@ export function stopYoungGenerationGrowth(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
 }
 
+let keepsHeapSmall = false;
+
 /** Collects garbage early and keeps the young generation small. Call it after startup, which it would slow down. */
 export function keepHeapSmall(): void {
+  keepsHeapSmall = true;
   stopYoungGenerationGrowth();
   // Frequent collections would also discard the bytecode of functions that run only every few seconds.
   for (const flag of ['--optimize-for-size', '--no-flush-bytecode']) setFlagsFromString(flag);
+}
+
+/**
+ * A small heap needs a long collection every few seconds, which a drill would measure as downtime. This trades about
+ * 10 MB for rarer and shorter ones, until the returned function is called.
+ */
+export function preferShortPauses(): () => void {
+  if (!keepsHeapSmall) return () => {};
+  setFlagsFromString('--no-optimize-for-size');
+  return keepHeapSmall;
 }

@@ -23,6 +23,7 @@ const names = [
   'kubernetes',
   'soak',
   'downtime',
+  'leader-kill',
   'clients',
   'rehearse',
   'rows',

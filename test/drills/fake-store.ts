@@ -6,6 +6,7 @@ export type FakeMember = {
   writable: boolean | Error | 'hangs';
   /** How long a connection's first check takes. */
   loginMs?: number;
+  warmUp?: () => Promise<void>;
   answers: (id: string) => WriteOutcome | Promise<WriteOutcome>;
   /** The received writes, oldest first, each with the index of its connection. */
   readonly received: { readonly id: string; readonly connection: number }[];
@@ -64,6 +65,7 @@ function openFakeConnection(member: FakeMember): LedgerConnection {
       member.received.push({ id, connection });
       return member.answers(id);
     },
+    warmUp: async () => member.warmUp?.(),
     isDead: () => dead,
     close() {
       dead = true;

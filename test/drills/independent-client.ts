@@ -82,13 +82,11 @@ export function longestGap(acks: readonly number[], since: number): number {
 /**
  * Asserts that paws-top's downtime is within `toleranceMs` of the longest gap between an observer's sorted times of
  * success. Load can delay either end of that gap as much as it delayed the observer's other samples around it.
- * `surplusMs` is a further allowance for a downtime that is too high, but never for one that is too low.
  */
 export function expectSameDowntime(
   outageMs: number | null,
   times: readonly number[],
   toleranceMs: number,
-  surplusMs = 0,
 ): void {
   const gaps = times.slice(1).map((at, index) => at - (times[index] ?? at));
   const observedMs = Math.max(...gaps);
@@ -98,7 +96,6 @@ export function expectSameDowntime(
   const text = `downtime: report ${outageMs} ms, observer ${observedMs} ms with a jitter of ${jitterMs} ms`;
   process.stdout.write(`${text}\n`);
   const differenceMs = Math.abs(observedMs - (outageMs ?? Number.NaN));
-  const allowanceMs = (outageMs ?? 0) > observedMs ? surplusMs : 0;
-  expect(differenceMs, text).toBeLessThanOrEqual(toleranceMs + allowanceMs + 2 * Math.max(0, jitterMs));
+  expect(differenceMs, text).toBeLessThanOrEqual(toleranceMs + 2 * Math.max(0, jitterMs));
   checkSpeedGoal('difference from an independent measurement of downtime', differenceMs, toleranceMs);
 }

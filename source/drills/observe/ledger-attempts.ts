@@ -18,6 +18,8 @@ export type WriteAttemptLog = {
   isFull(): boolean;
   /** Records an attempt's outcome. Later calls for the same attempt are ignored. */
   end(attempt: MutableWriteAttempt, result: AttemptResult): void;
+  /** Records the acknowledgement of a write that has already ended as indeterminate, because it timed out. */
+  acknowledgeLate(attempt: MutableWriteAttempt): void;
   /** Whether another member has acknowledged a write since this member last did. */
   isSuperseded(member: string): boolean;
   onEnd(listener: (attempt: WriteAttempt) => void): void;
@@ -52,7 +54,7 @@ export function createWriteAttemptLog(
     }
   }
 
-  return {
+  const log: WriteAttemptLog = {
     attempts,
     counts: () => ({ ...counts }),
     isFull: () => attempts.length >= maxAttempts,
@@ -85,10 +87,18 @@ export function createWriteAttemptLog(
       if (outcome === 'acked') lastAck.set(attempt.member, attempt.endedAt);
       for (const listener of listeners) listener(attempt);
     },
+    acknowledgeLate(attempt) {
+      counts.indeterminate -= 1;
+      attempt.outcome = null;
+      delete attempt.isUnanswered;
+      delete attempt.heldBack;
+      log.end(attempt, { outcome: 'acked' });
+    },
     isSuperseded(member) {
       const ownLastAck = lastAck.get(member) ?? Number.NEGATIVE_INFINITY;
       return [...lastAck].some(([other, at]) => other !== member && at > ownLastAck);
     },
     onEnd: (listener) => void listeners.push(listener),
   };
+  return log;
 }

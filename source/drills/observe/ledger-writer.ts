@@ -64,6 +64,8 @@ export class LedgerWriter {
   /** A connection opened while the member was healthy, which `forceWrites` uses for writes without a timeout. */
   #spare: SpareConnection | null = null;
   #noTimeoutConnection: LedgerConnection | null = null;
+  /** The connection of the last write that timed out, which stays open until the next write has ended. */
+  #overdue: LedgerConnection | null = null;
   /** Identifies the turn in progress, so that an unblocked turn that ends late does not release its successor. */
   #activeTurn: object | null = null;
   #isNoTimeoutBusy = false;
@@ -127,10 +129,12 @@ export class LedgerWriter {
   async stop(): Promise<void> {
     this.#stopping.abort();
     while (this.#running.size > 0) await Promise.all(this.#running);
+    this.#closeOverdue();
   }
 
   close(): void {
     this.#stopping.abort();
+    this.#closeOverdue();
     for (const connection of [this.#current, this.#spare?.connection, this.#noTimeoutConnection]) connection?.close();
   }
 
@@ -163,19 +167,57 @@ export class LedgerWriter {
       // The login may use up the time, and a write that times out would cost the connection.
       if (attempt === null || this.#isWritable) deadline = performance.now() + this.#timeoutMs;
       attempt = this.#applyCheckResult(connection, attempt);
-      if (attempt === null) return;
+      if (attempt === null) return isNewConnection ? this.#warmUp(connection) : undefined;
     }
 
     const unblockTimer = this.#scheduleUnblock(connection, releaseTurn, this.#writeUnblockMs());
-    const result = await withDeadline(connection.write(attempt.id), deadline).catch(
-      (): WriteOutcome => ({
-        outcome: 'indeterminate',
-        why: `no answer within ${this.#timeoutMs} ms`,
-        isUnanswered: true,
-      }),
-    );
+    const write = connection.write(attempt.id);
+    const result = await withDeadline(write, deadline).catch(() => null);
     clearTimeout(unblockTimer);
-    this.#settle(attempt, result, connection);
+    this.#closeOverdue();
+    if (result === null) this.#timeOut(attempt, write, connection);
+    else this.#settle(attempt, result, connection);
+  }
+
+  /** A replica's connection makes the write that ends an outage, so that write must not be slower than others. */
+  async #warmUp(connection: LedgerConnection): Promise<void> {
+    if (this.#store.isMultiWriter || connection !== this.#current || connection.warmUp === undefined) return;
+    await withTimeout(connection.warmUp(), this.#loginTimeoutMs(), () => this.#drop(connection));
+  }
+
+  /**
+   * A new leader's commits wait for its standby. If we stopped listening while the next connection logs in, the end of
+   * that wait would be seen too late. Writes that are unblocked overlap anyway.
+   */
+  #timeOut(attempt: MutableWriteAttempt, write: Promise<WriteOutcome>, connection: LedgerConnection): void {
+    const why = `no answer within ${this.#timeoutMs} ms`;
+    this.#attemptLog.end(attempt, { outcome: 'indeterminate', why, isUnanswered: true, heldBack: connection.heldBack?.() });
+    if (this.#writeUnblockMs() !== null) {
+      this.#drop(connection);
+      return;
+    }
+
+    if (connection === this.#current) this.#current = null;
+    this.#overdue = connection;
+    void write.then(({ outcome }) => {
+      if (this.#overdue !== connection) return;
+      if (outcome === 'acked') this.#resumeAfterLateAck(attempt, connection);
+      else this.#closeOverdue();
+    });
+  }
+
+  /** The next turn uses this connection at once. A turn that is in progress closes its own when it ends. */
+  #resumeAfterLateAck(attempt: MutableWriteAttempt, connection: LedgerConnection): void {
+    this.#attemptLog.acknowledgeLate(attempt);
+    if (this.#activeTurn === null) this.#current?.close();
+    this.#activeTurn = null;
+    this.#current = connection;
+    this.#overdue = null;
+  }
+
+  #closeOverdue(): void {
+    this.#overdue?.close();
+    this.#overdue = null;
   }
 
   /** A login costs far more CPU than a write. If a busy machine never finished one, the outage would seem endless. */

@@ -62,7 +62,8 @@ export function tallyWrites(history: History): WriteTally {
   const lostIds = new Set(lost.map(({ id }) => id));
 
   const rules = chooseOutageRules(history.attempts, history);
-  const relevant = history.attempts.map((attempt) => discountMemberError(attempt, history));
+  const takeovers = listFirstAcks(acks);
+  const relevant = history.attempts.map((attempt) => discountMemberError(attempt, history, takeovers));
   const surviving = relevant.filter(({ id }) => !lostIds.has(id));
   const served = assessAvailability(relevant, rules);
   const durable = lost.length === 0 ? served : assessAvailability(surviving, rules);
@@ -119,9 +120,19 @@ export function chooseOutageRules(
 }
 
 /** If a client could have written to another member, a failure is no outage by itself, and so counts as still waiting. */
-function discountMemberError(attempt: WriteAttempt, { isMultiWriter }: History): WriteAttempt {
-  const hasAlternative = isMultiWriter || attempt.isToOldPrimary;
-  return hasAlternative && attempt.outcome !== 'acked' ? { ...attempt, outcome: null, isUnanswered: false } : attempt;
+function discountMemberError(attempt: WriteAttempt, { isMultiWriter }: History, takeovers: readonly Ack[]): WriteAttempt {
+  if (attempt.outcome === 'acked') return attempt;
+  const { member, sentAt, endedAt } = attempt;
+  // The last attempt on a dead leader may fail just after its successor's first write.
+  const wasOvertaken = takeovers.some((ack) => ack.member !== member && ack.at >= sentAt && ack.at <= (endedAt ?? sentAt));
+  const hasAlternative = isMultiWriter || attempt.isToOldPrimary || wasOvertaken;
+  return hasAlternative ? { ...attempt, outcome: null, isUnanswered: false } : attempt;
+}
+
+function listFirstAcks(acks: readonly Ack[]): readonly Ack[] {
+  const byMember = new Map<string, Ack>();
+  for (const ack of acks) if (!byMember.has(ack.member)) byMember.set(ack.member, ack);
+  return [...byMember.values()];
 }
 
 export const toGap = (outage: FoundOutage, faultAt: number): Gap => ({

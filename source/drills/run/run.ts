@@ -5,6 +5,7 @@
  */
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
+import { preferShortPauses } from '../../base/low-memory.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import type { StackState } from '../../model/view.ts';
 import { watchdogDelayMs, withAppWait } from '../../systems/kit/drills/durations.ts';
@@ -90,6 +91,7 @@ async function performDrill(session: DrillSession): Promise<DrillReport> {
   // A drill that is already blocked must not write to the databases.
   if (plan.missing.length > 0) return buildNotRunReport(identityOf(session), unmetPreconditionsOf(plan));
 
+  onClose(preferShortPauses());
   const injector = await platform.faults?.open();
   const kinds = plan.breaks.map(({ fault }) => fault.kind);
   await injector?.setUp?.(kinds, project, (step) => recorder.enter('preparing', `the helper image (${step})`));

@@ -84,7 +84,7 @@ function selectSql(kind: TestWriteMarkerKind): string {
  * paws_top.marker, which is empty if nothing was written. Both statements are sent as one message, which makes them one
  * transaction but rules out parameters.
  */
-function createSql(kind: TestWriteMarkerKind, text: string): string {
+function createSql(kind: TestWriteMarkerKind, text: string, conditionSql = mayStoreSql): string {
   const { first, size } = ranges[kind];
   const hex = Buffer.from(formatContent(kind, text)).toString('hex');
   const content = `decode('${hex}', 'hex')`;
@@ -92,7 +92,7 @@ function createSql(kind: TestWriteMarkerKind, text: string): string {
       select pg_catalog.lo_from_bytea(id, ${content})::text from (
         select id from (select (${first} + floor(random() * ${size})::bigint)::oid as id from generate_series(1, 32)) candidates
         where not exists (select from pg_catalog.pg_largeobject_metadata where oid = id offset 0) limit 1
-      ) unused where ${mayStoreSql}
+      ) unused where ${conditionSql}
     ), ''), true) <> '' as written from ${policySql}; ${shareSql}`;
 }
 
@@ -185,6 +185,11 @@ export function createTestWriteMarkerStore(client: PostgresClient) {
     /** Runs a statement that returns `writeColumnsSql` and `written`. */
     write,
     create: (kind: TestWriteMarkerKind, text: string): Promise<MarkerWriteResult> => write(createSql(kind, text)),
+    /** Runs the statements of `create` without storing anything, which makes the session load PL/pgSQL and its catalogs. */
+    async warmUp(): Promise<void> {
+      // With a plain `false`, the planner would skip the subquery.
+      await write(createSql('ledger', '', 'random() < 0'));
+    },
     /** Overwrites the marker that starts with `prefix` with a text of the same length. `previous` is null if no marker matches. */
     replace: (kind: TestWriteMarkerKind, prefix: string, text: string): Promise<MarkerWriteResult> =>
       write({ name: `replace-${kind}`, text: replaceSql(kind) }, [

@@ -114,6 +114,17 @@ test('on a busy machine, a login may take longer than a write', async () => {
   await ended(ledger);
 });
 
+test('a connection to a replica is warmed up once, and replaced if that hangs', async () => {
+  const warmUp = vi.fn(async () => {}).mockReturnValueOnce(new Promise(() => {}));
+  const b = { ...fakeMember(false), warmUp };
+  const ledger = ledgerOf({ b });
+  ledger.start();
+  await advance(2_000);
+  expect(warmUp).toHaveBeenCalledTimes(2);
+  expect(b.connections.map(({ dead }) => dead)).toEqual([true, false]);
+  await ledger.stop();
+});
+
 test('a new primary is written to within two ticks', async () => {
   const members = { a: fakeMember(true), b: fakeMember(false) };
   const ledger = ledgerOf(members);
@@ -158,23 +169,46 @@ test('a write that times out is indeterminate, and its connection is not reused'
   expect(outcomesOf(ledger, 'a')).toEqual(['acked', null]);
   await advance(90);
   expect(outcomesOf(ledger, 'a').slice(0, 2)).toEqual(['acked', 'indeterminate']);
-  expect(a.connections[0]?.dead).toBe(true);
   a.answers = () => acked;
   await advance(600);
+  expect(a.connections[0]?.dead).toBe(true);
   expect(outcomesOf(ledger, 'a').at(-1)).toBe('acked');
   await ledger.stop();
 });
 
-test('a response after the timeout is ignored', async () => {
+test.each([100, 350, 450, 550, 900, 1_400])('commits that wait %i ms for a standby end the gap exactly, although logins are slow', async (waitMs) => {
+  const a = { ...fakeMember(true), loginMs: 250 };
+  const ledger = ledgerOf({ a });
+  ledger.start();
+  await advance(1_010);
+  const standby = Promise.withResolvers<typeof acked>();
+  a.answers = () => standby.promise;
+  await advance(waitMs);
+  const before = ledger.counts().acked;
+  standby.resolve(acked);
+  await advance(0);
+  const atRecovery = ledger.counts().acked;
+  expect(atRecovery).toBeGreaterThan(before);
+  await advance(50);
+  expect(ledger.counts().acked).toBeGreaterThan(atRecovery);
+
+  await ended(ledger);
+  ledger.close();
+  expect(a.connections.filter(({ dead }) => !dead)).toEqual([]);
+  const counts = ledger.counts();
+  expect(counts.acked + counts.failed + counts.indeterminate).toBe(counts.attempted);
+});
+
+test('a response after the ledger has stopped is ignored', async () => {
   let answer: (value: typeof acked) => void = () => undefined;
   const a = fakeMember(true, () => new Promise((resolve) => (answer = resolve)));
   const ledger = ledgerOf({ a }, { maxAttempts: 1 });
   ledger.start();
   await advance(400);
+  await ledger.stop();
   answer(acked);
   await advance(50);
   expect(ledger.counts()).toEqual({ attempted: 1, acked: 0, failed: 0, indeterminate: 1 });
-  await ledger.stop();
 });
 
 test('an attempt counts as failed if the primary hangs before the write is sent', async () => {

@@ -31,6 +31,14 @@ test('in a clean failover, the outage is the gap between the last and the next a
   expect(tallied.writes).toMatchObject({ attempted: 80, acked: 40, failed: 40, lost: 0, unexpected: 0, recovered: 0 });
 });
 
+test('an error of the dead leader that arrives after its successor has answered adds no downtime', () => {
+  const succeeded = [...acks('a', 0, 1000), attempt({ id: 'first', member: 'b', endedAt: 3000 }), ...acks('b', 3200, 5000)];
+  const late = attempt({ id: 'late', outcome: 'failed', sentAt: 2990, endedAt: 3010 });
+  const attempts = [...succeeded, ...acks('a', 1000, 2990, { outcome: 'failed' }), late];
+  const tallied = tallyWrites({ attempts, read: ids(succeeded), injectedAt: 980, from: 0, to: 5000 });
+  expect(tallied.outageMs).toBe(3000 - 950);
+});
+
 test('intermittent writes count as recovered from the first acknowledgement, unless the last gap never ends', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('a', 1100, 3000), ...acks('a', 6000, 7000)];
   const tallied = { attempts, read: ids(attempts), injectedAt: 1020, from: 0 };

@@ -11,7 +11,10 @@ import { openDrillMenuAt } from './live-screen.ts';
 
 beforeAll(ensureStack);
 
-test('a Patroni leader that is killed from the screen is replaced without data loss, and an independent client sees the same downtime', async () => {
+/** The benchmark `leader-kill` asks for more than one drill. */
+const repeats = Number(process.env.PAWS_DRILLS ?? 1) - 1;
+
+test('a Patroni leader that is killed from the screen is replaced without data loss, and an independent client sees the same downtime', { repeats }, async () => {
   usePrivateStateDir(); // a failed drill of an earlier test would keep the failover from counting as verified
   const client = await startIndependentClient();
   onTestFinished(() => client.remove());
@@ -70,8 +73,7 @@ test('a Patroni leader that is killed from the screen is replaced without data l
   expect(outageMs).toBeGreaterThan(250);
   const injectedAt = Date.parse(report.injectedAt ?? '');
   const recentAcks = acks.filter((at) => at >= injectedAt - 2_000);
-  // This setup overstates the downtime (benchmarks.md, "Accuracy").
-  expectSameDowntime(outageMs, recentAcks, 250, 750);
+  expectSameDowntime(outageMs, recentAcks, 250);
 });
 
 test('nothing is left behind', async () => {

@@ -23,6 +23,8 @@ export type LedgerConnection = {
   check(): Promise<boolean>;
   /** Call only after `check`. Never rejects. */
   write(id: string): Promise<WriteOutcome>;
+  /** Makes the first write after a promotion faster. Call only after `check`. Stores nothing, and never rejects. */
+  warmUp?(): Promise<void>;
   isDead(): boolean;
   /** Returns the last period in which the connection budget may have hidden a recovery. */
   heldBack?(): HeldBack | undefined;

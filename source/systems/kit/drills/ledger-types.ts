@@ -31,7 +31,8 @@ export type WriteHistogram = {
 
 /**
  * Writes unique ids at a fixed rate to every member that reports being writable, without retries or a queue. Each
- * attempt is recorded before it is sent. The only timeout is client-side, and it drops the connection.
+ * attempt is recorded before it is sent. The only timeout is client-side. An acknowledgement after it still counts,
+ * unless a later write to that member has ended first.
  */
 export type Ledger = {
   readonly system: MeasuredSystem;

@@ -57,6 +57,7 @@ export function createMarkerStorage(run: string): TestWriteStorage {
       const markers = createTestWriteMarkerStore(client);
       return {
         probe: markers.probe,
+        warmUp: markers.warmUp,
         async write(id) {
           const result = await markers.create('ledger', `${prefix}${id}`);
           if (result.isUnstored) hasUnstoredWrites = true;

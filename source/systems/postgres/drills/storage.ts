@@ -3,7 +3,7 @@ import type { ClientConnection } from '../../kit/drills/client-route.ts';
 import type { LossUnknown } from '../../kit/drills/outage-types.ts';
 import type { PostgresClient } from '../client.ts';
 
-export type TestWriter = Pick<ClientConnection, 'write' | 'probe'>;
+export type TestWriter = Pick<ClientConnection, 'write' | 'probe' | 'warmUp'>;
 
 /** Where one run keeps its test writes: in large objects, or in a table of the user. */
 export type TestWriteStorage = {
