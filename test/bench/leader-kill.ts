@@ -10,13 +10,17 @@ const goalMs = 100;
 const { values } = parseArgs({ options: { kills: { type: 'string', default: '10' } } });
 
 // The end-to-end test drives the screen and the client, and prints both figures.
-const { stdout, failed } = await execa('vitest', ['run', '--root', join(import.meta.dirname, '..'), 'leader-kill.e2e'], {
-  env: { PAWS_DRILLS: values.kills, PAWS_TEST_WORKERS: '1' },
-  preferLocal: true,
-  stdout: ['pipe', 'inherit'],
-  stderr: 'inherit',
-  reject: false,
-});
+const { stdout, failed } = await execa(
+  'vitest',
+  ['run', '--root', join(import.meta.dirname, '..'), 'leader-kill.e2e'],
+  {
+    env: { PAWS_DRILLS: values.kills, PAWS_TEST_WORKERS: '1' },
+    preferLocal: true,
+    stdout: ['pipe', 'inherit'],
+    stderr: 'inherit',
+    reject: false,
+  },
+);
 
 const lines = [...stdout.matchAll(/^downtime: report (\d+) ms, observer (\d+) ms/gm)];
 const differencesMs = lines.map(([, reportMs, observerMs]) => Number(reportMs) - Number(observerMs));

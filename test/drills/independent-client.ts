@@ -83,11 +83,7 @@ export function longestGap(acks: readonly number[], since: number): number {
  * Asserts that paws-top's downtime is within `toleranceMs` of the longest gap between an observer's sorted times of
  * success. Load can delay either end of that gap as much as it delayed the observer's other samples around it.
  */
-export function expectSameDowntime(
-  outageMs: number | null,
-  times: readonly number[],
-  toleranceMs: number,
-): void {
+export function expectSameDowntime(outageMs: number | null, times: readonly number[], toleranceMs: number): void {
   const gaps = times.slice(1).map((at, index) => at - (times[index] ?? at));
   const observedMs = Math.max(...gaps);
   const position = gaps.indexOf(observedMs);

@@ -191,7 +191,12 @@ export class LedgerWriter {
    */
   #timeOut(attempt: MutableWriteAttempt, write: Promise<WriteOutcome>, connection: LedgerConnection): void {
     const why = `no answer within ${this.#timeoutMs} ms`;
-    this.#attemptLog.end(attempt, { outcome: 'indeterminate', why, isUnanswered: true, heldBack: connection.heldBack?.() });
+    this.#attemptLog.end(attempt, {
+      outcome: 'indeterminate',
+      why,
+      isUnanswered: true,
+      heldBack: connection.heldBack?.(),
+    });
     if (this.#writeUnblockMs() !== null) {
       this.#drop(connection);
       return;

@@ -120,11 +120,17 @@ export function chooseOutageRules(
 }
 
 /** If a client could have written to another member, a failure is no outage by itself, and so counts as still waiting. */
-function discountMemberError(attempt: WriteAttempt, { isMultiWriter }: History, takeovers: readonly Ack[]): WriteAttempt {
+function discountMemberError(
+  attempt: WriteAttempt,
+  { isMultiWriter }: History,
+  takeovers: readonly Ack[],
+): WriteAttempt {
   if (attempt.outcome === 'acked') return attempt;
   const { member, sentAt, endedAt } = attempt;
   // The last attempt on a dead leader may fail just after its successor's first write.
-  const wasOvertaken = takeovers.some((ack) => ack.member !== member && ack.at >= sentAt && ack.at <= (endedAt ?? sentAt));
+  const wasOvertaken = takeovers.some(
+    (ack) => ack.member !== member && ack.at >= sentAt && ack.at <= (endedAt ?? sentAt),
+  );
   const hasAlternative = isMultiWriter || attempt.isToOldPrimary || wasOvertaken;
   return hasAlternative ? { ...attempt, outcome: null, isUnanswered: false } : attempt;
 }

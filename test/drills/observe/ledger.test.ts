@@ -176,28 +176,31 @@ test('a write that times out is indeterminate, and its connection is not reused'
   await ledger.stop();
 });
 
-test.each([100, 350, 450, 550, 900, 1_400])('commits that wait %i ms for a standby end the gap exactly, although logins are slow', async (waitMs) => {
-  const a = { ...fakeMember(true), loginMs: 250 };
-  const ledger = ledgerOf({ a });
-  ledger.start();
-  await advance(1_010);
-  const standby = Promise.withResolvers<typeof acked>();
-  a.answers = () => standby.promise;
-  await advance(waitMs);
-  const before = ledger.counts().acked;
-  standby.resolve(acked);
-  await advance(0);
-  const atRecovery = ledger.counts().acked;
-  expect(atRecovery).toBeGreaterThan(before);
-  await advance(50);
-  expect(ledger.counts().acked).toBeGreaterThan(atRecovery);
+test.each([100, 350, 450, 550, 900, 1_400])(
+  'commits that wait %i ms for a standby end the gap exactly, although logins are slow',
+  async (waitMs) => {
+    const a = { ...fakeMember(true), loginMs: 250 };
+    const ledger = ledgerOf({ a });
+    ledger.start();
+    await advance(1_010);
+    const standby = Promise.withResolvers<typeof acked>();
+    a.answers = () => standby.promise;
+    await advance(waitMs);
+    const before = ledger.counts().acked;
+    standby.resolve(acked);
+    await advance(0);
+    const atRecovery = ledger.counts().acked;
+    expect(atRecovery).toBeGreaterThan(before);
+    await advance(50);
+    expect(ledger.counts().acked).toBeGreaterThan(atRecovery);
 
-  await ended(ledger);
-  ledger.close();
-  expect(a.connections.filter(({ dead }) => !dead)).toEqual([]);
-  const counts = ledger.counts();
-  expect(counts.acked + counts.failed + counts.indeterminate).toBe(counts.attempted);
-});
+    await ended(ledger);
+    ledger.close();
+    expect(a.connections.filter(({ dead }) => !dead)).toEqual([]);
+    const counts = ledger.counts();
+    expect(counts.acked + counts.failed + counts.indeterminate).toBe(counts.attempted);
+  },
+);
 
 test('a response after the ledger has stopped is ignored', async () => {
   let answer: (value: typeof acked) => void = () => undefined;

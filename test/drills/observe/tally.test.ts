@@ -32,7 +32,11 @@ test('in a clean failover, the outage is the gap between the last and the next a
 });
 
 test('an error of the dead leader that arrives after its successor has answered adds no downtime', () => {
-  const succeeded = [...acks('a', 0, 1000), attempt({ id: 'first', member: 'b', endedAt: 3000 }), ...acks('b', 3200, 5000)];
+  const succeeded = [
+    ...acks('a', 0, 1000),
+    attempt({ id: 'first', member: 'b', endedAt: 3000 }),
+    ...acks('b', 3200, 5000),
+  ];
   const late = attempt({ id: 'late', outcome: 'failed', sentAt: 2990, endedAt: 3010 });
   const attempts = [...succeeded, ...acks('a', 1000, 2990, { outcome: 'failed' }), late];
   const tallied = tallyWrites({ attempts, read: ids(succeeded), injectedAt: 980, from: 0, to: 5000 });

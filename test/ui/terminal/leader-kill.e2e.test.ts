@@ -14,7 +14,9 @@ beforeAll(ensureStack);
 /** The benchmark `leader-kill` asks for more than one drill. */
 const repeats = Number(process.env.PAWS_DRILLS ?? 1) - 1;
 
-test('a Patroni leader that is killed from the screen is replaced without data loss, and an independent client sees the same downtime', { repeats }, async () => {
+test('a Patroni leader that is killed from the screen is replaced without data loss, and an independent client sees the same downtime', {
+  repeats,
+}, async () => {
   usePrivateStateDir(); // a failed drill of an earlier test would keep the failover from counting as verified
   const client = await startIndependentClient();
   onTestFinished(() => client.remove());

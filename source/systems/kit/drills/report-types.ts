@@ -54,7 +54,7 @@ export type SystemDrillResult = {
   readonly predicted: DowntimePrediction;
   readonly phases: RecoveryPhases;
   /**
-   * Downtime: the longest gap between surviving acknowledged writes. Null if none survived, the final read failed, or
+   * Downtime: the time without surviving acknowledged writes. Null if none survived, the final read failed, or
    * paws-top's own trouble may hide a longer one.
    */
   readonly outageMs: number | null;

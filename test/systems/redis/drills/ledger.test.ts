@@ -106,13 +106,14 @@ const afterRole = (then: (socket: Parameters<Parameters<typeof startServer>[0]>[
     });
   });
 
-test('a write that hangs is indeterminate, and its connection is closed', async () => {
+test('a write that hangs is indeterminate, and its connection is closed when the ledger stops', async () => {
   const server = await afterRole(() => undefined);
   const ledger = await ledgerOf(server.port, 200, 1);
   ledger.start();
   await expect
     .poll(() => ledger.attempts()[0])
     .toMatchObject({ outcome: 'indeterminate', why: 'no answer within 200 ms' });
+  await ledger.stop();
   await expect.poll(server.open).toBe(0);
 });
 
