@@ -187,7 +187,7 @@ export class LedgerWriter {
 
   /**
    * A new leader's commits wait for its standby. If we stopped listening while the next connection logs in, the end of
-   * that wait would be seen too late. Writes that are unblocked overlap anyway.
+   * that wait would be seen too late.
    */
   #timeOut(attempt: MutableWriteAttempt, write: Promise<WriteOutcome>, connection: LedgerConnection): void {
     const why = `no answer within ${this.#timeoutMs} ms`;
@@ -197,7 +197,8 @@ export class LedgerWriter {
       isUnanswered: true,
       heldBack: connection.heldBack?.(),
     });
-    if (this.#writeUnblockMs() !== null) {
+    const isAnotherWriteWaiting = this.#writeUnblockMs() !== null || this.#noTimeoutConnection !== null;
+    if (isAnotherWriteWaiting) {
       this.#drop(connection);
       return;
     }

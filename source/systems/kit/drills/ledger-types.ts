@@ -31,8 +31,8 @@ export type WriteHistogram = {
 
 /**
  * Writes unique ids at a fixed rate to every member that reports being writable, without retries or a queue. Each
- * attempt is recorded before it is sent. The only timeout is client-side. An acknowledgement after it still counts,
- * unless a later write to that member has ended first.
+ * attempt is recorded before it is sent. The only timeout is client-side. If no other write waits at that member, a
+ * late acknowledgement still counts until the next write has ended.
  */
 export type Ledger = {
   readonly system: MeasuredSystem;
