@@ -11,6 +11,7 @@ import { openJournal } from '../../../source/drills/journal/journal.ts';
 const undo = vi.hoisted(() => vi.fn(async () => {}));
 vi.mock('../../../source/drills/attach/journal.ts', () => ({ journalAttachments: async () => undo }));
 vi.mock('../../../source/drills/attach/start-agent.ts', () => ({
+  drainTimeoutMs: 1_000,
   startAgent: async () => ({ call: async (name: string) => (name === 'renew' ? 0 : undefined), close() {} }),
 }));
 
