@@ -262,3 +262,11 @@ test('a new image and a new address are named if the stack was seen healthy befo
   expect(facts).toContainEqual(expect.stringMatching(/^a restarted.*postgres:99.*10.0.0.3 instead of 10.0.0.2/));
   expect(facts).toContainEqual(expect.stringMatching(/^no running container .* 10.0.0.2$/));
 });
+
+test('the reason for a failed request to etcd is quoted without the exceptions around it', async () => {
+  const patroni1 = repeat(
+    `2026-01-15 21:04:09,000 ERROR: Failed to get list of machines from http://etcd:2380/v3: MaxRetryError("HTTPConnectionPool(host='etcd', port=2380): Max retries exceeded with url: /version (Caused by NewConnectionError('<urllib3.connection.HTTPConnection object at 0x7f12>: Failed to establish a new connection: [Errno 111] Connection refused'))")`,
+  );
+  const { quotes } = await explain(stackWith(h.noLeader), { patroni1 });
+  expect(quotes).toEqual([expect.stringMatching(/2380\/v3: … Failed to establish .* refused/)]);
+});

@@ -189,13 +189,17 @@ function formatQuote({ text, remark, log: { source } }: RankedMessage, verb: str
 
 /** libpq begins every error with the address, which the finding already names. */
 const addressPrefixPattern = /connection to server at "[^"]*"(?: \([^)]*\))?, port \d+ failed: (?=FATAL|SSL)/g;
+/** urllib3 puts the reason last, inside several exceptions. */
+const retryWrapperPattern = /MaxRetryError\(.{1,300}?Caused by (?:\w+\(.?<[^>]{1,100}>[:,] )?/g;
 /** Redis describes a client in some thirty fields, which would push the reason out of the quote. */
 const fieldListPattern = /(?<= )(?:[\w-]+=\S* ){8,}/g;
 
 /** Removes the secrets of the whole project from another program's text, and shortens it. */
 export function toQuotedText(text: string, source: Source, input: ExplainInput): string {
   const redacted = createRedactor(source, input)(sanitizeLine(text));
-  return clip(redacted.replace(addressPrefixPattern, '… ').replace(fieldListPattern, '… '), maxQuoteLength);
+  const clutter = [addressPrefixPattern, retryWrapperPattern, fieldListPattern];
+  const shortened = clutter.reduce((rest, pattern) => rest.replace(pattern, '… '), redacted);
+  return clip(shortened, maxQuoteLength);
 }
 
 export function createRedactor({ details }: Source, { containers, access }: ExplainInput): (text: string) => string {

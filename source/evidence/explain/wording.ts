@@ -46,7 +46,7 @@ const routinePattern = new RegExp(
     // Patroni's loop, and PostgreSQL.
     '^no action\\.|^Lock owner|^establishing a new|^(?:checkpoint|restartpoint) (?:starting|complete)|accepting connections$',
     '^invalid record length|^database system is shut down|^No PostgreSQL configuration items',
-    '^terminating walreceiver process due to|^shutting down$',
+    '^terminating walreceiver process due to|^shutting down$|^Retrying \\(Retry',
     // The traffic of PgBouncer and HAProxy.
     '^stats: |login attempt: |client close request|new connection to server|^Connect from |\\d --(?:--)? \\d+/',
     // Redis and Sentinel.
