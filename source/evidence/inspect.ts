@@ -10,6 +10,7 @@ import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
+import { listComponentDependencies, systemSupportedBy } from '../stack/components.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { ExaminedMember } from '../systems/kit/connection.ts';
 import {
@@ -20,7 +21,6 @@ import {
 } from '../systems/kit/inspection.ts';
 import { judgeAttempts } from '../systems/kit/prerequisites/backlogs.ts';
 import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
-import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { createExplainer } from './explain/explain.ts';
 import { findRepeatedAttempts } from './judge/attempts.ts';
@@ -339,12 +339,8 @@ function createKnownProblemCheck({ verdict }: Report): Context['hasKnownProblem'
 
 /** Whether polling finds no problem in a system or its dependencies. For Sentinel, which has no leader, Redis counts too. */
 function looksHealthy(system: SystemName, { verdict }: Report): boolean {
-  const dependsOn = (name: SystemName, other: SystemName) => (systems[name] as System).dependsOn?.includes(other);
-  const isRelated = (other: SystemName) =>
-    other === system || dependsOn(system, other) || (dependsOn(other, system) && !(systems[system] as System).leader);
-  const hasProblem = (name: SystemName) =>
-    verdict.reasons.some((reason) => reason.system === name && reason.level !== 'ok');
-  return !systemNames.filter(isRelated).some(hasProblem);
+  const related = [system, ...listComponentDependencies(system), systemSupportedBy(system)];
+  return !verdict.reasons.some((reason) => reason.level !== 'ok' && related.some((name) => name === reason.system));
 }
 
 /** Lists the monitored members of a system that are running or have no container. */

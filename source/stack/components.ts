@@ -1,48 +1,57 @@
-/** How the components of a stack depend on each other, and which of them accept writes. */
+/**
+ * The relations between a stack's components. They follow from the `purpose` and `dependsOn` that each system declares:
+ *
+ *   component   purpose   depends on    coordinators   elects for
+ *   etcd        store
+ *   Patroni     store     etcd          etcd
+ *   Redis       store     Sentinel      Sentinel
+ *   Sentinel    elector                                Redis
+ *   HAProxy     proxy     its servers
+ *
+ * The relations hold between kinds of system. A result may name a system that the stack at hand lacks.
+ */
 import type { StackComponent } from '../base/events.ts';
-import type { SystemName as Name } from '../base/topology.ts';
+import type { SystemName } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { System, SystemTypes } from '../systems/system.ts';
-import { systemByName, systems } from '../systems/systems.ts';
+import type { SystemTypes } from '../systems/system.ts';
+import { systemByName } from '../systems/systems.ts';
 
-const declaredDependencies = (name: Name): readonly StackComponent[] => (systems[name] as System).dependsOn ?? [];
+/** Whether a component stores data and accepts writes itself. A proxy only forwards them. */
+export const isWriteTarget = (component: StackComponent): boolean => systemByName(component)?.purpose.kind === 'store';
 
-/** Returns the role name of the member that accepts a component's writes, such as `master`; null if it accepts none. */
+/** Returns a store's name for the member that accepts writes, such as `master`; null for any other component. */
 export const writerRoleOf = (component: StackComponent): string | null => systemByName(component)?.writes?.role ?? null;
-export const isWriteTarget = (component: StackComponent): boolean => writerRoleOf(component) !== null;
 
-/** Returns the systems that a component depends on. Containers that are not cluster members may depend on any system. */
-export function listComponentDependencies(component: StackComponent): readonly StackComponent[] {
+/** Returns the systems whose failure can directly make a component fail. An application's container may use any. */
+export function listComponentDependencies(component: StackComponent): readonly SystemName[] {
   if (component === 'containers') return systemNames;
-  const system = systemNames.find((name) => name === component);
-  return system === undefined ? [] : declaredDependencies(system);
+  return systemByName(component)?.dependsOn ?? [];
 }
 
-/** Returns the system that a component exists to support (Redis, for the Sentinels); null if there is none. */
-export function systemSupportedBy(component: StackComponent): Name | null {
-  if (systemByName(component)?.writes !== undefined) return null;
-  return systemNames.find((name) => declaredDependencies(name).includes(component)) ?? null;
+/** Returns the systems without which a store cannot choose a leader; none for any other component. */
+export const coordinatorsOf = (component: StackComponent): readonly SystemName[] =>
+  isWriteTarget(component) ? listComponentDependencies(component) : [];
+
+/** Returns the system whose leader an elector chooses; null for any other component. */
+export function systemSupportedBy(component: StackComponent): SystemName | null {
+  const purpose = systemByName(component)?.purpose;
+  return purpose?.kind === 'elector' ? purpose.of : null;
 }
 
-/** Returns the systems that elect a component's leader. A proxy has none: its dependencies are its servers. */
-export function coordinatorsOf(component: StackComponent): readonly Name[] {
-  const { dependsOn = [], writes } = systemByName(component) ?? {};
-  return writes?.backends === undefined ? dependsOn : [];
-}
-
-/** Whether a supporting system, such as Sentinel, elects this component's leader. */
+/** Whether an elector chooses this component's leader. Patroni's members choose their own, and only record it in etcd. */
 export const hasExternalElector = (component: StackComponent): boolean =>
-  listComponentDependencies(component).some((base) => systemSupportedBy(base) === component);
+  systemNames.some((name) => systemSupportedBy(name) === component);
 
-/** Whether a cluster accepts writes; null if unknown, or if this kind of system never accepts writes. */
-export function isWritable(system: Name, report: SystemTypes['report']): boolean | null {
-  // The field is present only while the heartbeat's test writes are not acknowledged.
-  if ('unwrittenMs' in report) return false;
-  if (!isWriteTarget(system) || report.verdict === 'unknown') return null;
+/** Whether a cluster accepts writes now. Returns null if that is unknown, or if the system is not a store. */
+export function isWritable(system: SystemName, report: SystemTypes['report']): boolean | null {
+  if (!isWriteTarget(system)) return null;
+
+  // The strongest evidence comes first: a test write, then the system's own judgement, then its leader.
+  if (report.unwrittenMs !== undefined) return false;
+  if (report.verdict === 'unknown') return null;
   if (report.writable !== undefined) return report.writable;
   if (report.verdict === 'down') return false;
 
-  // A sharded cluster has no single leader.
-  const isSharded = 'masters' in report;
-  return isSharded || (systems[system] as System).leader?.(report) !== null;
+  const isSharded = report.masters !== undefined;
+  return isSharded || systemByName(system)?.leader?.(report) !== null;
 }

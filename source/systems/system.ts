@@ -44,6 +44,10 @@ export type SystemTypes = {
     readonly verdict: Level;
     /** If omitted, the system counts as writable whenever it has a leader. */
     readonly writable?: boolean | null;
+    /** For how long the heartbeat's test writes have gone unacknowledged. Absent if they succeed, or none are sent. */
+    readonly unwrittenMs?: number;
+    /** The leaders of a sharded cluster. Absent if the cluster has a single leader. */
+    readonly masters?: readonly string[];
     readonly members: readonly MemberRowBase[];
   };
   /** Extra data passed to dependent systems along with the report. */
@@ -64,6 +68,15 @@ export type System<S extends SystemTypes = SystemTypes> = Discoverable &
   Examinable<S> &
   Changeable<S>;
 
+/** What a system does in a stack. stack/components.ts derives the relations between systems from it. */
+export type SystemPurpose =
+  /** It stores data and accepts writes. Its `dependsOn` lists the systems that it needs to choose a leader. */
+  | { readonly kind: 'store' }
+  /** It stores nothing, and only elects the leader of another system. */
+  | { readonly kind: 'elector'; readonly of: Name }
+  /** It forwards clients. Its `dependsOn` lists the systems that its servers may belong to. */
+  | { readonly kind: 'proxy' };
+
 /** What the system is, and how its members are found. */
 type Discoverable = {
   readonly title: string;
@@ -71,6 +84,7 @@ type Discoverable = {
   readonly shortTitle?: string;
   /** How to recognize the system's members and connect to them. */
   readonly discovery: DiscoveryRules;
+  readonly purpose: SystemPurpose;
   /** The systems without which this one cannot work or fail over. They are assessed first, and `assess` gets the results. */
   readonly dependsOn?: readonly Name[];
   /** It often has nothing to do with the rest of the stack, so drills and actions on other systems ignore it. */

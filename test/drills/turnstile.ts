@@ -11,6 +11,7 @@ import { undiscoverable } from '../systems/find/undiscoverable.ts';
 /** A fictional proxy in front of Patroni, with the minimum that a proxy system must implement. */
 export const turnstile: System = {
   title: 'Turnstile',
+  purpose: { kind: 'proxy' },
   discovery: undiscoverable,
   dependsOn: ['patroni'],
   assess: ({ turnstile: members }: Snapshot & { turnstile?: unknown }) =>

@@ -79,6 +79,7 @@ declare module '../../base/system-types.ts' {
 
 export const etcd: System<Etcd> = {
   title: 'etcd',
+  purpose: { kind: 'store' },
   discovery: etcdDiscovery,
   clusters: splitEtcdClusters,
   assess: (snapshot) => {

@@ -76,6 +76,7 @@ declare module '../../base/system-types.ts' {
 
 export const haproxy: System<Haproxy> = {
   title: 'HAProxy',
+  purpose: { kind: 'proxy' },
   discovery: haproxyDiscovery,
   dependsOn: [...postgresSystemNames, 'redis'],
   assess: assessHaproxy,

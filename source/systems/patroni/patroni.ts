@@ -72,6 +72,7 @@ const findMissingPermission = async (access: readonly MemberAccess[]): Promise<s
 export const patroni: System<Patroni> = {
   title: 'Patroni',
   shortTitle: 'pg',
+  purpose: { kind: 'store' },
   discovery: patroniDiscovery,
   dependsOn: ['etcd'],
   clusters: splitPatroniClusters,

@@ -34,6 +34,7 @@ declare module '../../base/system-types.ts' {
 
 export const pgbouncer: System<Pgbouncer> = {
   title: 'PgBouncer',
+  purpose: { kind: 'proxy' },
   discovery: pgbouncerDiscovery,
   dependsOn: postgresSystemNames,
   assess: assessPgbouncer,

@@ -56,6 +56,7 @@ export function createPostgresSystem(
 
   return {
     title: 'PostgreSQL',
+    purpose: { kind: 'store' },
     discovery: {
       ...postgresDiscovery,
       start: {

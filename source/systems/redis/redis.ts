@@ -54,6 +54,7 @@ declare module '../../base/system-types.ts' {
 
 export const redis: System<Redis> = {
   title: 'Redis',
+  purpose: { kind: 'store' },
   discovery: redisDiscovery,
   dependsOn: ['sentinel'],
   clusters: splitRedisByMaster,

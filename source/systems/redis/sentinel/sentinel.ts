@@ -25,6 +25,7 @@ declare module '../../../base/system-types.ts' {
 /** Registers Redis Sentinel as a monitored system. Most parts are imported only when they are first used. */
 export const sentinel: System<Sentinel> = {
   title: 'Sentinel',
+  purpose: { kind: 'elector', of: 'redis' },
   discovery: sentinelDiscovery,
   clusters: splitRedisByMaster,
   assess: (snapshot) => {
