@@ -1,5 +1,6 @@
 import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
+import { findDisconnected } from '../evidence/lost-networks.ts';
 import type { Finding } from '../model/finding.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { healthLogCommand, whereToInspect } from '../platform/engine-cli.ts';
@@ -237,29 +238,6 @@ function findMissingMemoryLimits({ stackState, machine, containers, engine }: Do
   const names = formatList(withoutLimit.map(({ container }) => container.name));
   const text = `the stack uses ${formatBytes(used)} of the machine’s ${formatBytes(machine.memoryBytes)} of memory, and no limit is set for ${names}`;
   return [createFinding('containers.memory-limit', 'warning', null, text, whereToInspect('memoryLimit'))];
-}
-
-/** Network modes in which a container deliberately has no network of its own. */
-const noOwnNetworkMode = /^(host|none|container:.*)$/;
-/** The engines' default networks have no DNS aliases. */
-const defaultNetworkName = /^(bridge|podman)$/;
-
-function findDisconnected({ container, networks, pid, origin }: ContainerDetails): readonly Finding[] {
-  const { name, service, network: networkMode = '' } = container;
-  if (noOwnNetworkMode.test(networkMode)) return [];
-  // Only running containers have a pid, and only those that Compose created have a replica number.
-  if (pid === null || origin.replicaNumber === undefined || service === null) return [];
-
-  const fix = `docker compose up --detach --force-recreate ${service}`;
-  const evidence = whereToInspect('networks', name);
-  if (networks.length === 0)
-    return [createFinding('containers.networks', 'bad', name, 'the container has no network', evidence, fix)];
-
-  const isResolvable = networks.some(
-    (network) => defaultNetworkName.test(network.name) || network.aliases.includes(service),
-  );
-  const text = `the container has lost its DNS alias "${service}" on ${formatList(networks.map((network) => network.name))}`;
-  return isResolvable ? [] : [createFinding('containers.networks', 'bad', name, text, `${evidence}: Aliases`, fix)];
 }
 
 const loopback = /^(127\.|::1$|localhost$)/;

@@ -35,7 +35,10 @@ export function evaluateChecks(
 
   const isAccepted = ({ check }: Result): boolean => snapshot?.accepted?.includes(check.id) === true;
   const problems = fromChecks.filter((result) => !isAccepted(result) && !repeatsAcceptedFinding(result));
-  const notes = [...fromVerdict.filter(({ finding }) => finding.level === 'ok'), ...fromChecks.filter(isAccepted)];
+  const isSaidByCheck = (note: Finding): boolean =>
+    !note.isAccepted && fromChecks.some(({ finding, reasons }) => finding.code === note.code && reasons.includes(note));
+  const verdictNotes = fromVerdict.filter(({ finding }) => finding.level === 'ok' && !isSaidByCheck(finding));
+  const notes = [...verdictNotes, ...fromChecks.filter(isAccepted)];
 
   // A check says more about a problem than the verdict does, so its finding is the one that is listed.
   const listed = new Set(problems.flatMap(({ reasons }) => reasons));

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { ProbedMember } from '../model/by-system.ts';
 import type { ErrorRow } from '../model/errors.ts';
 import type { Evidence, FailoverRow } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
@@ -13,6 +12,7 @@ import { clustersIn } from '../stack/clusters.ts';
 import { listComponentDependencies, systemSupportedBy } from '../stack/components.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { ExaminedMember } from '../systems/kit/connection.ts';
+import { isResponding, listRunningMembers } from '../systems/kit/examined-members.ts';
 import {
   expensiveCheckIntervalMs,
   type Gauge,
@@ -23,6 +23,7 @@ import { judgeAttempts } from '../systems/kit/prerequisites/backlogs.ts';
 import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
 import { systems } from '../systems/systems.ts';
 import { createExplainer } from './explain/explain.ts';
+import { findCauses } from './find-causes.ts';
 import { findRepeatedAttempts } from './judge/attempts.ts';
 import { createTrendTracker } from './judge/limits.ts';
 import { isOneClientsPassword, isUnusedLogin } from './judge/links.ts';
@@ -114,6 +115,7 @@ class StackInspection {
       clustersOf,
       hasKnownProblem: createKnownProblemCheck(input.report),
     };
+    const pendingCauses = findCauses(context);
     const probes = new Map(
       [...inspections].map(([system, inspection]) => [system, this.#inspectSystem(system, inspection, context)]),
     );
@@ -123,9 +125,11 @@ class StackInspection {
       this.#checkProxies(context, input.errors ?? Promise.resolve([])),
       this.#readLogs(context),
       this.#readFailovers(context),
+      pendingCauses,
     ]);
     if (input.probesClients === false) unchecked.add('the entry points: client probes are off');
 
+    const causes = await pendingCauses;
     const servingOthers = await findMembersServingOthers(context, links);
     const at = this.#now();
     const recurrences = logs.flatMap((log) => log.recurrences);
@@ -153,6 +157,7 @@ class StackInspection {
     const evidence = { at, entryPoints, limits, recurringLogLines, failovers, unchecked: notChecked, reasons };
     return this.#explain(context, {
       ...evidence,
+      ...(causes.length > 0 && { causes }),
       ...(links.length > 0 && { links }),
       ...(servingOthers.length > 0 && { servingOthers }),
     });
@@ -160,7 +165,7 @@ class StackInspection {
 
   async #inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {
     const members = listRunningMembers(system, shared);
-    const responding = members.filter((member) => isResponding(system, member, shared));
+    const responding = members.filter((member) => isResponding(member, shared));
 
     // A check of the failover candidates that found no obstacle is reused until it expires or this state changes.
     const state = JSON.stringify([
@@ -340,29 +345,7 @@ function createKnownProblemCheck({ verdict }: Report): Context['hasKnownProblem'
 /** Whether polling finds no problem in a system or its dependencies. For Sentinel, which has no leader, Redis counts too. */
 function looksHealthy(system: SystemName, { verdict }: Report): boolean {
   const related = [system, ...listComponentDependencies(system), systemSupportedBy(system)];
-  return !verdict.reasons.some((reason) => reason.level !== 'ok' && related.some((name) => name === reason.system));
-}
-
-/** Lists the monitored members of a system that are running or have no container. */
-function listRunningMembers(
-  system: SystemName,
-  { platform, access, containers, snapshot }: Context,
-): readonly ExaminedMember[] {
-  const members: ExaminedMember[] = [];
-  for (const { name, container } of snapshot[system] ?? []) {
-    const memberAccess = access.find(({ member }) => member.system === system && member.name === name);
-    const details = containers.find((candidate) => candidate.container.name === container) ?? null;
-    const isRunning = container === '' || details?.container.state === 'running';
-    if (memberAccess !== undefined && isRunning) members.push({ platform, access: memberAccess, details });
-  }
-  return members;
-}
-
-function isResponding(system: SystemName, { access }: ExaminedMember, { snapshot }: Context): boolean {
-  const rows: readonly ProbedMember<unknown>[] = snapshot[system] ?? [];
-  const reading = rows.find(({ name }) => name === access.member.name)?.reading;
-  // A member that rejects the status query has still answered.
-  return reading?.status === 'ok' || reading?.problem?.kind === 'rejected';
+  return !verdict.reasons.some((reason) => reason.level !== 'ok' && related.includes(reason.system));
 }
 
 type Cache<T> = (key: string, read: () => Promise<T>, isUnremarkable: (value: T) => boolean) => Promise<T>;

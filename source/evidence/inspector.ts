@@ -139,7 +139,8 @@ function withoutEvidence(state: StackState): StackState {
     evidence?.overdue ||
     evidence?.explanations ||
     evidence?.contexts ||
-    evidence?.servingOthers;
+    evidence?.servingOthers ||
+    evidence?.causes;
   return { snapshot, report: affectsReport ? assessSnapshot(snapshot) : state.report };
 }
 

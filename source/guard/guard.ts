@@ -235,7 +235,7 @@ function assessReplication(cluster: Cluster): Remark[] {
 function assessSources(cluster: Cluster, sources: readonly Member[]): Remark[] {
   const { system, rules, report, members, stackChange } = cluster;
   const replicas = members.filter((member) => !sources.includes(member) && member.isResponding && !isWiped(member));
-  const toleratedFailures = system.canLose?.(report) ?? 0;
+  const toleratedFailures = system.canLoseAtBest?.(report) ?? system.canLose?.(report) ?? 0;
   const canSwitchOver = sources.length === 1 && toleratedFailures > 0 && replicas.some(isUntouched);
   if (stackChange.switchesOverFirst && canSwitchOver) return [];
 

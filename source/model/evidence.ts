@@ -2,7 +2,7 @@
 
 import type { SystemName } from '../base/topology.ts';
 import type { ErrorRow } from './errors.ts';
-import type { Finding, FindingId } from './finding.ts';
+import type { Finding, FindingCode, FindingId } from './finding.ts';
 import type { Link } from './link.ts';
 
 type AboutMember = { readonly system: SystemName; readonly member: string };
@@ -73,6 +73,12 @@ export type Fact = { readonly text: string; readonly at?: number };
 /** What is unusual around a finding, the most telling first. None of it is known to be the cause. */
 export type FindingContext = FindingId & { readonly facts: readonly Fact[] };
 
+/**
+ * Why other findings arise, as a search has confirmed it. It is reported only while it explains a problem, and takes the
+ * level of the worst one. With the code of that problem, it only adds its evidence and its fix.
+ */
+export type FoundCause = Omit<Finding, 'level'> & { readonly explains: readonly FindingCode[] };
+
 export type Evidence = {
   /** When the inspection ended, in epoch ms. */
   readonly at: number;
@@ -90,6 +96,8 @@ export type Evidence = {
   readonly explanations?: readonly Explanation[];
   /** Absent if there are none. */
   readonly contexts?: readonly FindingContext[];
+  /** Absent if none was found. */
+  readonly causes?: readonly FoundCause[];
   /** The members that refuse paws-top while they serve their clients. Absent if there are none. */
   readonly servingOthers?: readonly string[];
   /** What could not be inspected, and why. */

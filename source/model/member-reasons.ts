@@ -98,6 +98,37 @@ export function memberProblemReasons<M extends AnyMember>(
   return [...reasons, ...startupReasons(options.system, members, options.isSystemUnknown)];
 }
 
+/**
+ * Returns the reasons for the proxies that do not respond normally. A stopped proxy is an outage unless another can stand in
+ * for it. `listRoutes` names what a proxy served when it last answered.
+ */
+export function proxyProblemReasons<M extends AnyMember>(
+  system: SystemName,
+  proxies: readonly M[],
+  { evidence }: Snapshot,
+  listRoutes: (proxy: M) => readonly string[],
+): readonly Finding[] {
+  const remaining = proxies.filter(({ presence }) => presence !== 'gone');
+  const servedRoutes = remaining.flatMap(listRoutes);
+
+  function isIndispensable(proxy: M): boolean {
+    if (remaining.length === 0 || listRoutes(proxy).some((route) => !servedRoutes.includes(route))) return true;
+    const links = evidence?.links ?? [];
+    return links.some((link) => link.system === system && link.member === proxy.name && link.state === 'failing');
+  }
+
+  return memberProblemReasons(proxies, {
+    system,
+    role: () => null,
+    isSystemUnknown: false,
+    canLose: null,
+    override: (proxy) =>
+      proxy.presence === 'gone' && isIndispensable(proxy)
+        ? { level: 'down', ending: '; its clients cannot connect' }
+        : null,
+  });
+}
+
 /** The general fixes say to read the log and to start the container, and a missing one has neither. */
 export function adviseIfMissing(container: Container | null): string | undefined {
   if (container?.state !== 'missing') return undefined;

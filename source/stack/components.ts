@@ -23,14 +23,14 @@ export const isWriteTarget = (component: StackComponent): boolean => systemByNam
 export const writerRoleOf = (component: StackComponent): string | null => systemByName(component)?.writes?.role ?? null;
 
 /** Returns the systems whose failure can directly make a component fail. An application's container may use any. */
-export function listComponentDependencies(component: StackComponent): readonly SystemName[] {
+export function listComponentDependencies(component: StackComponent): readonly StackComponent[] {
   if (component === 'containers') return systemNames;
   return systemByName(component)?.dependsOn ?? [];
 }
 
 /** Returns the systems without which a store cannot choose a leader; none for any other component. */
 export const coordinatorsOf = (component: StackComponent): readonly SystemName[] =>
-  isWriteTarget(component) ? listComponentDependencies(component) : [];
+  isWriteTarget(component) ? (systemByName(component)?.dependsOn ?? []) : [];
 
 /** Returns the system whose leader an elector chooses; null for any other component. */
 export function systemSupportedBy(component: StackComponent): SystemName | null {

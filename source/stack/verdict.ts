@@ -1,10 +1,12 @@
 import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
+import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import { namespaceOf, platformTitleOf, type Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
+import { idOf } from './causes.ts';
 import { createStoppedReason, listProjectNotes } from './project-rules.ts';
 
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */
@@ -27,8 +29,38 @@ export function overallVerdict(snapshot: Snapshot, reasons: readonly Finding[]):
   }
 
   const allReasons = engine === null ? reasons : [engine, ...reasons];
-  const sorted = sortReasons(acceptFindings(allReasons, snapshot));
+  const causes = snapshot.evidence?.causes ?? [];
+  const sorted = causes.reduce(addCause, sortReasons(acceptFindings(allReasons, snapshot)));
   return { level: findWorstLevel(sorted), reasons: sorted };
+}
+
+/** Puts a cause before the problems that it explains, and links them to it. The worst level stays the same. */
+function addCause(sorted: readonly Finding[], found: FoundCause): readonly Finding[] {
+  const effects = sorted.filter((finding) => isExplainedBy(finding, found));
+  const [worst] = effects;
+  if (worst === undefined) return sorted;
+
+  const { explains: _, ...cause } = found;
+  if (worst.code === cause.code) {
+    const { evidence = [], fix } = cause;
+    return sorted.map((finding) =>
+      effects.includes(finding) ? { ...finding, evidence, ...(fix && { fix }) } : finding,
+    );
+  }
+
+  const linked = sorted.map((finding) => (effects.includes(finding) ? { ...finding, cause: idOf(cause) } : finding));
+  const position = sorted.findIndex(({ level }) => level === worst.level);
+  return linked.toSpliced(position, 0, { ...cause, level: worst.level });
+}
+
+function isExplainedBy(finding: Finding, { explains, system, cluster, member, members }: FoundCause): boolean {
+  if (finding.level === 'ok' || finding.cause !== undefined || !explains.includes(finding.code)) return false;
+  if (finding.cluster !== cluster) return false;
+
+  // A cause in some members says nothing about their peers.
+  const subjects = member === undefined ? members : [member];
+  if (subjects === undefined || finding.member === undefined || finding.system !== system) return true;
+  return subjects.includes(finding.member);
 }
 
 /** Turns the findings that the project file accepts into notes. One that is down or unknown never becomes a note. */

@@ -11,6 +11,7 @@ import type { StackState } from '../model/view.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { DiscoveryRules } from './find/discovery-types.ts';
 import type { SystemOperations } from './kit/actions/operations.ts';
+import type { CauseSearch } from './kit/cause-search.ts';
 import type { DoctorCheck } from './kit/check.ts';
 import type { Cluster } from './kit/clusters.ts';
 import type { ExaminedMember, OpenProbe, RunningMember } from './kit/connection.ts';
@@ -126,6 +127,8 @@ type Assessable<S extends SystemTypes> = {
   locateSettings?(snapshot: Snapshot, member: string | undefined): readonly SettingPlace[];
   /** How many members can fail at once without an outage; null if a provider handles that. Omit it if it does not apply. */
   canLose?(report: S['report']): number | null;
+  /** The tolerance if a doubtful failover works, which a drill may try; null if there is no such doubt. */
+  canLoseAtBest?(report: S['report']): number | null;
   /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */
   leader?(report: S['report']): string | null;
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
@@ -284,6 +287,8 @@ export type SystemRequestContext = {
 
 export type SystemDoctor<Facts extends object> = {
   readonly checks: readonly DoctorCheck[];
+  /** What they find joins the verdict, so that `status`, the screen and the doctor all show it. */
+  readonly causeSearches?: readonly CauseSearch[];
   /** The id of the check that lists the system's findings from the verdict, unless it is `SYSTEM.inspection`. */
   readonly verdictCheckId?: string;
   /** Returns the replicas that do not replicate. The doctor reads their logs, for the checks to find the cause. Pure. */

@@ -60,7 +60,11 @@ const brief = ({ system, name, verdict }: { system: string; name: string; verdic
 
 test('each cluster has its own verdict and tolerance, and the first one also fills the top-level keys of the report', async () => {
   const isRedundant = ({ verdict, clusters = [] }: Report) =>
-    verdict.level === 'ok' && clusters.every((cluster) => !('canLose' in cluster) || cluster.canLose === 1);
+    verdict.level === 'ok' &&
+    clusters.every(
+      (cluster) =>
+        !('canLose' in cluster) || (cluster.system === 'redis' ? cluster.canLoseAtBest : cluster.canLose) === 1,
+    );
   const watcher = watchStack(project);
   await watcher.waitForReport(isRedundant, 120_000).finally(watcher.stop);
   const report = await stack.waitForReport(isRedundant);
@@ -70,7 +74,7 @@ test('each cluster has its own verdict and tolerance, and the first one also fil
     ),
   );
   expect(report.patroni).toMatchObject({ scope: 'shop', canLose: 1 });
-  expect(report.redis).toMatchObject({ masterName: 'cart', master: 'cart1', canLose: 1 });
+  expect(report.redis).toMatchObject({ masterName: 'cart', master: 'cart1', canLose: 0 });
 
   const alone = await stack.waitForReport(({ verdict }) => verdict.level === 'ok', 30_000, ['--cluster', 'users']);
   expect(alone.clusters).toBeUndefined();

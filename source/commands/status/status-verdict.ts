@@ -97,9 +97,9 @@ function toleranceLines(report: Report, { width }: TextOptions): string[] {
   return lines.map((line) => clip(line, width));
 }
 
-/** Formats a finding under a single label. Its fix is shown only if there is evidence that the fix follows from. */
+/** Formats a finding under a single label. A note's fix is shown only if there is evidence that it follows from. */
 function plainLines({ level, text, evidence = [], fix }: Finding, options: TextOptions): string[] {
-  const fixes = evidence.length === 0 ? [] : (fix?.split('\n') ?? []);
+  const fixes = level === 'ok' && evidence.length === 0 ? [] : (fix?.split('\n') ?? []);
   const lines = [text, ...evidence, ...fixes].flatMap((part) => wrap(part, options));
   if (level === 'ok') return labelled('note', 'dim', lines, options);
   return labelled(level, levelColours[level], lines, options);

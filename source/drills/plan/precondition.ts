@@ -169,8 +169,8 @@ function netemBlockers(drill: Drill, { netem }: DrillFacts): readonly DrillReaso
 
 /** Returns how many members a system can lose at once, or null if the system defines no tolerance. */
 export function computeFaultTolerance(system: string, report: StackState['report']): number | null {
-  const canLose = systemByName(system)?.canLose;
+  const { canLose, canLoseAtBest } = systemByName(system) ?? {};
   const systemReport = systemReportOf(report, system);
   if (canLose === undefined) return null;
-  return systemReport === null ? 0 : (canLose(systemReport as never) ?? 0);
+  return systemReport === null ? 0 : (canLoseAtBest?.(systemReport as never) ?? canLose(systemReport as never) ?? 0);
 }

@@ -1,4 +1,5 @@
 /** Checks the addresses that a member gives its peers. They use them only when they have to connect again. */
+
 import { isIP } from 'node:net';
 import { isLoopback } from '../../base/members.ts';
 import { withoutHostSuffix } from '../../base/topology.ts';
@@ -7,6 +8,7 @@ import { createObstacle } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { ExaminedMember } from '../../systems/kit/connection.ts';
 import type { AdvertisedAddress } from '../../systems/kit/prerequisites/types.ts';
+import { findDisconnected } from '../lost-networks.ts';
 
 /** Whether two members certainly have different loopback interfaces. */
 function haveSeparateLoopbacks(a: ExaminedMember, b: ExaminedMember): boolean {
@@ -80,7 +82,8 @@ export async function findAddressObstacle(
       `Set ${setting} to an address at which the other members reach ${name}, and apply the change.`,
     );
 
-  if (isNameOf(host, target.details)) {
+  const hasLostName = target.details !== null && findDisconnected(target.details).length > 0;
+  if (isNameOf(host, target.details) && !hasLostName) {
     const isClosed = differingPort !== null && (await isPortClosed(differingPort, target));
     return isClosed ? toObstacle(`with port ${differingPort}, on which it does not listen`) : null;
   }

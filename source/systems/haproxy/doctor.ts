@@ -1,9 +1,11 @@
 import { formatDuration, sanitizeLine } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
+import type { DiscoveryRules } from '../find/discovery-types.ts';
 import { createFinding, type DoctorCheck } from '../kit/check.ts';
 import type { DoctorFacts } from '../kit/doctor-facts.ts';
 import { listProbeResults } from '../kit/facts-state.ts';
 import type { SystemDoctor } from '../system.ts';
+import { createCheckLoginSearch } from './check-login.ts';
 
 const manual = 'https://docs.haproxy.org/3.0/configuration.html';
 
@@ -40,4 +42,7 @@ function findSlowHealthChecks(facts: DoctorFacts): readonly Finding[] {
   return findings;
 }
 
-export const haproxyDoctor: SystemDoctor<object> = { checks };
+export const createHaproxyDoctor = (discovery: DiscoveryRules): SystemDoctor<object> => ({
+  checks,
+  causeSearches: [createCheckLoginSearch(discovery)],
+});

@@ -3,7 +3,7 @@ import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { Finding } from '../../model/finding.ts';
-import { createReason, memberProblemReasons } from '../../model/member-reasons.ts';
+import { createReason, proxyProblemReasons } from '../../model/member-reasons.ts';
 import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -93,7 +93,7 @@ export function assessHaproxy(
     return { ...node, routes: routes.map(resolveRoute) };
   });
   const reasons = [
-    ...memberProblemReasons(nodes, { system: 'haproxy', role: () => null, isSystemUnknown: false, canLose: null }),
+    ...proxyProblemReasons('haproxy', nodes, snapshot, listEssentialBackends),
     ...nodes.flatMap(({ name, routes }) =>
       routes.filter((route) => isBackendInUse(route, routes)).flatMap((route) => routeReasons(name, route)),
     ),
@@ -102,6 +102,10 @@ export function assessHaproxy(
   const members = nodes.map((node) => buildRow(node, snapshot.at));
   return { report: { verdict: findWorstLevel(reasons), members }, reasons };
 }
+
+/** The loss of a backend for reads is not an outage. */
+const listEssentialBackends = ({ reading }: HaproxyNode): readonly string[] =>
+  (reading.value?.routes ?? []).filter(({ wants }) => wants !== 'reads').map(({ name }) => name);
 
 const areAllServersDisabled = ({ servers }: HaproxyBackend): boolean =>
   servers.every(({ status }) => /^(MAINT|DRAIN)/.test(status));
@@ -118,14 +122,12 @@ function disabledServerReasons(name: string, route: HaproxyBackend): readonly Fi
 }
 
 /** If the leader is reached and fails the check all the same, the check is the likelier fault. */
-function adviseHealthCheck({ servers, leader, nameOf, isRedis }: ResolvedRoute): string | undefined {
+function adviseHealthCheck({ servers, leader, nameOf }: ResolvedRoute): string | undefined {
   const server = servers.find((candidate) => nameOf(candidate) === leader && candidate.status.startsWith('DOWN'));
   const result = /L7(?:RSP|TOUT|STS \d+)/.exec(server?.check ?? '')?.[0];
   if (result === undefined) return undefined;
 
-  const advice = isRedis
-    ? 'If it has a password, the check must begin with: tcp-check send "AUTH PASSWORD\\r\\n"'
-    : "Unless it has just been promoted, correct the check's port, request or login.";
+  const advice = "Unless it has just been promoted, correct the check's port, request or login.";
   return `${leader} is the leader, but does not give the reply that the check expects (${result}).\n${advice}`;
 }
 
@@ -186,7 +188,6 @@ export type BackendDatabases = {
   readonly nameOf: (server: HaproxyServer) => string;
   /** Null if none of the servers is a known leader. */
   readonly leader: string | null;
-  readonly isRedis: boolean;
 };
 
 type Addressed = { readonly name: string; readonly aliases: readonly string[] };
@@ -209,7 +210,6 @@ function resolveBackendDatabases(
 
   return {
     nameOf: (server) => memberOf(server)?.name ?? server.name,
-    isRedis: snapshot.redis?.some(({ name }) => memberNames.includes(name)) === true,
     leader: memberNames.find((name) => leaders.includes(name)) ?? null,
   };
 }

@@ -72,6 +72,8 @@ function tokenize(line: string, env: HaproxyEnvironment): HaproxyConfigLine {
 /** Matches `$NAME`, `${NAME}` and `${NAME-default}`. */
 const variableReference = /^\$\{?(\w+)(?:-([^}]*))?\}?/;
 
+const controlCharacters: Readonly<Record<string, string>> = { r: '\r', n: '\n', t: '\t' };
+
 /** Reads the token that begins at `start`. `end` is the position after it. */
 function readToken(line: string, start: number, env: HaproxyEnvironment): { text: string; end: number } {
   let text = '';
@@ -87,7 +89,8 @@ function readToken(line: string, start: number, env: HaproxyEnvironment): { text
       text += env[name] ?? fallback;
       index += whole.length - 1;
     } else if (char === '\\' && quote !== "'") {
-      text += line.charAt(++index);
+      const escaped = line.charAt(++index);
+      text += controlCharacters[escaped] ?? escaped;
     } else if (char === quote) {
       quote = '';
     } else if (quote === '' && /["']/.test(char)) {

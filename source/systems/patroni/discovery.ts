@@ -139,17 +139,22 @@ const dcsAddressSettings = {
   zookeeper: ['hosts'],
 };
 
-/** Returns the kind and the addresses of the DCS, the store (such as etcd) in which Patroni keeps the leader key. */
-function configuredDcs({ env, file }: Pick<MemberConfig, 'env' | 'file'>): ConfiguredStore | undefined {
+/** Returns the section that configures the DCS, the store (such as etcd) in which Patroni keeps the leader key. */
+export function findDcsSection({ env, file }: Pick<MemberConfig, 'env' | 'file'>) {
   const sections = Object.entries<readonly string[]>(dcsAddressSettings);
   const isInEnv = (prefix: string) => Object.keys(env).some((name) => name.startsWith(prefix.toUpperCase()));
   const configuredSection = sections.find(([section]) => file?.[section] != null || isInEnv(`PATRONI_${section}_`));
   // Spilo's variables have no prefix. Other images may use the same names for something else.
   const spilo = env.SCOPE === undefined ? undefined : sections.find(([section]) => isInEnv(`${section}_HOST`));
   const [section, settings = []] = configuredSection ?? spilo ?? [];
+  return { section, settings, variablePrefix: configuredSection ? 'PATRONI_' : '' };
+}
+
+/** Returns the kind and the addresses of the DCS. */
+function configuredDcs({ env, file }: Pick<MemberConfig, 'env' | 'file'>): ConfiguredStore | undefined {
+  const { section, settings, variablePrefix } = findDcsSection({ env, file });
   if (section === undefined) return undefined;
 
-  const variablePrefix = configuredSection ? 'PATRONI_' : '';
   const read = (setting: string): readonly string[] => {
     const inEnv = env[`${variablePrefix}${section}_${setting}`.toUpperCase()];
     const lists = inEnv === undefined ? stringsAtPath(file, section, setting) : [inEnv];

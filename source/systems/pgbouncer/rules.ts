@@ -3,7 +3,7 @@ import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { Finding, FindingId } from '../../model/finding.ts';
-import { createReason, memberProblemReasons } from '../../model/member-reasons.ts';
+import { createReason, proxyProblemReasons } from '../../model/member-reasons.ts';
 import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
 import type { MemberRowBase } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -41,7 +41,7 @@ export function assessPgbouncer(
 
   const nodes = addMemberAvailability(snapshot.pgbouncer, snapshot);
   const reasons = [
-    ...memberProblemReasons(nodes, { system: 'pgbouncer', role: () => null, isSystemUnknown: false, canLose: null }),
+    ...proxyProblemReasons('pgbouncer', nodes, snapshot, listDatabases),
     ...nodes.flatMap((node) => poolReasons(node, snapshot)),
     ...staleLeaderReasons(nodes, postgresServersIn(snapshot), postgresPrimariesIn(assessments)),
   ];
@@ -50,6 +50,9 @@ export function assessPgbouncer(
     reasons,
   };
 }
+
+const listDatabases = ({ reading }: PgbouncerNode): readonly string[] =>
+  (reading.value?.databases ?? []).map(({ name }) => name);
 
 const currentStatusOf = (node: PgbouncerNode): PgbouncerStatus | null =>
   node.presence === 'current' ? node.status : null;

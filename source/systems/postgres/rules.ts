@@ -444,8 +444,7 @@ function findStandbyProblems(node: PostgresNode, nodes: readonly PostgresNode[],
     ...(fix && { fix }),
   });
 
-  if (isReplayPaused)
-    return [problem('replay-paused', 'degraded', 'has paused its replay', 'Run: select pg_wal_replay_resume()')];
+  if (isReplayPaused) return [problem('replay-paused', 'degraded', 'has paused its replay')];
   if (upstream === null) return [judgeArchiveOnlyStandby(node, lagBytes)];
 
   const source = findUpstreamMember(node, nodes)?.name ?? (upstream && joinHostPort(upstream.host, upstream.port));

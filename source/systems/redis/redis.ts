@@ -65,6 +65,7 @@ export const redis: System<Redis> = {
     }),
   assess: (snapshot, { sentinel }) => assessRedis(snapshot, sentinel?.shared ?? null),
   canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),
+  canLoseAtBest: ({ canLoseAtBest }) => canLoseAtBest ?? null,
   leader: ({ master }) => master,
   changes: diffRedisReports,
   interpretFact: interpretRedisFact,

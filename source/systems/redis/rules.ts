@@ -42,7 +42,8 @@ export function assessRedis(
   if (shards !== null) return shards;
 
   const state = readReplicationState(addMemberAvailability(snapshot.redis, snapshot), snapshot, sentinels);
-  const canLose = failureTolerance(state, snapshot, sentinels);
+  const canLoseAtBest = failureTolerance(state, snapshot, sentinels);
+  const canLose = mayFailoverStall(snapshot) ? 0 : canLoseAtBest;
   const reasons = collectReasons(state, canLose, snapshot, sentinels);
 
   const { all, replicatedNames, standalone, nodes, liveMaster } = state;
@@ -54,6 +55,7 @@ export function assessRedis(
     ...(provider !== undefined && { provider }),
     ...unwrittenMsField(snapshot.heartbeat?.redis, snapshot.at),
     canLose,
+    ...(canLoseAtBest > canLose && { canLoseAtBest }),
     members: all.map((node) => ({
       ...buildRedisRow(node, standalone.includes(node) ? null : liveMaster, nodes, snapshot.at),
       replicated: replicatedNames.length > 1 && replicatedNames.includes(node.name),
@@ -122,8 +124,18 @@ function failureTolerance(
     .filter(({ name, status }) => status?.neverMaster !== true && !sentinels.unusableReplicas.includes(name));
   // The Sentinels are unaware of obstacles, so they may pick a replica that has one on every attempt.
   const isBlocked = failoverCandidates.some(({ name }) => hasFailoverObstacle(snapshot, 'redis', name));
-  return isBlocked ? 0 : failoverCandidates.length;
+  if (isBlocked) return 0;
+
+  // A replica that cannot log in to the next master is of no use for a second failover.
+  const wouldLoseReplica = failoverCandidates.some(({ name }) => hasNote(snapshot, 'redis.masterauth', name));
+  return wouldLoseReplica ? 1 : failoverCandidates.length;
 }
+
+const hasNote = ({ evidence }: Snapshot, code: FindingCode, member: string): boolean =>
+  evidence?.reasons.some((note) => note.code === code && note.member === member) === true;
+
+const mayFailoverStall = (snapshot: Snapshot): boolean =>
+  (snapshot.sentinel ?? []).some(({ name }) => hasNote(snapshot, 'sentinel.host-names', name));
 
 function collectReasons(
   state: ReplicationState,
@@ -151,6 +163,10 @@ function collectReasons(
     }),
     ...memberProblemReasons(standalone, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
   );
+
+  // No node may be left to say which one was the master.
+  if (all.every(isKnownDown) && findWorstLevel(reasons) !== 'down')
+    reasons.push(createReason('redis.all-down', 'down', null, 'no Redis node is running'));
 
   if (liveMaster !== null) {
     reasons.push(...replicaReasons(nodes, liveMaster, sentinels !== null));
@@ -211,9 +227,14 @@ function unacknowledgedWriteReasons(master: RedisNode, { heartbeat, at }: Snapsh
 
 /** The expected master: the one the Sentinels name, else the one most replicas follow, else the last known master. */
 function expectedMaster(nodes: readonly RedisNode[], sentinels: SentinelConsensus | null): string | null {
-  if (sentinels?.master != null) return sentinels.master;
-  const followed = nodes.map((node) => findMemberByAddress(nodes, node.status?.masterAddress ?? null)?.name ?? null);
-  return mostFrequent(followed)?.value ?? nodes.find((node) => node.reading.value?.role === 'master')?.name ?? null;
+  const sources = nodes.map((node) => findMemberByAddress(nodes, node.status?.masterAddress ?? null)?.name ?? null);
+  const followed = mostFrequent(sources)?.value;
+  if (sentinels?.master == null)
+    return followed ?? nodes.find((node) => node.reading.value?.role === 'master')?.name ?? null;
+  if (nodes.some(({ name }) => name === sentinels.master)) return sentinels.master;
+
+  // A stopped container has given up the address that the Sentinels report, but its replicas may know it by name.
+  return nodes.find(({ name, presence }) => name === followed && presence === 'gone')?.name ?? sentinels.master;
 }
 
 /** Picks the node that accepts writes: one that reports being master, preferring the expected master if several do. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { certificatesFor } from '../../helpers/certificates.ts';
-import { foreignStack, waitForHealthyReport } from '../../helpers/foreign-stack.ts';
+import { foreignStack, waitForReport } from '../../helpers/foreign-stack.ts';
 
 const project = 'foreign-certificates';
 const mounts = ['ca.pem', 'node.pem', 'node.key'].map((name) => `"./${name}:/certs/${name}:ro"`).join(', ');
@@ -86,11 +86,14 @@ test('connects to all four systems when they accept only TLS and require a clien
     'patroni.yml': patroniFile,
     'sentinel.conf': sentinelFile,
   });
-  const { patroni, redis, sentinel } = await waitForHealthyReport(
+  const { patroni, redis, sentinel } = await waitForReport(
     project,
-    (report) => report.patroni?.writable === true && report.redis?.canLose === 1,
+    (report) =>
+      report.verdict.reasons.map(({ code }) => code).join() === 'sentinel.host-names' &&
+      report.patroni?.writable === true &&
+      report.redis?.canLoseAtBest === 1,
   );
   expect(patroni).toMatchObject({ leader: 'db', writable: true, members: [{ postgres: { reading: 'ok' } }] });
-  expect(redis).toMatchObject({ master: 'cache1', canLose: 1 });
+  expect(redis).toMatchObject({ master: 'cache1', canLose: 0 });
   expect(sentinel?.members[0]).toMatchObject({ reading: 'ok', masterSeen: 'cache1' });
 });

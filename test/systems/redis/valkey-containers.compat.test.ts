@@ -32,9 +32,9 @@ test('Valkey is discovered and switches over without data loss', async () => {
   await foreignStack(project, { 'compose.yaml': composeFile });
   const { redis } = await waitForReport(
     project,
-    ({ verdict, redis }) => verdict.level === 'ok' && redis?.canLose === 1,
+    ({ verdict, redis }) => verdict.level === 'ok' && redis?.canLoseAtBest === 1,
   );
-  expect(redis).toMatchObject({ master: 'one', canLose: 1 });
+  expect(redis).toMatchObject({ master: 'one', canLose: 0 });
 
   const argv = ['drill', 'redis-switchover', '--yes', '--json', '--project', project];
   const { stdout, stderr } = await runCli(argv, { timeoutMs: 100_000 });

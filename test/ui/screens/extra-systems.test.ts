@@ -41,6 +41,7 @@ function extraSystem(name: string, title: string, typicalLines: number): System 
   const partOf = (report: object) => (report as Record<string, Part | null | undefined>)[name] ?? null;
   return {
     title,
+    purpose: { kind: 'store' },
     discovery: undiscoverable,
     assess(snapshot) {
       const members = membersOf(snapshot, name)?.map(

@@ -2,13 +2,14 @@ import { formatBytes, formatDuration, formatList, plural } from '../../../base/f
 import type { LimitRow } from '../../../model/evidence.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { describeCode } from '../../../model/finding.ts';
+import { type CauseSearch, readFactsOf, toCauses } from '../../kit/cause-search.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { listProbeResults } from '../../kit/facts-state.ts';
 import { compareEtcdMembers } from '../../kit/risky-fixes/etcd.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { quotaGaugeName } from '../inspection.ts';
-import { type EtcdFacts, readEtcdFacts } from './examine.ts';
+import { type EtcdFacts, readEtcdFacts, readMembership } from './examine.ts';
 
 const docs = 'https://etcd.io/docs/v3.5';
 
@@ -128,7 +129,19 @@ function findNearlyFullQuota({ member, name, used, limit }: LimitRow): readonly 
   return [{ ...createFinding('etcd.limit-near', 'warning', member, text, evidence), gauge: name }];
 }
 
-function findSplitClusters(etcd: readonly EtcdFacts[]): readonly Finding[] {
+const splitClusterSearch: CauseSearch = {
+  what: "whether etcd's members belong to one cluster",
+  explains: ['etcd.no-quorum', 'etcd.no-leader', 'etcd.leader-disagreement', 'etcd.member-no-leader'],
+  async find(context) {
+    const etcd = await readFactsOf(context.running, context, async ({ access }) => ({
+      member: access.member.name,
+      ...(await readMembership(access)),
+    }));
+    return toCauses(findSplitClusters(etcd), compareEtcdMembers);
+  },
+};
+
+function findSplitClusters(etcd: readonly Pick<EtcdFacts, 'member' | 'clusterId'>[]): readonly Finding[] {
   const identified = etcd.filter(({ clusterId }) => clusterId !== null);
   const byClusterId = Map.groupBy(identified, ({ clusterId }) => clusterId);
   if (byClusterId.size < 2) return [];
@@ -184,5 +197,6 @@ function findLearners(etcd: readonly EtcdFacts[]): readonly Finding[] {
 
 export const etcdDoctor: SystemDoctor<EtcdFacts> = {
   checks: etcdChecks,
+  causeSearches: [splitClusterSearch],
   read: (member, { now, readFailures }) => readEtcdFacts(member, now, readFailures),
 };

@@ -26,7 +26,7 @@ export async function readEtcdFacts(
   const { access, details, platform } = examined;
   const { name } = access.member;
   const [status, metrics, device] = await Promise.all([
-    readFailures.attempt(`Status of ${name}`, () => readStatus(access)),
+    readFailures.attempt(`Status of ${name}`, () => readMembership(access)),
     readFailures.attempt(`Metrics of ${name}`, () => readMetrics(access)),
     details && readFailures.attempt(`Data disk of ${name}`, () => readDevice(platform, details)),
   ]);
@@ -41,7 +41,8 @@ export async function readEtcdFacts(
   };
 }
 
-async function readStatus(access: MemberAccess): Promise<Pick<EtcdFacts, 'clusterId' | 'memberList'>> {
+/** @throws StackError */
+export async function readMembership(access: MemberAccess): Promise<Pick<EtcdFacts, 'clusterId' | 'memberList'>> {
   const gateway = openEtcdGateway(access);
   try {
     const status = await gateway.call('/v3/maintenance/status', {}, doctorQueryTimeoutMs);

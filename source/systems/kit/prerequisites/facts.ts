@@ -1,7 +1,8 @@
 /** Collects what a member needs in order to keep working: certificates, programs, addresses and a correct clock. */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
-import type { ClockSkew } from '../../../platform/platform.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ClockSkew, Platform } from '../../../platform/platform.ts';
 import { readMemberConfig } from '../../find/config.ts';
 import type { DiscoveryRules, MemberConfig, ReadContainerFile } from '../../find/discovery-types.ts';
 import type { ExaminedMember } from '../connection.ts';
@@ -92,6 +93,12 @@ export async function readCurrentConfig(
   // The stack that ships with paws-top writes its files when it starts, so they need not be read again.
   if (atStart.file === null || details.origin.isShipped) return atStart;
 
+  const currentFile = await discovery.readConfigFile(atStart, createContainerFileReader(platform, details));
+  return { ...atStart, file: currentFile ?? atStart.file };
+}
+
+/** Returns a reader without a cache. A file that cannot be read is null. */
+export function createContainerFileReader(platform: Platform, details: ContainerDetails): ReadContainerFile {
   const { id } = details.container;
 
   const read: ReadContainerFile = async (path) => {
@@ -104,8 +111,7 @@ export async function readCurrentConfig(
     return entries ?? [];
   };
 
-  const currentFile = await discovery.readConfigFile(atStart, read);
-  return { ...atStart, file: currentFile ?? atStart.file };
+  return read;
 }
 
 const parsePort = (address: string): string | undefined => /:(\d+)\/?$/.exec(address.trim())?.[1];

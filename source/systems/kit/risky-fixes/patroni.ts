@@ -1,3 +1,4 @@
+import { formatList } from '../../../base/format.ts';
 import { describeSlotUse, isAbandoned, type SlotUse } from './postgres.ts';
 import { type CopySource, defineRiskyFix } from './risky-fix.ts';
 
@@ -33,5 +34,29 @@ export const patroniRiskyFixes = {
     cost: 'no member keeps the changes that the consumer has not read',
     command: ({ name }) => `patronictl edit-config --set slots.${name}=null`,
     otherwise: describeSlotUse,
+  }),
+
+  /** Every running member is empty. `stopped` names the others. */
+  forgetCluster: defineRiskyFix<{ quotedScope: string; hasInitializeKey: boolean; stopped: readonly string[] }>({
+    precondition: ({ hasInitializeKey, stopped }) => hasInitializeKey && stopped.length === 0,
+    advice: () => 'Bring the volumes back, or start afresh with this command on a member.',
+    cost: 'the new cluster is empty, and the old data cannot join it',
+    command: ({ quotedScope }) => `patronictl remove ${quotedScope}`,
+    otherwise: ({ stopped }) =>
+      stopped.length > 0
+        ? `Start ${formatList(stopped)}, where the data may still be.`
+        : 'Bring the volumes back. To see which cluster and members the DCS knows, run: patronictl list',
+  }),
+
+  /** The keys of etcd's two APIs are separate (Patroni's manual, "Etcdv3"). */
+  moveToEtcd3: defineRiskyFix<{ isWritable: boolean | null | undefined; canEnableV2: boolean }>({
+    precondition: ({ isWritable }) => isWritable === false,
+    advice: ({ canEnableV2 }) =>
+      `${canEnableV2 ? 'Start etcd with --enable-v2. Or stop' : 'Stop'} all members, rename \`etcd\` to \`etcd3\` in their settings, and start the last leader first.`,
+    cost: 'with `etcd3`, Patroni forgets which member has the latest writes',
+    otherwise: ({ canEnableV2 }) =>
+      canEnableV2
+        ? 'Start etcd with --enable-v2.'
+        : 'All members must move to `etcd3` at once. First see whether one still leads: paws-top status --verbose',
   }),
 };

@@ -32,6 +32,15 @@ const stalePreparedMs = 8_000;
 type SecondPrimary = { readonly name: string; readonly isSuperseded: boolean };
 
 export const postgresRiskyFixes = {
+  resumeReplay: defineRiskyFix<{ member: string; wasRequested: boolean; hasPrimarySettings: boolean }>({
+    precondition: ({ wasRequested, hasPrimarySettings }) => wasRequested && hasPrimarySettings,
+    advice: ({ member }) => `The replay was paused on request, so you can resume it on ${member}.`,
+    cost: 'the standby gives up the earlier state of the data, which the pause may be meant to keep',
+    command: () => 'select pg_wal_replay_resume()',
+    otherwise: ({ member }) =>
+      `Look for "recovery has paused" in the log of ${member}, which says what resuming would do.`,
+  }),
+
   endSessions: defineRiskyFix<Sessions>({
     // A backup would be lost, and PostgreSQL's own workers start over.
     precondition: ({ kind }) => kind === 'client' || kind === 'monitor',

@@ -15,6 +15,8 @@ import { parsePatroniStatus } from '../probes/probe.ts';
 import type { PatroniFacts } from '../types.ts';
 import { patroniChecks } from './checks.ts';
 import { nonStreamingReplicas } from './checks-streams.ts';
+import { emptyClusterSearch } from './empty-cluster.ts';
+import { etcdApiSearch } from './etcd-api.ts';
 
 const { readPostgresFacts } = await loadPostgresDoctor();
 
@@ -121,6 +123,7 @@ async function tryPatronictl(platform: Platform, id: string): Promise<PatroniFac
 
 export const patroniDoctor: SystemDoctor<PatroniFacts> = {
   checks: patroniChecks,
+  causeSearches: [emptyClusterSearch, etcdApiSearch],
   verdictCheckId: 'patroni.writes',
   brokenReplicas: nonStreamingReplicas,
   read: (member, { members, readFailures }) =>

@@ -4,6 +4,7 @@ import type { SystemDoctor } from '../../system.ts';
 import { adviseOnManagedSlot } from '../rows.ts';
 import type { PostgresRow } from '../types.ts';
 import { readPostgresFacts } from './facts.ts';
+import { pausedReplaySearch } from './paused-replay.ts';
 import { createArchiveCheck } from './shared.ts';
 import { createSlotCheck } from './slots.ts';
 import { createStreamCheck, plainStreamFixes } from './streams.ts';
@@ -26,6 +27,7 @@ export const postgresDoctor: SystemDoctor<TypesBySystem['postgres']['doctorFacts
     ),
     createArchiveCheck('postgres'),
   ],
+  causeSearches: [pausedReplaySearch],
   brokenReplicas: brokenStandbys,
   async read({ access }, { readFailures }) {
     const member = access.member.name;

@@ -1,4 +1,5 @@
 import type { Finding } from '../../../model/finding.ts';
+import { type CauseSearch, toCauses } from '../../kit/cause-search.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { diagnoseReplicationFromLog } from '../../kit/facts-state.ts';
@@ -66,7 +67,7 @@ export const redisReplicationLinkChecks: readonly DoctorCheck[] = [
 ];
 
 /** Finds nodes that reject our password. NOAUTH is ignored: it means that we have no password, not that it changed. */
-function findChangedPasswords({ stackState }: DoctorFacts): readonly Finding[] {
+function findChangedPasswords({ stackState }: Pick<DoctorFacts, 'stackState'>): readonly Finding[] {
   const master = stackState?.report.redis?.master ?? null;
   return (stackState?.snapshot.redis ?? []).flatMap(({ name, reading: { problem, value } }) => {
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
@@ -80,6 +81,25 @@ function findChangedPasswords({ stackState }: DoctorFacts): readonly Finding[] {
     return [createFinding('redis.member-unauthorized', 'bad', name, text, `AUTH: ${problem.message}`)];
   });
 }
+
+export const changedPasswordSearch: CauseSearch = {
+  what: 'whether a password was changed',
+  explains: ['redis.member-unauthorized'],
+  async find(context) {
+    // A password that the user has given may simply be wrong.
+    const isFromContainer = ({ member }: Finding) =>
+      context.running.some(({ access, details }) => {
+        const { password } = access.credentials;
+        const values = [...(details?.argv ?? []), ...Object.values(details?.env ?? {})];
+        return access.member.name === member && password !== null && values.includes(password);
+      });
+    const findings = findChangedPasswords({ stackState: context }).filter(isFromContainer);
+    return toCauses(
+      findings.map((finding) => ({ ...finding, evidence: [finding.text] })),
+      passwordFix,
+    );
+  },
+};
 
 /** Matches the log lines that show a restored link. Errors logged before such a line no longer apply. */
 export const linkRestoredPattern =

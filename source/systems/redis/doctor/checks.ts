@@ -5,7 +5,7 @@ import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { countSystemMembers, listProbeResults } from '../../kit/facts-state.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { findRedisReplicationSets } from '../replication-sets.ts';
-import { nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';
+import { changedPasswordSearch, nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';
 import { type RedisFacts, readRedisFacts } from './examine.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
@@ -185,6 +185,7 @@ function withoutFailingRewrite(check: DoctorCheck): DoctorCheck {
 
 export const redisDoctor: SystemDoctor<RedisFacts> = {
   checks: [...redisChecks.map(withoutFailingRewrite), ...redisReplicationLinkChecks],
+  causeSearches: [changedPasswordSearch],
   verdictCheckId: 'redis.writes',
   brokenReplicas: nonReplicatingRedisNodes,
   read: ({ access }, { readFailures }) =>

@@ -2,10 +2,11 @@
  * Collects what a Redis server or Sentinel will need after a restart or failover: its clock, certificate files,
  * scripts, and a working replication password.
  */
+
 import { createHash } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { createObstacle } from '../../../model/member-reasons.ts';
+import { createObstacle, createReason } from '../../../model/member-reasons.ts';
 import { optionValue } from '../../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
 import type { DiscoveryRules } from '../../find/discovery-types.ts';
@@ -17,6 +18,7 @@ import type { CertificateFile, RequiredProgram } from '../../kit/prerequisites/t
 import { redisDiscovery, sentinelDiscovery } from '../discovery.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import type { RedisSession } from '../probes/session.ts';
+import { createHostNamesNote, mayLoseNames } from '../sentinel/host-names.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
 import { withRedisSession } from './client-probe.ts';
 import { findUnwritableFolder } from './sentinel-config.ts';
@@ -89,8 +91,10 @@ export const readRedisPrerequisites: PrerequisiteReader = async (target, context
  */
 async function findLoginObstacle(session: RedisSession, member: string): Promise<Finding | null> {
   const { masterauth } = await readSettings(session, 'masterauth');
+  if (masterauth === '') return findMissingMasterauth(session, member);
+
   const password = stringOrEmpty(masterauth);
-  if (password === '') return null;
+  if (password === '') return null; // it may not be read
 
   const { masteruser } = await readSettings(session, 'masteruser');
   const name = stringOrEmpty(masteruser) || 'default';
@@ -102,6 +106,15 @@ async function findLoginObstacle(session: RedisSession, member: string): Promise
 
   const text = `could not log in to replicate after a failover or restart: its masterauth is not a password of the user ${name}`;
   return createObstacle('redis', member, text, `On ${member}, run CONFIG SET masterauth PASSWORD and CONFIG REWRITE.`);
+}
+
+/** It is only a note, because the first failover works. */
+async function findMissingMasterauth(session: RedisSession, member: string): Promise<Finding | null> {
+  const { requirepass } = await readSettings(session, 'requirepass');
+  if (stringOrEmpty(requirepass) === '') return null;
+
+  const text = `${member} could not replicate after a failover: the nodes require a password, and it has no masterauth`;
+  return createReason('redis.masterauth', 'ok', member, text);
 }
 
 export const readSentinelPrerequisites: PrerequisiteReader = async (target, context) => {
@@ -117,9 +130,23 @@ export const readSentinelPrerequisites: PrerequisiteReader = async (target, cont
       `whether ${target.access.member.name} can save its configuration`,
       () => findUnwritableFolder(target, info.get('config_file') ?? ''),
     );
-    return { certificateFiles, programs: masters.flatMap(listScripts), clock, findings: findings ?? [] };
+    const notes = await findHostNameUse(session, target);
+    return {
+      certificateFiles,
+      programs: masters.flatMap(listScripts),
+      clock,
+      findings: [...(findings ?? []), ...notes],
+    };
   });
 };
+
+async function findHostNameUse(session: RedisSession, sentinel: ExaminedMember): Promise<readonly Finding[]> {
+  if (!mayLoseNames(sentinel)) return [];
+  const reply = await sendIfAllowed(session, ['sentinel', 'config', 'get', 'resolve-hostnames']);
+  return redisReplyToObject(reply)['resolve-hostnames'] === 'yes'
+    ? [createHostNamesNote(sentinel.access.member.name)]
+    : [];
+}
 
 const consequenceByScript = {
   'client-reconfig-script': 'could not redirect clients in a failover',

@@ -1,12 +1,15 @@
 import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { Finding } from '../../../model/finding.ts';
+import { type CauseSearch, readFactsOf, toCauses } from '../../kit/cause-search.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import type { SentinelFacts } from './examine.ts';
+import { readSentinelFacts, type SentinelFacts } from './examine.ts';
 import { countStalePeers } from './stale-peers.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
+
+const quorumFix = 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.';
 
 export const sentinelQuorumChecks: readonly DoctorCheck[] = [
   {
@@ -32,7 +35,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'the quorum is a majority',
     why: 'If the quorum is below a majority, a minority of Sentinels can declare the master down; if it is above, losing a minority can prevent failovers.',
-    fix: 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.',
+    fix: quorumFix,
     source: `${docs} (Sentinel quorum)`,
     find: (facts) => findBadQuorums(withExistingVoters(facts)),
   },
@@ -60,8 +63,25 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
   },
 ];
 
+export const quorumSearch: CauseSearch = {
+  what: "whether the Sentinels' quorum can be reached",
+  explains: ['sentinel.no-quorum', 'sentinel.quorum-check-failed'],
+  async find(context) {
+    // While the Sentinels have not found each other, their count is too low, and the quorum is not at fault.
+    if (context.report.verdict.reasons.some(({ code }) => code === 'sentinel.undiscovered-peer')) return [];
+
+    const sentinel = await readFactsOf(context.running, context, (member) =>
+      readSentinelFacts(member, context.unchecked),
+    );
+    return toCauses(findBadQuorums(withExistingVoters({ sentinel, stackState: context })), quorumFix);
+  },
+};
+
 /** The verdict reports the voters that no longer exist. Advice that counted them would be wrong after the reset. */
-function withExistingVoters({ sentinel, stackState }: DoctorFacts): readonly SentinelFacts[] {
+function withExistingVoters({
+  sentinel,
+  stackState,
+}: Pick<DoctorFacts, 'sentinel' | 'stackState'>): readonly SentinelFacts[] {
   if (stackState === null) return sentinel;
   const { snapshot } = stackState;
   return sentinel.map((facts) => {

@@ -2,13 +2,17 @@ import { isIP } from 'node:net';
 import { formatDuration, formatList } from '../../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { Finding } from '../../../model/finding.ts';
+import { type CauseSearch, readFactsOf, toCauses } from '../../kit/cause-search.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import { listRunningMembers } from '../../kit/examined-members.ts';
 import { listProbeResults } from '../../kit/facts-state.ts';
 import { redisRiskyFixes } from '../../kit/risky-fixes/redis.ts';
 import type { SystemDoctor } from '../../system.ts';
-import { sentinelQuorumChecks } from './checks-votes.ts';
+import { readRedisFacts } from '../doctor/examine.ts';
+import { quorumSearch, sentinelQuorumChecks } from './checks-votes.ts';
 import { readSentinelFacts, type SentinelFacts } from './examine.ts';
+import { hostNamesFix, unresolvedNameSearch } from './host-names.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
@@ -19,16 +23,17 @@ const longDownAfterMs = 60_000;
 /** The election, the promotion and each replica's reconfiguration all use part of failover-timeout (redis src/sentinel.c). */
 const minFailoverTimeoutFactor = 3;
 
+const authPassFix = 'Run SENTINEL SET NAME auth-pass … on every Sentinel, passing the password from a file or stdin.';
+
 export const sentinelChecks: readonly DoctorCheck[] = [
   {
     id: 'sentinel.host-names',
     area: 'sentinel',
     what: 'Sentinels monitor the master by IP address',
-    why: 'The host name of a stopped container no longer resolves, and Sentinel can then neither fail over nor restart.',
-    fix: 'Give the nodes static addresses, and monitor those: sentinel monitor NAME ADDRESS PORT QUORUM.',
+    why: 'The host name of a stopped container no longer resolves, and slow look-ups then keep Sentinel from failing over.',
+    fix: hostNamesFix,
     source: 'https://github.com/redis/redis/issues/12753; https://github.com/bitnami/containers/issues/53232',
-    // Where addresses change, only a name can identify a member.
-    find: ({ sentinel, hasChangingAddresses }) => (hasChangingAddresses ? [] : sentinel.flatMap(findHostnameUse)),
+    find: ({ sentinel }) => sentinel.filter(({ hasLastingNames }) => !hasLastingNames).flatMap(findHostnameUse),
   },
   {
     id: 'sentinel.config-lost',
@@ -54,7 +59,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'Sentinels have the password of the master',
     why: 'Without the password, the nodes reject every Sentinel command: the master is marked down, and no replica can be promoted.',
-    fix: 'Run SENTINEL SET NAME auth-pass … on every Sentinel, passing the password from a file or stdin.',
+    fix: authPassFix,
     source: `${docs} (configuring Sentinel instances with authentication)`,
     find: findMissingAuthPass,
   },
@@ -72,7 +77,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'no Sentinel is in TILT mode',
     why: 'After a clock jump or a stall, a Sentinel keeps monitoring but does not fail over for 30 s.',
-    fix: 'Wait 30 s. If TILT recurs, check whether the machine is suspended, overloaded or having its clock adjusted.',
+    fix: 'Wait 30 s. If it lasts, find what stalls the Sentinel: a CPU limit, slow DNS, a slow disk or a changing clock.',
     source: `${docs} (TILT mode)`,
     find: findTiltedSentinels,
   },
@@ -147,7 +152,33 @@ function findSingleFileMount({ member, configFile, isConfigSingleFileMount }: Se
   ];
 }
 
-function findMissingAuthPass({ redis, sentinel, stackState }: DoctorFacts): readonly Finding[] {
+const authPassSearch: CauseSearch = {
+  what: "whether the Sentinels have the master's password",
+  explains: [
+    'sentinel.sdown',
+    'sentinel.odown',
+    'sentinel.failover-in-progress',
+    'sentinel.replica-unreachable',
+    'sentinel.undiscovered-peer',
+    'sentinel.undiscovered-replica',
+  ],
+  async find(context) {
+    // Sentinels that have just started have yet to discover each other, but only a rejected one takes the master for down.
+    if (!context.problems.some(({ code }) => code === 'sentinel.sdown' || code === 'sentinel.odown')) return [];
+
+    const [sentinel, redis] = await Promise.all([
+      readFactsOf(context.running, context, (member) => readSentinelFacts(member, context.unchecked)),
+      readFactsOf(listRunningMembers('redis', context), context, ({ access }) => readRedisFacts(access)),
+    ]);
+    return toCauses(findMissingAuthPass({ sentinel, redis, stackState: context }), authPassFix);
+  },
+};
+
+function findMissingAuthPass({
+  redis,
+  sentinel,
+  stackState,
+}: Pick<DoctorFacts, 'redis' | 'sentinel' | 'stackState'>): readonly Finding[] {
   const requiresPassword = (host: string): boolean => {
     const master = findMemberByAddress(stackState?.snapshot.redis ?? [], host)?.name;
     return redis.some(({ member, requirepassSet }) => member === master && requirepassSet);
@@ -244,6 +275,7 @@ function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Find
 
 export const sentinelDoctor: SystemDoctor<SentinelFacts> = {
   checks: [...sentinelChecks, ...sentinelQuorumChecks],
+  causeSearches: [unresolvedNameSearch, authPassSearch, quorumSearch],
   read: (examined, { readFailures }) =>
     readFailures.attempt(`Settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, readFailures)),
 };

@@ -6,6 +6,7 @@ import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
+import { mayLoseNames } from './host-names.ts';
 import { redisReplyToObject } from './probe.ts';
 
 type Monitored = SentinelFacts['monitors'][number];
@@ -34,6 +35,7 @@ export async function readSentinelFacts(
       ...describeConfigStorage(configFile, details?.mounts),
       monitors: monitors.map((monitored) => ({ ...monitored, authPassSet: hasAuthPass(configText, monitored.name) })),
       ...hostnames,
+      hasLastingNames: !mayLoseNames(examined),
     };
   } finally {
     session.close();
@@ -136,4 +138,6 @@ export type SentinelFacts = {
   /** The announce-hostnames and resolve-hostnames settings; null if they could not be read. */
   readonly announceHostnames: boolean | null;
   readonly resolveHostnames: boolean | null;
+  /** The name of a stopped member still resolves for it. */
+  readonly hasLastingNames?: boolean;
 };

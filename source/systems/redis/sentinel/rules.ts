@@ -157,7 +157,7 @@ function countVotes(
   const size = Math.max(nodes.length, ...voterCounts);
   const majority = majorityOf(size);
   const needed = mostFrequent(trustedViews.map((view) => view.master?.quorum ?? null))?.value ?? majority;
-  // A Sentinel in TILT mode has seen its clock jump, and does not act until that mode ends.
+  // A Sentinel in TILT mode has stalled or seen its clock jump, and does not act until that mode ends.
   const voters = agreeing.filter(
     ({ node }) => !node.status?.tilt && !hasFailoverObstacle(snapshot, 'sentinel', node.name),
   );
@@ -180,7 +180,7 @@ function quorumReasons(
 ): readonly Finding[] {
   if (hasLostQuorum) {
     const votes = `${voters.length} of ${size} available, ${requiredVotes} required`;
-    return [degraded('sentinel.no-quorum', `Sentinels cannot fail over: ${votes}; Redis keeps its current master`)];
+    return [degraded('sentinel.no-quorum', `Sentinels cannot fail over: ${votes}`)];
   }
   if (current.length > 0 || nodes.every(isStartingOrPending)) return [];
 
@@ -278,7 +278,7 @@ function masterReasons(
   const reasons: Finding[] = [];
   const add = (code: FindingCode, text: string) => reasons.push(degraded(code, text));
   if (tilted.length > 0) {
-    const text = `${formatList(tilted)} entered TILT mode (clock jump): no failover for 30 s`;
+    const text = `${formatList(tilted)} entered TILT mode, which suspends failovers for at least 30 s`;
     reasons.push({ ...degraded('sentinel.tilt', text), members: tilted });
   }
   if (idle.length > 0) add('sentinel.not-monitoring', `${withVerb(idle, 'monitor')} no master`);

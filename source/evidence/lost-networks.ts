@@ -1,0 +1,89 @@
+/** A container that was disconnected by hand has no network. Connected again, it lacks its service's name (moby/moby#24322). */
+import { formatList } from '../base/format.ts';
+import type { SystemName } from '../base/topology.ts';
+import type { Finding } from '../model/finding.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import { whereToInspect } from '../platform/engine-cli.ts';
+import type { Cause, CauseContext, CauseSearch } from '../systems/kit/cause-search.ts';
+import { createFinding } from '../systems/kit/check.ts';
+
+/** Network modes in which a container deliberately has no network of its own. */
+const noOwnNetworkMode = /^(host|none|container:.*)$/;
+/** The engines' default networks have no DNS aliases. */
+const defaultNetworkName = /^(bridge|podman)$/;
+
+export function findDisconnected({ container, networks, pid, origin }: ContainerDetails): readonly Finding[] {
+  const { name, service, network: networkMode = '' } = container;
+  if (noOwnNetworkMode.test(networkMode)) return [];
+  // Only running containers have a pid, and only those that Compose created have a replica number.
+  if (pid === null || origin.replicaNumber === undefined || service === null) return [];
+
+  const networkName = networks[0]?.name ?? (networkMode || 'NETWORK');
+  const connect = `docker network connect --alias ${service} ${networkName} ${name}`;
+  const command = networks.length === 0 ? connect : `docker network disconnect ${networkName} ${name} && ${connect}`;
+  const fix = `Connect it under its name, and add --ip if its address is static:\n${command}`;
+  const evidence = whereToInspect('networks', name);
+  if (networks.length === 0)
+    return [createFinding('containers.networks', 'bad', name, 'the container has no network', evidence, fix)];
+
+  const isResolvable = networks.some(
+    (network) => defaultNetworkName.test(network.name) || network.aliases.includes(service),
+  );
+  const text = `the container has lost its DNS alias "${service}" on ${formatList(networks.map((network) => network.name))}`;
+  return isResolvable ? [] : [createFinding('containers.networks', 'bad', name, text, `${evidence}: Aliases`, fix)];
+}
+
+const symptoms = [
+  'member-unreachable',
+  'member-unresponsive',
+  'member-refusing',
+  'member-no-leader',
+  'not-streaming',
+  'stream-dropped',
+  'link-down',
+];
+/** Members try to reconnect more often than this. */
+const retryWindowMs = 30_000;
+
+export const createNetworkSearch = (system: SystemName): CauseSearch => ({
+  what: 'whether a member has lost its network',
+  explains: symptoms.map((symptom) => `${system}.${symptom}` as const),
+  async find(context) {
+    if (context.platform.clientEnvironment === undefined) return [];
+
+    const causes: Cause[] = [];
+    for (const { details, access } of context.running) {
+      const [finding] = details === null || details.partial ? [] : findDisconnected(details);
+      if (details === null || finding === undefined) continue;
+
+      const peers = await listPeersThatLog(details.container.service ?? '', context);
+      const hasOnlyLostAlias = details.networks.length > 0;
+      if (hasOnlyLostAlias && peers.length === 0) continue;
+
+      const { name } = access.member;
+      const { text, fix } = finding;
+      causes.push({
+        code: `${system}.network-lost`,
+        members: [name, ...peers],
+        text: `${name}: ${text}`,
+        ...(fix && { fix }),
+      });
+    }
+    return causes;
+  },
+});
+
+/** A lost name matters only to the members that use it, and they log it with each attempt. */
+async function listPeersThatLog(host: string, { running, problems, readLog }: CauseContext): Promise<string[]> {
+  const peers: string[] = [];
+  for (const { details, access } of running) {
+    const { name } = access.member;
+    if (details === null || details.container.service === host || !problems.some(({ member }) => member === name))
+      continue;
+
+    const { lines, now } = await readLog(details);
+    if (lines.some(({ at, text }) => now - at < retryWindowMs && text.split(/[^\w.-]+/).includes(host)))
+      peers.push(name);
+  }
+  return peers;
+}

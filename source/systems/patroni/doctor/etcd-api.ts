@@ -1,0 +1,82 @@
+/** Patroni's `etcd` section uses the v2 API. etcd has it off by default since 3.4, and lacks it since 3.6 (etcd's changelog). */
+import { formatList } from '../../../base/format.ts';
+import { readMemberConfig } from '../../find/config.ts';
+import type { CauseSearch } from '../../kit/cause-search.ts';
+import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
+import { noEndpointError, toSocketError } from '../../kit/failures.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
+import { probeTimeoutMs } from '../../kit/inspection.ts';
+import { patroniRiskyFixes } from '../../kit/risky-fixes/patroni.ts';
+import { isOlderVersion } from '../../kit/version.ts';
+import { findDcsSection, patroniDiscovery } from '../discovery.ts';
+
+/** Patroni's first request (patroni/dcs/etcd.py, _get_members). */
+const membersPath = '/v2/machines';
+
+export const etcdApiSearch: CauseSearch = {
+  what: 'whether etcd serves the API that Patroni uses',
+  explains: [
+    'patroni.all-down',
+    'patroni.dcs-unreachable',
+    'patroni.in-recovery',
+    'patroni.leader-unknown',
+    'patroni.member-refusing',
+    'patroni.member-starting',
+    'patroni.member-unhealthy',
+    'patroni.member-unresponsive',
+    'patroni.no-leader',
+    'patroni.state-unknown',
+  ],
+  async find({ running, coordinators, snapshot, clustersOf, memberNames }) {
+    const usesV2 = await Promise.all(running.map(isConfiguredForV2));
+    const members = running.filter((_, index) => usesV2[index]).map(({ access }) => access.member.name);
+    if (members.length === 0 || coordinators.length === 0) return [];
+    if (!(await Promise.all(coordinators.map(lacksV2))).every(Boolean)) return [];
+
+    const servers = coordinators.map(({ access }) => access.member.name);
+    const versions = servers.map(
+      (server) => snapshot.etcd?.find(({ name }) => name === server)?.reading.value?.version,
+    );
+    const canEnableV2 = versions.every((version) => version && isOlderVersion(version, '3.6.0'));
+    const isWritable = clustersOf('patroni').find((cluster) =>
+      memberNames.includes(cluster.members[0]?.name ?? ''),
+    )?.writable;
+
+    function chooseFix(): string {
+      // The two APIs have separate keys, so members that use different ones would each elect a leader.
+      if (members.length < running.length)
+        return `Rename the \`etcd\` settings of ${formatList(members)} to \`etcd3\`, as on the other members, and restart Patroni there.`;
+      return patroniRiskyFixes.moveToEtcd3.advise({ isWritable, canEnableV2 });
+    }
+
+    return [
+      {
+        code: 'patroni.etcd-v2-off',
+        members,
+        text: `etcd has its v2 API off, but Patroni on ${formatList(members)} uses it (\`etcd\` in place of \`etcd3\`)`,
+        evidence: [`GET ${membersPath} on ${formatList(servers)} returns 404`],
+        fix: chooseFix(),
+      },
+    ];
+  },
+};
+
+async function isConfiguredForV2({ platform, details }: ExaminedMember): Promise<boolean> {
+  if (details === null) return false;
+  return findDcsSection(await readMemberConfig(platform, details, patroniDiscovery)).section === 'etcd';
+}
+
+async function lacksV2({ access: { member, endpoint, tls } }: ExaminedMember): Promise<boolean> {
+  const subject = formatMemberWithAddress(member.name, endpoint);
+  if (endpoint === null) throw noEndpointError(subject);
+
+  const client = openMemberHttpClient(endpoint, tls, subject);
+  try {
+    const { status } = await client.getText(membersPath, AbortSignal.timeout(probeTimeoutMs));
+    return status === 404;
+  } catch (error) {
+    throw toSocketError(subject, error);
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * A replay pauses for three reasons, and resuming it does something else for each (src/backend/access/transam/xlogrecovery.c).
+ * After a request, it continues. At a recovery target, it promotes. With a setting below the primary's, it shuts down.
+ */
+import { formatList } from '../../../base/format.ts';
+import { readLogLines } from '../../../platform/log-lines.ts';
+import type { Cause, CauseContext, CauseSearch } from '../../kit/cause-search.ts';
+import type { ExaminedMember } from '../../kit/connection.ts';
+import { isResponding } from '../../kit/examined-members.ts';
+import { postgresRiskyFixes } from '../../kit/risky-fixes/postgres.ts';
+import { queryPostgresOnce } from '../query-once.ts';
+
+/** A standby needs at least the primary's values (manual, "Hot Standby", "Administrator's Overview"). */
+const settingsQuery = `select name, setting from pg_settings where name in ('max_connections', 'max_locks_per_transaction',
+  'max_prepared_transactions', 'max_wal_senders', 'max_worker_processes') order by name`;
+const lowSettingPattern = /(max_\w+) = (\d+) is a lower setting than on the primary server, where its value was (\d+)/;
+const resumeHintPattern = /Execute pg_wal_replay_resume\(\) to (continue|promote)/;
+const maxLogLines = 1_000;
+
+type LowSetting = { readonly name: string; readonly value: number; readonly needed: number };
+
+export const pausedReplaySearch: CauseSearch = {
+  what: 'why the replay is paused',
+  explains: ['postgres.replay-paused'],
+  find(context) {
+    const { running, problems } = context;
+    const paused = running.filter(({ access }) => problems.some(({ member }) => member === access.member.name));
+    return Promise.all(paused.map((standby) => explainPause(standby, context)));
+  },
+};
+
+async function explainPause(standby: ExaminedMember, context: CauseContext): Promise<Cause> {
+  const member = standby.access.member.name;
+  const [compared, line] = await Promise.all([
+    compareWithPrimary(standby, context),
+    context.unchecked.attempt(`the log of ${member}`, () => readLastPause(standby)),
+  ]);
+
+  const low = mergeLoggedSetting(compared ?? [], line ?? '');
+  if (low.length > 0) return describeLowSettings(member, low);
+
+  const [hint, effect] = resumeHintPattern.exec(line ?? '') ?? [];
+  return {
+    code: 'postgres.replay-paused',
+    member,
+    text: `${member} has paused its replay`,
+    evidence: hint === undefined ? [] : [`${member} logs: ${hint}`],
+    fix:
+      effect === 'promote'
+        ? `${member} has reached its recovery target. To make it follow the primary, remove its recovery_target settings, and restart it.`
+        : postgresRiskyFixes.resumeReplay.advise({
+            member,
+            wasRequested: effect === 'continue',
+            hasPrimarySettings: compared !== null,
+          }),
+  };
+}
+
+/** Returns null if no primary responds. */
+async function compareWithPrimary(standby: ExaminedMember, context: CauseContext): Promise<LowSetting[] | null> {
+  const leaders = context.clustersOf('postgres').map(({ leader }) => leader);
+  const primary = context.running.find(({ access }) => leaders.includes(access.member.name));
+  if (primary === undefined || !isResponding(primary, context)) return null;
+
+  const [onStandby, onPrimary] = await Promise.all([readSettings(standby), readSettings(primary)]);
+  return [...onStandby]
+    .map(([name, value]) => ({ name, value, needed: onPrimary.get(name) ?? 0 }))
+    .filter(({ value, needed }) => value < needed);
+}
+
+async function readSettings({ access }: ExaminedMember): Promise<ReadonlyMap<string, number>> {
+  const rows = await queryPostgresOnce(access, settingsQuery, []);
+  return new Map(rows.map(({ name, setting }) => [String(name), Number(setting)]));
+}
+
+/** The reason is logged only once, so it may be older than the lines that an inspection keeps. */
+async function readLastPause({ platform, details }: ExaminedMember): Promise<string | null> {
+  if (details === null) return null;
+
+  const { id, startedAt } = details.container;
+  const lines = await readLogLines({ platform, id }, { tail: maxLogLines });
+  const last = lines.findLast(({ text }) => lowSettingPattern.test(text) || resumeHintPattern.test(text));
+  return last !== undefined && last.at >= (startedAt ?? 0) ? last.text : null;
+}
+
+/** The WAL still demands the logged value if the primary has lowered it since. */
+function mergeLoggedSetting(compared: readonly LowSetting[], line: string): readonly LowSetting[] {
+  const [, name, value, logged] = lowSettingPattern.exec(line) ?? [];
+  if (name === undefined) return compared;
+
+  const needed = Math.max(Number(logged), compared.find((setting) => setting.name === name)?.needed ?? 0);
+  return [{ name, value: Number(value), needed }, ...compared.filter((setting) => setting.name !== name)];
+}
+
+function describeLowSettings(member: string, settings: readonly LowSetting[]): Cause {
+  const differences = settings.map(
+    ({ name, value, needed }) => `${name} is ${value} there, and ${needed} on the primary`,
+  );
+  const commands = settings.map(({ name, needed }) => `ALTER SYSTEM SET ${name} = ${needed}`);
+  return {
+    code: 'postgres.setting-too-low',
+    member,
+    text: `${member} cannot replay: ${differences.join('; ')}`,
+    fix: `On ${member}, run ${formatList(commands)}, and then restart it.`,
+  };
+}
