@@ -100,7 +100,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     area: 'containers',
     what: 'containers are reachable on their network by service name',
     why: 'A container that is manually disconnected and reconnected loses its DNS alias and static address, so the other containers cannot find it.',
-    fix: 'docker compose up --detach --force-recreate SERVICE',
+    fix: 'docker network connect --alias SERVICE NETWORK NAME',
     source: 'moby issues 24322 and 43709, docker/compose issue 3498; verified by experiment',
     find: ({ containers }) => containers.flatMap(findDisconnected),
   },
