@@ -34,7 +34,7 @@ test.each([
   const known = classifyError(await runAfter('').then(String, (error) => error.message));
   const names = { name: known?.match[1] ?? '', role: 'app', database: 'postgres', member: 'db', client: 'web' };
   const fix = known?.fix?.({ ...names, statement }) ?? '';
-  const [grant = '', privileges = '', object] = /GRANT (.*) ON (.*) TO app;/.exec(fix) ?? [];
+  const [grant = '', privileges = '', object] = /GRANT (.*) ON (.*) TO "app";/.exec(fix) ?? [];
 
   await runAfter(grant);
   for (const privilege of privileges.split(', '))

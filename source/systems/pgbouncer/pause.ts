@@ -2,6 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { undoIfStillRunning } from '../kit/actions/rollback.ts';
+import { quoteIdentifier } from '../kit/sql-identifier.ts';
 import type { SystemUndo } from '../kit/types.ts';
 import { readPgbouncerStatus, withAdminConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
@@ -11,7 +12,7 @@ export type PauseScope = string | null;
 
 /** The console expects quotes inside a quoted name to be doubled (src/admin.c, cmd_normal_rx). */
 export const formatPauseCommand = (verb: 'PAUSE' | 'RESUME', scope: PauseScope): string =>
-  scope === null ? verb : `${verb} "${scope.replaceAll('"', '""')}"`;
+  scope === null ? verb : `${verb} ${quoteIdentifier(scope)}`;
 
 export const isScopePaused = (status: PgbouncerStatus, scope: PauseScope): boolean =>
   scope === null ? status.paused : status.databases.some(({ name, paused }) => name === scope && paused);

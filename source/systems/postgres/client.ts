@@ -24,7 +24,7 @@ import { describeLoginAttempt, describeSession, describeStatement } from './logi
 import { openPostgresSocket } from './login/socket.ts';
 import { isShutdownRefusal, registerOpenSession, releaseSessions } from './shutdown/open-sessions.ts';
 
-export { escapeIdentifier, escapeLiteral } from 'pg';
+export { escapeLiteral } from 'pg';
 
 type Statement = string | { readonly name: string; readonly text: string };
 

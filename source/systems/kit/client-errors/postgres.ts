@@ -1,24 +1,22 @@
+import { quoteIdentifier } from '../sql-identifier.ts';
 import type { FixContext, KnownClientError } from './known-error.ts';
 import { listTablePrivileges } from './privileges.ts';
 import { listTargets } from './statement-target.ts';
 
-/** `user` is a common name of roles and tables, and a reserved word. */
-export const quoteName = (name: string): string =>
-  /^(?!(?:user|order|group)$)[a-z_][a-z\d_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
 const runAsSuperuser = ({ database }: FixContext, sql: string): string =>
   `As a superuser in database ${database}, run: ${sql};`;
 const grant = (privileges: string) => (context: FixContext) =>
-  runAsSuperuser(context, `GRANT ${privileges} ${quoteName(context.name)} TO ${quoteName(context.role)}`);
+  runAsSuperuser(context, `GRANT ${privileges} ${quoteIdentifier(context.name)} TO ${quoteIdentifier(context.role)}`);
 
 function grantOnTable(context: FixContext): string {
   const { name, role } = context;
   const statement = context.statement ?? '';
   const privileges = listTablePrivileges(statement, name).join(', ');
   const schema = listTargets(statement).find(({ table }) => table === name)?.schema;
-  const table = schema ? `${quoteName(schema)}.${quoteName(name)}` : quoteName(name);
+  const table = schema ? `${quoteIdentifier(schema)}.${quoteIdentifier(name)}` : quoteIdentifier(name);
   if (privileges === '')
-    return `Grant ${quoteName(role)} only what its statement needs on ${table}. To see what it has, run in psql: \\dp ${table}`;
-  return runAsSuperuser(context, `GRANT ${privileges} ON ${table} TO ${quoteName(role)}`);
+    return `Grant ${quoteIdentifier(role)} only what its statement needs on ${table}. To see what it has, run in psql: \\dp ${table}`;
+  return runAsSuperuser(context, `GRANT ${privileges} ON ${table} TO ${quoteIdentifier(role)}`);
 }
 
 function grantOnSchema(context: FixContext): string {
@@ -53,7 +51,7 @@ const missingExtensions = Object.entries(objectsByExtension).map(
     pattern: new RegExp(
       `(?:type|function|operator class) "?(?:public\\.)?(?:${objects})(?:"|\\([^)]{0,300}\\)) does not exist`,
     ),
-    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION IF NOT EXISTS ${quoteName(extension)}`),
+    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION IF NOT EXISTS ${quoteIdentifier(extension)}`),
   }),
 );
 
@@ -118,18 +116,18 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'privilege',
     pattern: /permission denied to create extension "([^"]+)"/,
-    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION ${quoteName(context.name)}`),
+    fix: (context) => runAsSuperuser(context, `CREATE EXTENSION ${quoteIdentifier(context.name)}`),
   },
   {
     kind: 'privilege',
     pattern: /permission denied to create database/,
-    fix: ({ role }) => `As a superuser, run: ALTER ROLE ${quoteName(role)} CREATEDB;`,
+    fix: ({ role }) => `As a superuser, run: ALTER ROLE ${quoteIdentifier(role)} CREATEDB;`,
   },
   {
     kind: 'privilege',
     pattern: /must be owner of (?:table|relation) ([\w$-]+)/,
     fix: ({ name }) =>
-      `Run the statement as the table's owner. To see which role that is, run in psql: \\dt *.${quoteName(name)}`,
+      `Run the statement as the table's owner. To see which role that is, run in psql: \\dt *.${quoteIdentifier(name)}`,
   },
   {
     kind: 'privilege',
@@ -157,7 +155,7 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'missing-object',
     pattern: /materialized view "([^"]+)" has not been populated/,
-    fix: (context) => runAsSuperuser(context, `REFRESH MATERIALIZED VIEW ${quoteName(context.name)}`),
+    fix: (context) => runAsSuperuser(context, `REFRESH MATERIALIZED VIEW ${quoteIdentifier(context.name)}`),
   },
 
   {
@@ -206,13 +204,13 @@ export const postgresErrors: readonly KnownClientError[] = [
     kind: 'connections',
     pattern: /too many connections for role "([^"]+)"/,
     fix: ({ name }) =>
-      `Make the pool smaller, or raise the limit: ALTER ROLE ${quoteName(name)} CONNECTION LIMIT NUMBER;`,
+      `Make the pool smaller, or raise the limit: ALTER ROLE ${quoteIdentifier(name)} CONNECTION LIMIT NUMBER;`,
   },
   {
     kind: 'connections',
     pattern: /too many connections for database "([^"]+)"/,
     fix: ({ name }) =>
-      `Make the pool smaller, or raise the limit: ALTER DATABASE ${quoteName(name)} CONNECTION LIMIT NUMBER;`,
+      `Make the pool smaller, or raise the limit: ALTER DATABASE ${quoteIdentifier(name)} CONNECTION LIMIT NUMBER;`,
   },
   {
     kind: 'connections',
@@ -270,7 +268,7 @@ export const postgresErrors: readonly KnownClientError[] = [
     kind: 'server-fault',
     pattern: /index "([^"]+)" (?:contains (?:unexpected zero|corrupted) page|is not a btree)/,
     sqlState: 'XX002',
-    fix: (context) => runAsSuperuser(context, `REINDEX INDEX ${quoteName(context.name)}`),
+    fix: (context) => runAsSuperuser(context, `REINDEX INDEX ${quoteIdentifier(context.name)}`),
   },
   {
     kind: 'server-fault',

@@ -11,7 +11,6 @@ function unquoteIdentifier(rawName: string): string {
   return text.startsWith('"') ? text.slice(1, -1).replaceAll('""', '"') : text;
 }
 
-export const quoteSqlIdentifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 export const quoteSqlLiteral = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
 
 /** Returns the database of a `\connect` line, else null. @throws StackError `garbage` for an unexpected psql command */

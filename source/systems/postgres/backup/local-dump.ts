@@ -1,10 +1,12 @@
 /** pg_dumpall on this machine, for a primary without a container (PostgreSQL manual, "pg_dumpall"). */
+
 import { spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import { StackError } from '../../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { readProgramVersion } from '../../kit/actions/local-client.ts';
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
 import { withPostgresClient } from '../query-once.ts';
 import { maxStderrLength, type PostgresExecProcess } from './exec.ts';
 
@@ -55,7 +57,7 @@ export async function planLocalDump(access: MemberAccess, env: NodeJS.ProcessEnv
   const args = [`--database=${facts.database}`];
   const omissions: string[] = [];
   // The option takes a pattern, in which double quotes make every character literal.
-  for (const database of facts.excluded) args.push(`--exclude-database="${database.replaceAll('"', '""')}"`);
+  for (const database of facts.excluded) args.push(`--exclude-database=${quoteIdentifier(database)}`);
 
   const omitted = facts.excluded.filter((database) => database !== 'template1').map(sanitizeLine);
   const dumped = facts.databases.filter((database) => !facts.excluded.includes(database));

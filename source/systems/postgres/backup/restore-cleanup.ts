@@ -3,10 +3,11 @@
  * then, each role that it adds is a member of one temporary role. A database with a temporary name holds a partial copy
  * or the replaced data, so it is always safe to drop.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
-import { quoteSqlIdentifier } from './dump-statements.ts';
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
 import { temporaryRestoreNamePattern } from './restore-names.ts';
 import { type PsqlTarget, queryJsonWithPsql, runPsql } from './restore-psql.ts';
 
@@ -31,9 +32,9 @@ function dropScript({ databases, roles, subscriptions }: Leftovers): string {
     ALTER DATABASE ${database} ALLOW_CONNECTIONS true;
     \\connect ${database}
     SET session_replication_role = replica; -- event triggers do not fire
-    ALTER SUBSCRIPTION ${quoteSqlIdentifier(name)} DISABLE;
-    ALTER SUBSCRIPTION ${quoteSqlIdentifier(name)} SET (slot_name = NONE); -- the publisher is not ours to change
-    DROP SUBSCRIPTION ${quoteSqlIdentifier(name)};
+    ALTER SUBSCRIPTION ${quoteIdentifier(name)} DISABLE;
+    ALTER SUBSCRIPTION ${quoteIdentifier(name)} SET (slot_name = NONE); -- the publisher is not ours to change
+    DROP SUBSCRIPTION ${quoteIdentifier(name)};
     \\connect postgres`;
 
   const dropDatabase = (database: string): string => `

@@ -1,6 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
 import { createDumpSplitter } from './dump-lines.ts';
-import { parseConnectCommand, parseDatabaseStatement, quoteSqlIdentifier } from './dump-statements.ts';
+import { parseConnectCommand, parseDatabaseStatement } from './dump-statements.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName } from './restore-names.ts';
 
 /** pg_dump's comment on each object, between two lines of `--` (pg_backup_archiver.c, _printTocEntry). */
@@ -63,7 +64,7 @@ export function createDumpRewriter(targets: ReadonlyMap<string, string>) {
       // is not copied. Any `other` statement is kept, with the target's name in place of the database's.
       if (target === null || statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting))
         return null;
-      return statement.before + utf8BytesAsLatin1(quoteSqlIdentifier(target)) + statement.after;
+      return statement.before + utf8BytesAsLatin1(quoteIdentifier(target)) + statement.after;
     }
 
     // Keep a SET that follows an omitted object, because it applies to the objects after it.
@@ -87,5 +88,5 @@ export function createDumpRewriter(targets: ReadonlyMap<string, string>) {
 function connectCommand(database: string): string {
   const escapedName = database.replace(/['\\]/g, '\\$&');
   const connectionString = `dbname='${escapedName}'`;
-  return `\\connect -reuse-previous=on ${quoteSqlIdentifier(connectionString)}`;
+  return `\\connect -reuse-previous=on ${quoteIdentifier(connectionString)}`;
 }

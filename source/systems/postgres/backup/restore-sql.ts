@@ -4,7 +4,8 @@
  * as latin1, like the dump's lines, and returned as bytes.
  */
 
-import { parseGlobalStatementNames, quoteSqlIdentifier, quoteSqlLiteral } from './dump-statements.ts';
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
+import { parseGlobalStatementNames, quoteSqlLiteral } from './dump-statements.ts';
 import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
 import { utf8BytesAsLatin1 } from './restore-rewrite.ts';
@@ -19,7 +20,7 @@ export type RestorePlan = {
 };
 
 const toScript = (lines: readonly string[]): Buffer => Buffer.from(lines.join('\n'), 'latin1');
-const quoteName = (text: string): string => utf8BytesAsLatin1(quoteSqlIdentifier(text));
+const encodeName = (text: string): string => utf8BytesAsLatin1(quoteIdentifier(text));
 const quoteLiteral = (text: string): string => utf8BytesAsLatin1(quoteSqlLiteral(text));
 
 /** The first line of a dump may start with a UTF-8 byte order mark. */
@@ -59,7 +60,7 @@ function scheduleGlobal(
   if (roles.some((role) => !existing.has(role))) {
     // A new role joins the restore's temporary role, `run`, so that the cleanup can find it if the restore fails.
     const { run } = temporaryRestoreNames(runId);
-    return { early: created === undefined ? text : `CREATE ROLE ${quoteName(created)} IN ROLE ${run};` };
+    return { early: created === undefined ? text : `CREATE ROLE ${encodeName(created)} IN ROLE ${run};` };
   }
   // From here on, every role that the statement names exists already.
   if (altered !== undefined) return server.ownRoles.includes(altered) ? {} : { late: text.replace(passwordClause, '') };
@@ -101,16 +102,16 @@ export function swapDatabasesSql(plan: RestorePlan): Buffer {
       // Check again, because the database may have been created or dropped during the load.
       `SELECT EXISTS (SELECT FROM pg_database WHERE datname = ${quoteLiteral(database.name)}) AS found \\gset`,
       '\\if :found',
-      `ALTER DATABASE ${quoteName(database.name)} RENAME TO ${replaced(index)};`,
+      `ALTER DATABASE ${encodeName(database.name)} RENAME TO ${replaced(index)};`,
       '\\endif',
-      `ALTER DATABASE ${staged(index)} RENAME TO ${quoteName(database.name)};`,
+      `ALTER DATABASE ${staged(index)} RENAME TO ${encodeName(database.name)};`,
     ];
 
     const isBuiltIn = database.createOptions === null;
     if (isBuiltIn || !plan.inPlace) lines.push(...openToClientsSql(database));
     if (isBuiltIn) lines.push(copyProperties(replaced(index), database.name));
     if (plan.inPlace)
-      lines.push(`ALTER DATABASE ${quoteName(database.name)} SET ${incompleteRestoreSetting} = '${plan.runId}';`);
+      lines.push(`ALTER DATABASE ${encodeName(database.name)} SET ${incompleteRestoreSetting} = '${plan.runId}';`);
     return lines;
   };
 
@@ -153,14 +154,14 @@ export const finishInPlaceRestoreSql = ({ dump }: RestorePlan): Buffer =>
     'BEGIN;',
     ...dump.databases.flatMap((database) => [
       ...(database.createOptions === null ? [] : openToClientsSql(database)),
-      `ALTER DATABASE ${quoteName(database.name)} RESET ${incompleteRestoreSetting};`,
+      `ALTER DATABASE ${encodeName(database.name)} RESET ${incompleteRestoreSetting};`,
     ]),
     'COMMIT;',
   ]);
 
 const openToClientsSql = (database: DumpDatabase): readonly string[] =>
   [' CONNECTION LIMIT = -1;', ...database.openStatements].map(
-    (rest) => `ALTER DATABASE ${quoteName(database.name)}${rest}`,
+    (rest) => `ALTER DATABASE ${encodeName(database.name)}${rest}`,
   );
 
 /**

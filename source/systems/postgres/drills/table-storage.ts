@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
 import type { PostgresClient } from '../client.ts';
-import { escapeIdentifier, escapeLiteral } from '../client.ts';
+import { escapeLiteral } from '../client.ts';
 import { createTestWriteMarkerStore, writeColumnsSql } from '../markers.ts';
 import type { TestWriteStorage } from './storage.ts';
 
@@ -17,7 +18,7 @@ function quoteTableName(name: string): string {
 
   const foldCase = (part: string): string => part.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   const parts = match.slice(1).filter((part) => part !== undefined);
-  return parts.map((part) => (part.startsWith('"') ? part : escapeIdentifier(foldCase(part)))).join('.');
+  return parts.map((part) => (part.startsWith('"') ? part : quoteIdentifier(foldCase(part)))).join('.');
 }
 
 /** A published table without a key refuses DELETE, and a crash empties an unlogged one. */

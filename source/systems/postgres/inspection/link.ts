@@ -1,4 +1,5 @@
 /** Judges a client's TLS, pg_hba.conf rule, login, database and privileges: by the catalogs, or else by its own error. */
+
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import { closestMatch } from '../../../base/nearest.ts';
 import { nameSetting } from '../../../config/clients/settings.ts';
@@ -6,6 +7,7 @@ import type { LinkProblem } from '../../../model/link.ts';
 import { quoteForShell } from '../../kit/connection-strings.ts';
 import { probeTimeoutMs } from '../../kit/inspection.ts';
 import { adviseSetting, type LinkAttempt, type LinkCheck, nameServerPassword } from '../../kit/links.ts';
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
 import type { PostgresClient } from '../client.ts';
 import { withMonitoringClient } from '../query-once.ts';
 import { findHbaRejection, type HbaRule, mayReadHbaRulesSql, needsPassword, readHbaRules } from './hba.ts';
@@ -58,8 +60,6 @@ export async function checkPostgresLink(attempt: LinkAttempt): Promise<LinkCheck
     : { problem };
 }
 
-const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
-
 /** The official image trusts its local socket, so this works when no password does. */
 function adviseSql({ server: { access, details }, member }: Case, sql: string): string {
   if (details?.origin.folder === undefined) return `Run ${sql} on ${member}.`;
@@ -108,7 +108,7 @@ function checkHba(known: Case): LinkProblem | null {
     return { step: 'tls', text: `it does not use TLS, which pg_hba.conf of ${member} requires (hostssl)`, fix };
   }
 
-  const names = [database, role].map((name) => (name ? quoteName(name) : 'all')).join(' ');
+  const names = [database, role].map((name) => (name ? quoteIdentifier(name) : 'all')).join(' ');
   return {
     step: 'pg_hba',
     text: `pg_hba.conf of ${member} does not admit ${role || 'it'} from ${client.address || 'its address'}`,
@@ -120,7 +120,7 @@ function checkRole(known: Case): LinkProblem | null {
   const { role, member, settings, facts } = known;
   if (role === '') return null;
   if (facts.can_login === null) {
-    const sql = `CREATE ROLE ${quoteName(role)} LOGIN PASSWORD '…' (with ${nameSetting(settings, 'password')})`;
+    const sql = `CREATE ROLE ${quoteIdentifier(role)} LOGIN PASSWORD '…' (with ${nameSetting(settings, 'password')})`;
     const text = `the role ${role} (${nameSetting(settings, 'user')}) does not exist on ${member}`;
     return { step: 'login', text: text + explainOldVolume(known, 'POSTGRES_USER', role), fix: adviseSql(known, sql) };
   }
@@ -128,7 +128,7 @@ function checkRole(known: Case): LinkProblem | null {
   return {
     step: 'login',
     text: `the role ${role} has NOLOGIN`,
-    fix: adviseSql(known, `ALTER ROLE ${quoteName(role)} LOGIN`),
+    fix: adviseSql(known, `ALTER ROLE ${quoteIdentifier(role)} LOGIN`),
   };
 }
 
@@ -138,7 +138,7 @@ function checkPassword(known: Case): LinkProblem | null {
   const isAsked = facts.rules != null && needsPassword(facts.rules, toRemoteClient(known));
   if (role === '' || !(isRejected || isAsked)) return null;
 
-  const alter = `ALTER ROLE ${quoteName(role)}`;
+  const alter = `ALTER ROLE ${quoteIdentifier(role)}`;
   if (facts.is_expired)
     return {
       step: 'login',
@@ -180,14 +180,14 @@ function checkDatabase(known: Case): LinkProblem | null {
   const { role, database, member, settings, facts, error } = known;
   if (database === '') return null;
 
-  const name = quoteName(database);
+  const name = quoteIdentifier(database);
   const isMissing =
     facts.allows_connections === undefined ? error?.kind === 'database' : facts.allows_connections === null;
   if (isMissing) {
     const { databases = [] } = facts;
     const oldVolume = explainOldVolume(known, 'POSTGRES_DB', database);
     const existing = closestMatch(database, databases) ?? (databases.length === 1 ? databases[0] : undefined);
-    const create = adviseSql(known, `CREATE DATABASE ${name}${role && ` OWNER ${quoteName(role)}`}`);
+    const create = adviseSql(known, `CREATE DATABASE ${name}${role && ` OWNER ${quoteIdentifier(role)}`}`);
     const fix =
       existing === undefined ? create : `${adviseSetting(settings, 'database', existing)}, or create it. ${create}`;
     return { step: 'database', text: `the database ${database} does not exist on ${member}${oldVolume}`, fix };
@@ -198,6 +198,6 @@ function checkDatabase(known: Case): LinkProblem | null {
   }
   if (facts.may_connect !== false) return null;
 
-  const fix = adviseSql(known, `GRANT CONNECT ON DATABASE ${name} TO ${quoteName(role)}`);
+  const fix = adviseSql(known, `GRANT CONNECT ON DATABASE ${name} TO ${quoteIdentifier(role)}`);
   return { step: 'privileges', text: `the role ${role} lacks the CONNECT privilege on the database ${database}`, fix };
 }

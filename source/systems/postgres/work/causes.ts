@@ -1,7 +1,8 @@
 /** Finds in the catalog why a statement fails. No fix here changes a row, or lifts a rule that the rows must meet. */
+
 import { formatList } from '../../../base/format.ts';
-import { quoteName } from '../../kit/client-errors/postgres.ts';
 import { isLeftToDefault } from '../../kit/client-errors/statement-target.ts';
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
 import type { CatalogCause, FailedStatement, WorkReading } from '../../kit/work.ts';
 import type { Catalog, TableFacts } from './catalog.ts';
 
@@ -53,7 +54,7 @@ const findMissingPartition: Rule = (failure, { name, schema, sql, partitioning }
 
   const text = `${name} has no partition for the new rows`;
   if (partitioning === 'h') return { text, fix: `Create a partition of ${sql} for each remainder that has none.` };
-  const create = `CREATE TABLE ${quoteName(schema)}.${quoteName(`${name}_default`)} PARTITION OF ${sql} DEFAULT`;
+  const create = `CREATE TABLE ${quoteIdentifier(schema)}.${quoteIdentifier(`${name}_default`)} PARTITION OF ${sql} DEFAULT`;
   return { text, fix: `Create that partition, or a default one. ${run(failure, create)}` };
 };
 
@@ -133,7 +134,7 @@ const findHiddenTable: Rule = (failure, { name, schema, sql }) => {
   if (schema === 'public') return undefined;
   return {
     text: `${name} is in the schema ${schema} of database ${failure.database}`,
-    fix: `Give the client's role USAGE on ${quoteName(schema)}, add that schema to its search_path with ALTER ROLE, and restart the client.`,
+    fix: `Give the client's role USAGE on ${quoteIdentifier(schema)}, add that schema to its search_path with ALTER ROLE, and restart the client.`,
   };
 };
 
