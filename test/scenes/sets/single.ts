@@ -106,15 +106,14 @@ export const single = defineSet(startProject, {
     }),
 
   overview: (shell) =>
-    withServices(shell, 'import worker reports', () =>
+    withServices(shell, 'reports', () =>
       takePicture(shell, {
         name: 'overview',
         project,
-        rows: 40,
+        rows: 32,
         description:
-          'The screen lists every service with its ports and links, then the log, recent errors and the busiest statements. One UPDATE is blocked, and one query names a column that does not exist.',
+          'The screen lists every service with its ports and links, then the log and recent errors. One service queries a column that does not exist.',
         async play(stage) {
-          await stage.waitFor(/blocked/, 60_000);
           await stage.waitFor(/does not exist/, 60_000);
           await placeOrders(stage, 15);
         },

@@ -50,6 +50,6 @@ services:
     profiles: [jobs]
     command:
       - |
-        while sleep 1; do
+        while sleep 3; do
           echo "SELECT count(*) FROM stock, generate_series(1, 300000); SELECT sum(total) FROM orders;"
-        done | psql $$DATABASE_URL
+        done | psql $$DATABASE_URL --output /dev/null --set VERBOSITY=terse
