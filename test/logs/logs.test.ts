@@ -11,6 +11,7 @@ function setUp({ own = false } = {}) {
   const following: StackLogFollower = {
     select: () => {},
     sources: [],
+    isListed: true,
     error: null,
     subscribe(listener) {
       follower.listener = listener;

@@ -87,6 +87,10 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
     return this.#sources;
   }
 
+  get isListed(): boolean {
+    return this.#session !== null;
+  }
+
   get error(): string | null {
     return this.#problem ?? this.#chosenReaders().find(({ error }) => error !== null)?.error ?? null;
   }

@@ -182,7 +182,7 @@ export function emptyLogMessages(layer: LogLayer, logs: LogPipeline): readonly s
     ];
   }
   if (follower.error !== null) return ['cannot read the logs'];
-  if (chosen.length === 0) return ['no containers to read logs from'];
+  if (chosen.length === 0) return [follower.isListed ? 'no containers to read logs from' : 'loading …'];
   if (chosen.every(({ state }) => state === 'waiting')) {
     const names = listServiceNames(chosen).map((name) => sanitizeText(name));
     return [`${formatList(names)} ${names.length === 1 ? 'is' : 'are'} not running`, 'waiting for new log lines'];

@@ -71,6 +71,7 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
         source: { index, container: `paws-${service}-1`, service },
         state: options.states?.[service] ?? 'following',
       })),
+      isListed: true,
       error: options.error ?? null,
       subscribe: () => () => {},
       stop: () => {},

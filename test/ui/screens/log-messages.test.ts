@@ -154,3 +154,11 @@ test('shows how many lines were evicted from the buffer', () => {
   }));
   expect(renderLogText(fakeLogs(lines, { bounds: { lines: 30, bytes: 1000 } }))).toMatch(/ 10–30 of 30 · 20 evicted /);
 });
+
+test.each([
+  [false, /loading/],
+  [true, /no containers/],
+])('a log without sources whose isListed is %s says %s', (isListed, expected) => {
+  const { follower, ...logs } = fakeLogs();
+  expect(renderLogText({ ...logs, follower: { ...follower, sources: [], isListed } }, {})).toMatch(expected);
+});
