@@ -16,7 +16,7 @@ import { linkReasons } from '../judge/links.ts';
 import { createObservedLink, type JudgedLink, judgeApplication, listTargets } from './applications.ts';
 import { type Connections, createConnectionCounter } from './connections.ts';
 import { findNamesakes } from './namesakes.ts';
-import { describeStack, type LinkContext, type LinkStack, type Server } from './stack.ts';
+import { describeStack, interruptsClients, type LinkContext, type LinkStack, type Server } from './stack.ts';
 import { type Attempt, checkSteps } from './steps.ts';
 
 type Probes = ReadonlyMap<SystemName, Promise<{ readonly rows: readonly EntryPointRow[] }>>;
@@ -167,7 +167,9 @@ export class LinkInspection {
     const { at } = stack.snapshot;
     const isOut = (link: Link): boolean => {
       const server = findServerOf(link, stack);
-      return server === undefined || stack.hasKnownProblem(server.system, server.name);
+      if (server === undefined) return true;
+      const isInterrupted = stack.report.verdict.reasons.some((finding) => interruptsClients(finding, server));
+      return isInterrupted && stack.hasKnownProblem(server.system, server.name);
     };
     const isFollower = (link: Link): boolean => (findServerOf(link, stack)?.leader ?? link.member) !== link.member;
 

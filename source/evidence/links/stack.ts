@@ -1,8 +1,10 @@
 /** The two ends of links: the containers that may be clients, and the members that serve them. */
+import type { Finding } from '../../base/finding.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { type ClientProtocol, defaultPorts } from '../../config/clients/settings.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
+import { kindOf } from '../../stack/causes.ts';
 import { clustersIn } from '../../stack/clusters.ts';
 import { createSharedNetworkResolver } from '../../systems/find/aliases.ts';
 import type { ExaminedMember } from '../../systems/kit/connection.ts';
@@ -80,3 +82,11 @@ export const findPublishedPort = ({ details }: Server, hostPort: number): number
 
 export const hasAddress = (details: ContainerDetails | null, ip: string | null): boolean =>
   ip !== null && details?.networks.some(({ address, ipv6 }) => address === ip || ipv6 === ip) === true;
+
+/** Whether a finding means that a server's clients have lost it. They keep one that is only degraded, as by a lock. */
+export function interruptsClients(finding: Finding, { system, name }: Pick<Server, 'system' | 'name'>): boolean {
+  if (finding.system !== system || (finding.member ?? name) !== name || finding.level === 'ok') return false;
+
+  const kind = kindOf(finding);
+  return finding.level !== 'degraded' || kind === 'stopped' || kind === 'silent';
+}
