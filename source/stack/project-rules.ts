@@ -85,7 +85,11 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   const oneOffNames = oneOffs.map(({ name }) => sanitizeLine(name));
   return [
     ...listFileNotes(snapshot),
-    ...createNote('containers.differs-from-file', 'changed in the Compose files, and not yet applied', changed),
+    ...createNote(
+      'containers.differs-from-file',
+      'changed in the Compose files, and not yet applied with `paws-top up .`',
+      changed,
+    ),
     ...createNote('containers.not-started', 'not started', notStarted),
     ...createNote('containers.one-off', 'started by `docker compose run`', oneOffNames),
   ];

@@ -253,7 +253,12 @@ async function startProject(context: Context): Promise<boolean> {
 function listUnchangedTargets({ launch, plan, request }: PreparedChange): readonly AwaitedContainer[] {
   const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
   const all = targets.flatMap(({ containers, isJob }) =>
-    containers.map(({ container }) => ({ ...container, mustComplete: isJob, mayRecover: plan.changes.length > 0 })),
+    containers.map(({ container }) => ({
+      ...container,
+      mustComplete: isJob,
+      // One that waits for its restart has not yet met what the user has just repaired.
+      mayRecover: plan.changes.length > 0 || container.state === 'restarting',
+    })),
   );
   return all.filter(
     ({ name, state }) =>

@@ -1,7 +1,9 @@
 /** `up`, `down` and `profile` on a user's own project. */
+
 import { chmodSync, existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import Docker from 'dockerode';
 import { expect, onTestFinished, test } from 'vitest';
 import { reserveAddresses } from '../../helpers/addresses.ts';
 import { runCli } from '../../helpers/cli.ts';
@@ -177,4 +179,18 @@ test('watching fetches no remote file', async () => {
   expect(hasFetched()).toBe(false);
   await project.paws('up . --dry-run', env);
   expect(hasFetched()).toBe(true);
+});
+
+test('up waits for the next restart of a crashing service whose cause has been removed', async () => {
+  const command = ['sh', '-c', 'test -e /project/repaired && exec sleep 10000'];
+  const web = { ...server, command, init: true, restart: 'always', volumes: ['.:/project:ro'] };
+  const project = projectOf({ 'compose.yaml': { services: { web } } });
+  await project.compose('up -d');
+  const container = new Docker().getContainer(`${project.name}-web-1`);
+  await expect.poll(async () => (await container.inspect()).RestartCount, { timeout: 60_000 }).toBeGreaterThan(7);
+
+  project.write('repaired', '');
+  const { code, stderr } = await runCli(['up', project.folder, '--yes'], { timeoutMs: 90_000 });
+  expect(code, stderr).toBe(0);
+  expect((await container.inspect()).State.Status).toBe('running');
 });
