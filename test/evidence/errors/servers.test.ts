@@ -53,7 +53,7 @@ test.for([
   ['sorry, too many clients already', 'max_connections'],
   ['remaining connection slots are reserved for non-replication superuser connections', 'max_connections'],
   ['too many connections for role "user"', 'ALTER ROLE "user"'],
-  ['too many connections for database "shop"', 'ALTER DATABASE shop'],
+  ['too many connections for database "shop"', 'ALTER DATABASE "shop"'],
   ['could not resize shared memory segment "/PostgreSQL.1" to 8 bytes: No space left on device', 'shm_size'],
   ['cannot use serializable mode in a hot standby', 'default_transaction_isolation'],
   ['permission denied for schema sales', 'GRANT USAGE ON'],

@@ -21,6 +21,7 @@ export const gitea = defineSet(start, {
         await traceDownload(stage, stack);
         stage.cue('end');
         await detach(stage);
+        await stack.download(); // Gitea reconnects only for a request, and the next scene waits for that
       },
     }),
 
