@@ -167,7 +167,8 @@ function connectBoth(socket: Socket, fromClient: Readable, stream: Duplex): void
 /**
  * Returns a command that forwards stdio to a port using bash, socat or netcat, whichever the container has. With bash,
  * the main process reads from the server, so the exec ends when the server closes; a background helper kills it when
- * stdin ends. The helper must not hold stdout or stderr open, or the engine waits 2 s for it.
+ * stdin ends. The helper must not hold stdout or stderr open, or the engine waits 2 s for it. It outlives its parent, so it
+ * must exit with 0 or 1: a postmaster that is PID 1 takes any other end of an orphan for a crash.
  */
 export function portForwardCommand(port: number, address = '127.0.0.1'): string[] {
   const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;

@@ -21,20 +21,23 @@ const noBackupNote = 'no backup was saved';
 export const pgDumpallArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
 
 /**
- * A shell script that runs its arguments and kills them and their children when stdin closes, that is, when paws-top
- * disconnects. The engine would otherwise leave the process running with its locks held. `kill 0` is safe because each
- * exec gets its own process group (runc, setns_init_linux.go). Stdin is copied to descriptor 3, because a background
- * job does not inherit it; `cat` returns when it closes.
+ * A shell script that runs pg_dumpall, and ends it when stdin closes, that is, when paws-top disconnects. The engine would
+ * otherwise leave it running with its locks held. Stdin is copied to descriptor 3, because a background job does not
+ * inherit it.
+ *
+ * No process may die of a signal after its parent has gone. Where the postmaster is PID 1, it inherits such an orphan, takes
+ * it for a crashed backend, and ends every session (postmaster.c, CleanupBackend). So all processes ignore SIGTERM, except
+ * for pg_dump, which installs its own handler once it has connected (parallel.c, set_archive_cancel_info). It then exits
+ * with 1, and its parents follow. `kill 0` reaches only the exec's own process group (runc, setns_init_linux.go).
  */
-const killOnDisconnectScript = `exec 3<&0
-"$@" < /dev/null &
-work=$!
-(cat <&3; kill 0) > /dev/null 2>&1 &
+const killOnDisconnectScript = `trap '' TERM
+exec 3<&0
+(read -r _ <&3; while kill 0; do sleep 1; done) > /dev/null 2>&1 &
 watch=$!
 exec 3<&-
-wait $work
+"$@" < /dev/null
 code=$?
-kill $watch
+{ kill -KILL $watch; wait $watch; } 2> /dev/null
 exit $code`;
 
 export const startDumpInContainer = (
