@@ -19,7 +19,7 @@ const maxEvidenceLines = 2;
 /** Without a known cause, the DETAIL at the end of a quote matters most. */
 const maxContextLines = 3;
 /** How many quotes and other facts one cause may show while another is still to come. */
-const maxFactsBeforeOthers = 3;
+const maxFactsBeforeOthers = 2;
 
 /** Formats the block at the top of `status`: the level, the findings and the tolerances. */
 export function verdictLines(report: Report, options: VerdictOptions): string[] {

@@ -84,11 +84,18 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
   return sanitizeLine(known.fix({ ...names, statement: error.statement, name: known.match[1] ?? '' }));
 }
 
-function adviseLeader({ client, member, protocol }: ErrorRow, { report }: ClientContext): string | null {
+function adviseLeader({ client, member, protocol }: ErrorRow, { report, evidence }: ClientContext): string | null {
   const leader = listServingSystems(protocol)
     .map((system) => findLeaderOf(report, system, member))
     .find(Boolean);
   if (!leader || leader === member) return null;
+
+  // A client that left its proxy for the primary's own address would no longer follow a failover.
+  const proxy = evidence.links?.find((link) => link.client === client && link.system === 'haproxy')?.member;
+  if (proxy != null)
+    return sanitizeLine(
+      `${member} is a replica. Check that ${client} uses the port of ${proxy} for writes, and that only the primary passes that port's health check.`,
+    );
   return sanitizeLine(
     `${member} is a replica. Connect ${client ?? 'the client'} to the primary, ${leader}, or to an address that follows a failover.`,
   );

@@ -104,7 +104,7 @@ export const knownPostgresErrors: readonly KnownError[] = [
   {
     pattern: /default_transaction_read_only is on for the database/,
     cause: 'the database is read-only',
-    fix: 'Unless that is intended, run: ALTER DATABASE name RESET default_transaction_read_only. Then reconnect the clients.',
+    fix: 'Unless that is intended, run: BEGIN READ WRITE; ALTER DATABASE name RESET default_transaction_read_only; COMMIT. Then reconnect the clients.',
   },
   {
     pattern: /left on by an earlier client/,
