@@ -1,6 +1,6 @@
 /** The short form of `status`, for a terminal: one line for what is healthy, and details only for what is not. */
 
-import { clip, plural, sanitizeLine } from '../../base/format.ts';
+import { clip, formatDuration, plural, sanitizeLine } from '../../base/format.ts';
 import { describeFailoverTest } from '../../drills/report/failover-text.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow, FailoverRow, LimitRow } from '../../model/evidence.ts';
@@ -15,6 +15,7 @@ export type StatusSection = { readonly lines: readonly string[]; readonly isAffe
 
 /** Keeps a healthy stack with six systems within 24 lines. */
 const maxUncheckedLines = 3;
+const recentErrorMs = 60_000;
 
 export function summarizeStatus(report: Report, sections: readonly StatusSection[], options: TextOptions): string[][] {
   const { entryPoints = [], failovers = [], unchecked = [], at = 0 } = report.evidence ?? {};
@@ -24,7 +25,7 @@ export function summarizeStatus(report: Report, sections: readonly StatusSection
     ...healthy.map(({ lines }) => lines[0] ?? ''),
     ...summarizeLinks(report.evidence?.links ?? [], options),
     ...summarizeEntryPoints(entryPoints, options),
-    ...summarizeErrors(report.evidence?.errors ?? [], options),
+    ...summarizeErrors(report.evidence?.errors ?? [], at, options),
     ...summarizeFailovers(failovers, at, options),
     ...summarizeUnchecked(unchecked, options),
   ];
@@ -73,13 +74,18 @@ function summarizeEntryPoints(rows: readonly EntryPointRow[], options: TextOptio
   return [formatHeading('entry points', null, counts, options)];
 }
 
-/** Shows the latest error that is still going on. */
-function summarizeErrors(rows: readonly ErrorRow[], options: TextOptions): string[] {
-  const [latest, ...others] = rows.filter(({ isOngoing }) => isOngoing);
+/** Shows the latest error that is still going on, or else a client's recent one, which may have stopped only with its requests. */
+function summarizeErrors(rows: readonly ErrorRow[], at: number, options: TextOptions): string[] {
+  const ongoing = rows.filter(({ isOngoing, text }) => isOngoing && text.trim() !== '');
+  const recent = rows.filter(
+    ({ client, count, lastAt }) => client !== null && count > 1 && at - lastAt < recentErrorMs,
+  );
+  const [latest, ...others] = ongoing.length > 0 ? ongoing : recent;
   if (latest === undefined) return [];
 
   const more = others.length === 0 ? '' : `, and ${others.length} more`;
-  const text = `${latest.client ?? latest.member}, ${plural(latest.count, 'time')}: ${latest.text}`;
+  const until = latest.isOngoing ? '' : ` until ${formatDuration(Math.max(0, at - latest.lastAt))} ago`;
+  const text = `${latest.client ?? latest.member}, ${plural(latest.count, 'time')}${until}: ${latest.text}`;
   return formatList('errors', [clip(text, options.width - 'errors  '.length - more.length) + more], options);
 }
 
