@@ -89,7 +89,7 @@ export const projectActions: readonly Action[] = [
   {
     ...onStack,
     id: 'stack.up',
-    label: 'Start stopped',
+    label: 'Start all',
     description:
       'Starts the services that do not run, in the order of their dependencies. Finished jobs do not run again.',
     danger: 'safe',

@@ -1,4 +1,4 @@
-/** Start stopped: the user's project, the included stack if there is no project, or containers that have no files. */
+/** Start all: the user's project, the included stack if there is no project, or containers that have no files. */
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
