@@ -18,7 +18,7 @@ export async function traceDownload({ cue, press, waitFor }: Stage, gitea: Gitea
   cue('say Download a file, and see its statements');
   await gitea.download();
   await waitFor(/UPDATE "?attachment/);
-  cue('hold 3000');
+  cue('hold 2000');
 }
 
 export async function loseAnswer({ cue, press, type, waitFor }: Stage, gitea: GiteaStack): Promise<void> {
@@ -36,7 +36,7 @@ export async function loseAnswer({ cue, press, type, waitFor }: Stage, gitea: Gi
   await waitFor(/APPLIED TWICE +attachment\.download_count +clean \+1 +cut \+2/, 30_000);
   cue('speed 1');
   cue('say A real bug: one download was counted twice');
-  cue('hold 5000');
+  cue('hold 3500');
 }
 
 export const detach = ({ press }: Stage): Promise<void> =>

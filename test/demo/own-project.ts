@@ -32,7 +32,7 @@ async function rebuild({ cue, press }: Stage): Promise<void> {
   await press('G', /B rebuild/);
   await press('B', /Rebuild ── web[\s\S]*› rebuild/, 30_000);
   cue('hold 2200');
-  cue('speed 6');
+  cue('speed 10');
   await press('Enter', /Done after/, 120_000);
   cue('speed 1');
   cue('hold 1200');
