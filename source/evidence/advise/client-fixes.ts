@@ -8,6 +8,7 @@ import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { classifyError } from '../../systems/kit/client-errors/classify.ts';
 import { listServingSystems } from '../../systems/kit/client-errors/servers.ts';
+import { systemByName } from '../../systems/systems.ts';
 import { findLeaderOf } from '../leaders.ts';
 
 /** The state has the results of polling only. */
@@ -84,6 +85,8 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
   return sanitizeLine(known.fix({ ...names, statement: error.statement, name: known.match[1] ?? '' }));
 }
 
+const leadsToProxy = ({ system }: Link): boolean => systemByName(system ?? '')?.writes?.serversOf !== undefined;
+
 function adviseLeader({ client, member, protocol }: ErrorRow, { report, evidence }: ClientContext): string | null {
   const leader = listServingSystems(protocol)
     .map((system) => findLeaderOf(report, system, member))
@@ -91,10 +94,10 @@ function adviseLeader({ client, member, protocol }: ErrorRow, { report, evidence
   if (!leader || leader === member) return null;
 
   // A client that left its proxy for the primary's own address would no longer follow a failover.
-  const proxy = evidence.links?.find((link) => link.client === client && link.system === 'haproxy')?.member;
+  const proxy = evidence.links?.find((link) => link.client === client && leadsToProxy(link))?.member;
   if (proxy != null)
     return sanitizeLine(
-      `${member} is a replica. Check that ${client} uses the port of ${proxy} for writes, and that only the primary passes that port's health check.`,
+      `${member} is a replica. Check that ${client} uses the port of ${proxy} for writes, and that its configuration or health check admits only the primary there.`,
     );
   return sanitizeLine(
     `${member} is a replica. Connect ${client ?? 'the client'} to the primary, ${leader}, or to an address that follows a failover.`,
