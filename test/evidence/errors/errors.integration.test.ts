@@ -22,12 +22,12 @@ const services = {
 const stack = foreignStackForFile(project, { 'compose.yaml': JSON.stringify({ services, volumes: { sockets: {} } }) });
 
 const runSql = (sql: string) => stack.compose('exec', '-T', 'db', 'psql', '-h', '/tmp', '-d', 'shop', '-c', sql);
-const findGrant = ({ verdict }: Report): string =>
-  /GRANT [^;]*/.exec(
-    problemsOf(verdict)
-      .map(({ fix }) => fix)
-      .join('\n'),
-  )?.[0] ?? '';
+
+function findGrant({ verdict }: Report): string {
+  // The JSON output calls a fix `mend`.
+  const fixes = problemsOf(verdict).map((reason) => ('mend' in reason ? reason.mend : ''));
+  return /GRANT [^;]*/.exec(fixes.join('\n'))?.[0] ?? '';
+}
 
 test('a fresh standby and a Redis without a port are healthy, and the fix of a failed migration works', async () => {
   const report = await stack.waitForReport(
