@@ -63,7 +63,7 @@ test('each cluster has its own verdict and tolerance, and the first one also fil
     verdict.level === 'ok' &&
     clusters.every(
       (cluster) =>
-        !('canLose' in cluster) || (cluster.system === 'redis' ? cluster.canLoseAtBest : cluster.canLose) === 1,
+        !('canLose' in cluster) || ('canLoseAtBest' in cluster ? cluster.canLoseAtBest : cluster.canLose) === 1,
     );
   const watcher = watchStack(project);
   await watcher.waitForReport(isRedundant, 120_000).finally(watcher.stop);
