@@ -165,6 +165,7 @@ test('one bug is one entry, the worst is first, and the summary fits a screen', 
 
 test.each<[Partial<RehearsedFault>, string]>([
   [{ isBypassed: true }, '--no-reload'],
+  [{ isBypassed: true, unusedServers: ['db'], cleanAnswer: 'HTTP 302' }, 'HTTP 302'],
   [{ unfedQueues: ['celery'] }, 'celery'],
   [{ unreadTables: ['stock (permission denied)'] }, 'stock (permission denied)'],
   [{}, '--race'],
