@@ -104,7 +104,10 @@ export function createTerminalHandover(options: Options): TerminalHandover {
       const done = (): void => {
         endEnterWait = null;
         input.destroy();
-        resolve();
+        // This poll of the event loop may report Enter for stdin too, because libuv removes a stopped reader lazily
+        // (uv__io_poll), and a child that inherits stdin makes it blocking (uv__process_child_init). If Ink resumed
+        // now, its read would stop the whole process until the next key.
+        setImmediate(resolve);
       };
 
       endEnterWait = done;

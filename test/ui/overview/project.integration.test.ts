@@ -1,5 +1,6 @@
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
+import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { openTerminal } from '../../helpers/pty.ts';
@@ -75,5 +76,8 @@ test('the overview leads to details, errors and commands, and neither it nor a r
 
   await press('q1xseed\r', /echo seeded \$MODE.*run it/s);
   await press('Enter', /seeded dev.*status 3\. Press Enter/s);
+  // A person presses Enter when paws-top is already asleep, and the screen must then go on without another key.
+  const readProcessState = async () => (await execa('ps', ['-o', 'stat=', '-p', String(terminal.pid)])).stdout;
+  await expect.poll(readProcessState).toMatch(/^S/);
   await press('Enter', /sampled: too many lines from web/);
 });
