@@ -53,7 +53,7 @@ export function reduceUiState(before: UiState, intent: KeyIntent, layout: Screen
       if (intent.ui === 'move') return move(state, intent.by, layout);
       return move(state, pagesToLines(intent.by, layout), layout);
     case 'pane':
-      return focus(state, intent.to, layout);
+      return choosePane(state, intent.to, layout);
     case 'pane-step': {
       const { panes } = layout;
       const nextIndex = (panes.indexOf(state.pane) + intent.by + panes.length) % panes.length;
@@ -201,6 +201,12 @@ const scrollIntoView = ({ from, to }: { from: number; to: number }, first: numbe
 function focus(state: UiState, pane: PaneId | undefined, layout: ScreenLayout): UiState {
   if (pane === undefined || ![...layout.panes, ...(layout.otherPanes ?? [])].includes(pane)) return state;
   return { ...state, pane, layers: [], typing: false };
+}
+
+/** The key of the containers pane chooses its selected row for the log, as the keys of the other panes do. */
+function choosePane(state: UiState, pane: PaneId, layout: ScreenLayout): UiState {
+  const focused = focus(state, pane, layout);
+  return pane === 'containers' && layout.logContainer !== undefined ? { ...focused, hasChosenRow: true } : focused;
 }
 
 function openSelection(state: UiState, layout: ScreenLayout): UiState {

@@ -19,8 +19,7 @@ export type LogTarget = {
 
 /**
  * Returns the log to open for the selected row: its service, or all services if it has none or the overview shows all.
- * The log opens at the time
- * of the selected event or error, or else at the displayed time.
+ * The log opens at the time of the selected event or error, or else at the displayed time.
  */
 export function selectedLogTarget(
   state: UiState,
