@@ -127,8 +127,20 @@ export function toErrorRows(
   }
   for (const group of unmatched) rows.push(withOutcome(toRow(group, isOngoing(group), now), group));
 
-  const rank = (row: ErrorRow): number => Number(row.isOngoing) + Number(isFailure(row));
-  const kept = rows.sort((a, b) => rank(b) - rank(a) || b.lastAt - a.lastAt).slice(0, maxRows);
+  return limitRows(rows);
+}
+
+/** Returns the latest first. Of the errors that have ended, a client's last one stays longest: it may have given up after it. */
+function limitRows(rows: readonly ErrorRow[]): readonly ErrorRow[] {
+  const latestFirst = rows.toSorted((a, b) => b.lastAt - a.lastAt);
+  const byClient = Map.groupBy(latestFirst, ({ client }) => client);
+  function rank(row: ErrorRow): number {
+    if (isFailure(row)) return 3;
+    if (row.isOngoing) return 2;
+    return row.client !== null && byClient.get(row.client)?.[0] === row ? 1 : 0;
+  }
+
+  const kept = latestFirst.toSorted((a, b) => rank(b) - rank(a)).slice(0, maxRows);
   return kept.sort((a, b) => b.lastAt - a.lastAt);
 }
 

@@ -154,3 +154,20 @@ test.for([
   const errors = findClientErrors(toLines(log), { DATABASE_URL: `postgres://${host}/shop` });
   expect(errors.map(({ address }) => address)).toEqual(addresses);
 });
+
+test("a client's only error is not displaced by the later errors of other clients", () => {
+  const list = createErrorList();
+  function log(client: string, text: string, at: number): void {
+    for (const error of findClientErrors(toLines(text, at), env))
+      list.add({ ...web, client, container: client }, error);
+  }
+  log('quiet', 'Error: connect ECONNREFUSED 127.0.0.1:6379', 0);
+  for (let number = 1; number <= 20; number += 1) {
+    log(`web${number}`, 'Error: getaddrinfo EAI_AGAIN dbx', 1_000);
+    log(`web${number}`, 'Error: connect ECONNREFUSED 10.0.0.2:5432', 2_000);
+  }
+
+  const rows = toErrorRows(list.retain(Boolean), () => false, 3_000);
+  expect(rows).toHaveLength(30);
+  expect(rows.at(-1)).toMatchObject({ client: 'quiet', kind: 'refused' });
+});
