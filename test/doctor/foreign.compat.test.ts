@@ -68,7 +68,7 @@ test('the doctor explains a restart loop, reports no false drift, and does not m
       'containers.restart-loop',
       `${project}-broken-1`,
       expect.stringMatching(/\(\d+ restarts?\)/),
-      expect.stringMatching(/: upstream is not configured$/),
+      expect.stringMatching(/: upstream is not configured; protected-mode .* broken/),
     ],
     [
       'containers.default-passwords',

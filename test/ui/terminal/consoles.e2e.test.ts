@@ -27,7 +27,9 @@ const withoutAlive = (terminal: PtyTerminal) => terminal.leftovers().filter((wha
 /** Returns the parts of a frame that do not depend on the stack's state: the panes' titles, the names and the footer. */
 function skeleton(frame: string): string {
   const lines = frame.split('\n');
-  const parts = frame.match(/╭\d \w+|│ (backend|etcd|patroni|redis|sentinel)\d? |[╮╰╯]/g) ?? [];
+  // Below the log pane, the pane of errors appears whenever it has something to say, and displaces the timeline.
+  const [fixedPanes = ''] = frame.split(/(?<=╭l Log)/);
+  const parts = fixedPanes.match(/╭\w \w+|│ (backend|etcd|patroni|redis|sentinel)\d? |[╮╰╯]/g) ?? [];
   return [lines.length, ...parts, lines.at(-1)].join();
 }
 
