@@ -59,10 +59,9 @@ function findGeneralDoubts(fault: RehearsedFault): readonly DrillReason[] {
   const { isBypassed, unusedServers, expectsAllServers, unmatched, uncutWrites, lateWrites, cleanAnswer } = fault;
   const noWriteText = `The write is answered with ${cleanAnswer}, but commits no data through the relay. Check its login and its body`;
   if (isBypassed) {
-    const hasConnected = cleanAnswer !== null && unusedServers.length === 0;
-    // An application can redirect to its login page without connecting to the database.
-    const mayBeRefused = hasConnected || /^HTTP 3/.test(cleanAnswer ?? '');
-    const problem = mayBeRefused ? `${noWriteText}. If it bypasses the relay,` : 'The application bypasses the relay;';
+    // An application can answer without connecting to the database, as with a redirect to its login page.
+    const problem =
+      cleanAnswer === null ? 'The application bypasses the relay;' : `${noWriteText}. If it bypasses the relay,`;
     return [{ code: 'drill.relay-bypassed', text: `${problem} ${bypassHint}` }];
   }
 
