@@ -30,7 +30,7 @@ function skeleton(frame: string): string {
   // Below the log pane, the pane of errors appears whenever it has something to say, and displaces the timeline.
   const [fixedPanes = ''] = frame.split(/(?<=╭l Log)/);
   const parts = fixedPanes.match(/╭\w \w+|│ (backend|etcd|patroni|redis|sentinel)\d? |[╮╰╯]/g) ?? [];
-  return [lines.length, ...parts, lines.at(-1)].join();
+  return [lines.length, ...parts, frame.includes('5 Timeline'), lines.at(-1)].join();
 }
 
 const waitForUiModes = (terminal: PtyTerminal) =>
