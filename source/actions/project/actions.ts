@@ -125,7 +125,7 @@ export const projectActions: readonly Action[] = [
     danger: 'destroys',
     unavailable: requireContainers,
     changes: async ({ dependencies }) => [describeRemoval(await dependencies.containers())],
-    preview: async (context) => (await load()).previewTakeDown(context),
-    run: async (running) => (await load()).runTakeDown(running),
+    preview: async (context) => (await import('./take-down-action.ts')).previewTakeDown(context),
+    run: async (running) => (await import('./take-down-action.ts')).runTakeDown(running),
   },
 ];

@@ -1,4 +1,5 @@
 /** Runs a plan's Compose commands, and checks that they did what it said. */
+
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import { pause, retryOnce } from '../../base/wait.ts';
@@ -11,8 +12,9 @@ import {
   createInputRunner,
   type ProjectEngine,
 } from '../../platform/compose/project/config.ts';
+import { isModifiedSince } from '../../platform/compose/project/file-times.ts';
 import { listServiceContainers } from '../../platform/compose/project/find.ts';
-import { isModifiedSince, type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
+import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { type ProfileChoice, rememberLaunch } from '../../platform/compose/project/remember.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';

@@ -3,8 +3,9 @@ import { listComposePaths, readComposeFileLabels } from '../../platform/compose/
 import { parseDependencies } from '../../platform/compose/parse-compose-file.ts';
 import { hasNewerFiles, type ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
 import type { ProjectEngine, ResolvedService } from '../../platform/compose/project/config.ts';
-import { type Difference, listDeclaredMounts } from '../../platform/compose/project/differences.ts';
+import type { Difference } from '../../platform/compose/project/differences.ts';
 import { listReplicaNumbers } from '../../platform/compose/project/launch.ts';
+import { listDeclaredMounts } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { ContainerFacts, ProjectRequest, ServiceFacts } from './types.ts';
 

@@ -32,6 +32,7 @@ export type PreparedChange = {
   readonly facts: ProjectFacts;
   readonly engine: ProjectEngine;
   readonly launch: ProjectLaunch;
+  readonly services: readonly ResolvedLaunchService[];
   readonly inputs: readonly ComposeInput[];
   /** When the files were read, in epoch ms. */
   readonly plannedAt: number;
@@ -81,7 +82,7 @@ export async function prepareChange(
     ...findDataInUse(starting, all, launch.orphans),
     ...(await findTakenPorts(engine, plan, services, all)),
   ];
-  return { plan: { ...plan, blockers }, request, facts, engine, launch, inputs, plannedAt };
+  return { plan: { ...plan, blockers }, request, facts, engine, launch, services, inputs, plannedAt };
 }
 
 /** @throws StackError `usage` for a name that no file defines */

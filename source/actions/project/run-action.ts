@@ -1,5 +1,3 @@
-/** Connects the screen's dialogs to the plan of a change. */
-import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { StackChange } from '../../model/guard.ts';
 import { containerRowOfTarget } from '../../systems/kit/actions/targets.ts';
@@ -13,7 +11,6 @@ import { describeInterruptions, moveLeadersAway, waitForMembers } from './member
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import { createActionProgress } from './progress.ts';
 import { waitForContainers } from './readiness.ts';
-import { describeTakeDown, downArgs, planTakeDown, takeDown } from './take-down.ts';
 import type { ProjectRequest } from './types.ts';
 import { findUnpreparedStack } from './up/included.ts';
 
@@ -95,41 +92,4 @@ export async function runChange(running: ActionRunContext, request: Request): Pr
     await waitForMembers(change, running, progress);
     return summariseChanges(change.plan.changes);
   });
-}
-
-const takeDownPlans = createPlanStore(async ({ dependencies }, _: null) => {
-  const plan = await planTakeDown(dependencies.engine, { project: dependencies.project });
-  if (plan.containers.some(({ origin }) => origin.isReplaceable))
-    throw new StackError('precondition.swarm-stack', `"${plan.name}" is a Swarm stack, so Compose cannot change it`);
-  return plan;
-});
-
-export async function previewTakeDown(context: ActionContext): Promise<ActionPreview> {
-  const plan = await takeDownPlans.renew(context, null);
-  const { launch, containers } = plan;
-  if (containers.length === 0) return refusedPreview('no container of this stack belongs to a Compose project');
-  const names = containers.map(({ container }) => container.name).sort();
-  const commands =
-    launch === null
-      ? [
-          ['stop', ...names],
-          ['rm', ...names],
-        ]
-      : [['compose', ...downArgs]];
-  return createActionPreview({
-    effects: describeTakeDown(plan, null),
-    commands: commands.map((args) => `docker ${args.join(' ')}`),
-    choices: [{ id: 'go', label: 'take it down' }],
-  });
-}
-
-export async function runTakeDown(running: ActionRunContext): Promise<string> {
-  const plan = await takeDownPlans.get(running, null);
-  const options = {
-    volumes: false,
-    progress: createActionProgress(running),
-    mover: createActionMover(running),
-    signal: running.signal,
-  };
-  return (await takeDown(plan, options)) ?? 'nothing was left to remove';
 }

@@ -6,7 +6,7 @@ import { posix } from 'node:path';
 import { sanitizeLine } from '../../base/format.ts';
 import { isCustomaryDataPath } from '../../guard/fate.ts';
 import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
-import { listDeclaredMounts } from '../../platform/compose/project/differences.ts';
+import { listDeclaredMounts } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { isWithinFolder } from '../../platform/storage.ts';
 import { recogniseComposeService, recogniseContainerRole } from '../../systems/find/recognise.ts';

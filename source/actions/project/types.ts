@@ -6,8 +6,8 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { ContainerState } from '../../base/topology.ts';
 import type { ServiceDependency } from '../../platform/compose/compose-file.ts';
 import type { ValueChoice } from '../../platform/compose/project/compare.ts';
+import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
-import type { FileChoice } from '../../platform/compose/project/launch.ts';
 
 export type ProjectRequest = {
   /** Null selects the services of the active profiles, and any other that has a container. */
@@ -18,6 +18,8 @@ export type ProjectRequest = {
   readonly replaces: 'none' | 'changed' | 'all';
   /** Builds their images again, and replaces their containers. A missing image is built in any case. */
   readonly builds?: boolean;
+  /** The containers that are replaced get new anonymous volumes. */
+  readonly renewsVolumes?: boolean;
   /** A finished job among `services` runs again. */
   readonly repeatsJobs?: boolean;
   /** The profiles that are active afterwards, if they change. */

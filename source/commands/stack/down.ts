@@ -17,9 +17,9 @@ import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import { printPlan, requireConsent } from './confirm.ts';
+import type { StackCommandOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
 import { meansIncludedStack, selectProjectName, suggestFolder } from './select-project.ts';
-import type { StackCommandOptions } from './up.ts';
 
 export type DownOptions = StackCommandOptions & {
   readonly volumes: boolean;

@@ -17,8 +17,8 @@ import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { invalidValueError } from '../flags.ts';
 import type { DownOptions } from './down.ts';
 import { createLocalImageBuilder } from './local-images.ts';
+import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
-import type { UpOptions } from './up.ts';
 
 type Options = Pick<UpOptions, 'host' | 'env' | 'stderr' | 'color' | 'signal' | 'project'>;
 type Context = {

@@ -15,8 +15,8 @@ import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import type { DownOptions } from './down.ts';
+import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
-import type { UpOptions } from './up.ts';
 
 type Options = Pick<UpOptions, 'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'>;
 type Context = {

@@ -5,7 +5,7 @@ import type { StackChange } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ProjectEngine } from '../../platform/compose/project/config.ts';
-import type { FileChoice } from '../../platform/compose/project/launch.ts';
+import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { CommandUndo, ContainerUndo } from '../../platform/faults/undo-steps.ts';
 import type { Platform, UserCapability } from '../../platform/platform.ts';

@@ -7,8 +7,9 @@ import { serviceProgressRow, waitForHealthyServices } from '../../../source/acti
 import { StackError } from '../../../source/base/errors.ts';
 import type { RunSubprocess } from '../../../source/base/run.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
+import type { UpOptions } from '../../../source/commands/stack/options.ts';
 import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
-import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
+import { up } from '../../../source/commands/stack/up.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';

@@ -1,4 +1,5 @@
 /** Compares each service's containers with its files. The plan of a change and the mark on the screen both come from here. */
+
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../container.ts';
 import type { ImageDetails } from '../../platform.ts';
@@ -13,9 +14,12 @@ import {
   readResolvedConfig,
   readServiceHashes,
 } from './config.ts';
-import { compareMounts, compareSettings, type Difference } from './differences.ts';
+import { identifyFiles } from './definitions.ts';
+import { compareSettings, type Difference } from './differences.ts';
 import { dryRunTimeoutMs, parseComposeSteps } from './dry-run.ts';
-import { identifyFiles, isModifiedSince, type LaunchedService, type ProjectLaunch } from './launch.ts';
+import { isModifiedSince } from './file-times.ts';
+import type { LaunchedService, ProjectLaunch } from './launch.ts';
+import { compareMounts } from './mounts.ts';
 
 /**
  * What becomes of the values that containers got from a shell. `keep`: they stay. `update`: they stay, unless this

@@ -90,6 +90,8 @@ export type ResolvedService = Readonly<
   }>
 >;
 
+export const unescapeDollars = (text: string): string => text.replaceAll('$$', '$');
+
 export type ResolvedConfig = {
   readonly services: Readonly<Record<string, ResolvedService>>;
   readonly volumes?: Readonly<Record<string, { readonly name?: string }>>;

@@ -1,17 +1,18 @@
 /** How was this project started? Its containers, their labels and the remembered last start each tell a part. */
 
-import { existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import type { ContainerDetails, ContainerEvent } from '../../container.ts';
 import { inferActiveProfile } from '../active-profile.ts';
-import { type ComposeProject, loadComposeProject } from '../compose.ts';
+import type { ComposeProject } from '../compose.ts';
 import type { ComposeService } from '../compose-file.ts';
-import { type ComposeFilePaths, findComposeFiles, listComposePaths, readComposeFileLabels } from '../compose-files.ts';
+import { readComposeFileLabels } from '../compose-files.ts';
 import { listVariableNames } from '../compose-variables.ts';
 import { toEnvironmentMap } from '../parse-compose-file.ts';
-import { type ProjectEngine, readTemplates, type Templates } from './config.ts';
-import { listServiceContainers, omitDeletedFiles } from './find.ts';
+import type { ProjectEngine } from './config.ts';
+import { createDefinitionLoader, type Definition, type FileChoice } from './definitions.ts';
+import { isModifiedSince } from './file-times.ts';
+import { listServiceContainers } from './find.ts';
 import { findExitCause, isJob } from './jobs.ts';
 import { type LastStart, type RememberedService, readLastStart } from './last-start.ts';
 import { findActiveProfiles } from './profiles.ts';
@@ -44,14 +45,6 @@ export type ProjectLaunch = {
   readonly profiles: readonly string[];
   readonly lastStart: LastStart | null;
 };
-
-/**
- * Which files apply to an existing container. `labels`: its own, and a default override that was written since.
- * `folder`: its own, and any default override. `given`: those of the project, whatever the labels say.
- */
-export type FileChoice = 'labels' | 'folder' | 'given';
-
-type Definition = Templates & { readonly project: ComposeProject };
 
 /** Starts Compose only for files that use `include` or `extends`. @throws StackError */
 export async function readLaunch(
@@ -107,51 +100,6 @@ function listProfiles(
   );
   return profile === null ? [] : [profile];
 }
-
-/** Returns a function that loads each set of files once. `since` is when those files were last applied. */
-function createDefinitionLoader(engine: ProjectEngine, found: ComposeProject, fileChoice: FileChoice) {
-  const { env, mayFetch } = engine;
-  const definitions = new Map<string, Definition>();
-  const defaultsByFolder = new Map<string, ComposeFilePaths | null>();
-
-  async function chooseFiles(files: ComposeFilePaths, since: number): Promise<ComposeFilePaths> {
-    if (fileChoice === 'given') return found;
-    if (!defaultsByFolder.has(files.folder))
-      defaultsByFolder.set(files.folder, await findComposeFiles(files.folder, env));
-    const defaults = defaultsByFolder.get(files.folder);
-    if (defaults?.path !== files.path || files.overrides.some((path) => !defaults.overrides.includes(path)))
-      return files;
-
-    const applies = (path: string): boolean =>
-      fileChoice === 'folder' || files.overrides.includes(path) || isModifiedSince(path, since);
-    return { ...files, overrides: defaults.overrides.filter(applies) };
-  }
-
-  return async (recorded: ComposeFilePaths, since: number): Promise<Definition> => {
-    const composeFile = await chooseFiles(omitDeletedFiles(recorded), since);
-    const key = identifyFiles(composeFile);
-    const known = definitions.get(key);
-    if (known !== undefined) return known;
-
-    const project =
-      key === identifyFiles(found)
-        ? found
-        : await loadComposeProject({ project: found.name, composeFile, env, mayFetch });
-    const definition = { project, ...(await readTemplates(engine, project)) };
-    definitions.set(key, definition);
-    return definition;
-  };
-}
-
-/** The default `.env` counts the same, whether or not it was named. */
-export function identifyFiles(files: ComposeFilePaths): string {
-  const envFiles = (files.envFiles ?? []).filter((path) => path !== join(files.folder, '.env'));
-  return JSON.stringify([files.folder, listComposePaths(files), envFiles]);
-}
-
-/** Uses the time of the last change of status, because moving or copying a file can keep its modification time. */
-export const isModifiedSince = (path: string, since: number): boolean =>
-  (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY) > since;
 
 /** The longest time between a stop's signal and its exit that is searched. */
 const stopWindowMs = 120_000;

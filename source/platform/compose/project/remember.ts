@@ -1,6 +1,6 @@
-import { isAnonymousVolume } from './differences.ts';
 import { type LastStart, type RememberedService, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
+import { isAnonymousVolume } from './mounts.ts';
 
 export type ProfileChoice = Pick<LastStart, 'profiles'> & Partial<Pick<LastStart, 'profilesOff'>>;
 

@@ -13,7 +13,7 @@ import {
   parseTemplate,
 } from '../compose-variables.ts';
 import { splitAtColons, splitPort, toEnvironmentMap, toList, toStringMap } from '../parse-compose-file.ts';
-import { isSameHostPath } from './differences.ts';
+import { isSameHostPath } from './mounts.ts';
 
 /** A service as its files define it, before interpolation. */
 export type ServiceTemplate = Readonly<Record<string, unknown>>;

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import { type ComposeProject, loadComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeFilePaths } from '../../../platform/compose/compose-files.ts';
+import { type FileTimes, haveFilesChanged, readFileTimes } from '../../../platform/compose/project/file-times.ts';
 import { omitDeletedFiles } from '../../../platform/compose/project/find.ts';
-import { type FileTimes, haveFilesChanged, readFileTimes } from './files.ts';
 
 export type Definition = {
   /** The last version that could be read; null if there has been none. */

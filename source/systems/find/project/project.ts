@@ -5,6 +5,7 @@ import type { Container } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
 import type { DiscoveredStack } from '../../../model/access.ts';
 import type { ComposeFilePaths } from '../../../platform/compose/compose-files.ts';
+import { haveFilesChanged } from '../../../platform/compose/project/file-times.ts';
 import { findProjectFiles } from '../../../platform/compose/project/find.ts';
 import { readLastStart } from '../../../platform/compose/project/last-start.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
@@ -12,7 +13,6 @@ import type { Platform } from '../../../platform/platform.ts';
 import type { ExpectedServices } from '../discovery.ts';
 import { type Definition, loadDefinition } from './definition.ts';
 import { describeServices, withServiceFacts } from './describe.ts';
-import { haveFilesChanged } from './files.ts';
 import type { ProjectWatch } from './watch.ts';
 
 type Query = {

@@ -8,9 +8,9 @@ import {
   readComposeFileLabels,
 } from '../../../platform/compose/compose-files.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
+import type { FileTimes } from '../../../platform/compose/project/file-times.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import type { FileTimes } from './files.ts';
 
 type Subject = {
   readonly platform: Platform;

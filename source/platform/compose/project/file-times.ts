@@ -5,7 +5,7 @@ import { logIgnoredError } from '../../../base/debug.ts';
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import { readText } from '../../../config/text-file.ts';
 import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
-import { type ComposeFilePaths, listComposePaths, overrideFileNames } from '../../../platform/compose/compose-files.ts';
+import { type ComposeFilePaths, listComposePaths, overrideFileNames } from '../compose-files.ts';
 
 /** When each file last changed, in epoch ms; 0 if it does not exist. */
 export type FileTimes = ReadonlyMap<string, number>;
@@ -61,3 +61,7 @@ function listPaths(values: readonly unknown[]): readonly string[] {
   const entries = values.flat();
   return entries.flatMap((entry) => (isRecord(entry) ? entry.path : entry)).filter((path) => typeof path === 'string');
 }
+
+/** Uses the time of the last change of status, because moving or copying a file can keep its modification time. */
+export const isModifiedSince = (path: string, since: number): boolean =>
+  (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Number.POSITIVE_INFINITY) > since;

@@ -1,0 +1,44 @@
+import type { ActionDependenciesOpener } from '../../actions/project/leadership-mover.ts';
+import type { ProgressOutput } from '../../actions/project/progress.ts';
+import type { ReadinessCheck } from '../../actions/project/up/wait.ts';
+import type { RunSubprocess } from '../../base/run.ts';
+import type { connectPlatform } from '../../platform/connect.ts';
+import type { ProjectSelection } from './select-project.ts';
+
+export type StackCommandOptions = ProjectSelection & {
+  readonly host: string | null;
+  /** Receives the plan of a dry run. Everything else goes to `stderr`. */
+  readonly stdout: ProgressOutput;
+  readonly stderr: ProgressOutput;
+  readonly color: boolean;
+  /** Aborted by Ctrl+C. The command then ends within a second, and the next run resumes the work. */
+  readonly signal?: AbortSignal | undefined;
+  /** Opens the dependencies needed to move leadership to the remaining members. */
+  readonly openDependencies: ActionDependenciesOpener;
+  /** Containers may be removed although their data is lost with them. */
+  readonly allowDataLoss?: boolean;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly services?: readonly string[];
+  /** Overrides for tests. */
+  readonly connect?: typeof connectPlatform;
+  readonly run?: RunSubprocess;
+};
+
+export type UpOptions = StackCommandOptions & {
+  /** Null means `full` for the included stack, and the active profiles for any other project. */
+  readonly profile: string | null;
+  /** Whether packages may be installed. */
+  readonly install: boolean;
+  /** Also start Prometheus. */
+  readonly observe?: boolean;
+  readonly build?: boolean;
+  readonly noCache?: boolean;
+  readonly pull?: 'always' | 'missing' | 'never' | undefined;
+  readonly renewAnonVolumes?: boolean;
+  readonly runJobs?: boolean;
+  readonly resetVariables?: boolean;
+  /** Decides when the stack is ready. Default: when every container is healthy. */
+  readonly ready?: ReadinessCheck | undefined;
+  readonly timeoutMs?: number | undefined;
+};
