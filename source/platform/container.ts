@@ -58,8 +58,11 @@ export type ContainerDetails = {
     readonly type: string;
     /** The volume name. Anonymous volumes have a name of 64 hex digits. */
     readonly name: string | null;
-    /** For a bind mount, the path on the engine's machine. */
+    /** For a bind mount, the path on the host. Compare it with `isSamePath`. */
     readonly source?: string | undefined;
+    /** The folder of the volume that is mounted, if that is not all of it. */
+    readonly subpath?: string | undefined;
+    readonly isReadOnly?: true | undefined;
   }[];
 };
 

@@ -28,7 +28,7 @@ export type Removal = {
 const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' } as const;
 
 /** Tells the guard what a plan does. All of it may happen at once. */
-export function describeToGuard({ plan }: Pick<PreparedChange, 'plan'>): StackChange {
+export function describeToGuard({ plan }: PreparedChange): StackChange {
   const containers: ContainerChange[] = [];
   for (const { container, kind, differences } of plan.changes) {
     if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
@@ -110,37 +110,50 @@ export type GuardOptions = {
   readonly progress: Pick<ProgressReporter, 'note'>;
 };
 
-export function assertRemovalIsSafe(removal: Removal, options: GuardOptions): Promise<void> {
-  return assertIsSafe(toQuestion(removal), options, (dangers) => [
-    'nothing was removed:',
-    ...dangers.map(describeRefusal),
-  ]);
+/** Prints the guard's warnings. @throws StackError `precondition` if data would be lost, and that is not allowed */
+export async function assertRemovalIsSafe(removal: Removal, options: GuardOptions): Promise<void> {
+  const answer = await askGuard(toQuestion(removal), () => pollOnce(options.openDependencies, removal.project));
+  if (answer.dangers.length > 0 && !options.allowDataLoss) {
+    const lines = ['nothing was removed:', ...answer.dangers.map(describeRefusal)];
+    throw new StackError(harmCodes['data-loss'], lines.join('\n'));
+  }
+  printAnswer(answer, options);
 }
 
-export async function assertChangeIsSafe(change: PreparedChange, options: GuardOptions): Promise<void> {
-  const stackChange = describeToGuard(change);
-  if (stackChange.containers.length === 0) return;
+/** Says what a plan would cost. The stack is opened and polled only if a member would lose its data. */
+export async function guardChange(
+  change: PreparedChange,
+  openDependencies: ActionDependenciesOpener,
+  { switchesOverFirst = false }: { readonly switchesOverFirst?: boolean } = {},
+): Promise<GuardAnswer> {
+  const stackChange = { ...describeToGuard(change), switchesOverFirst };
+  if (stackChange.containers.length === 0) return { dangers: [], warnings: [] };
 
-  const question = { platform: change.engine.platform, project: change.plan.project, describe: () => stackChange };
+  const project = change.launch.project.name;
+  const question = { platform: change.engine.platform, project, describe: () => stackChange };
+  return askGuard(question, () => pollOnce(openDependencies, project));
+}
+
+/** @throws StackError `precondition` that lists the dangers, if there are any */
+export function assertNoDangers(dangers: GuardAnswer['dangers']): void {
+  if (dangers.length === 0) return;
   const hint = 'undo the edit or back the data up; to go on regardless, pass --allow-data-loss';
-  await assertIsSafe(question, options, (dangers) => [
-    'nothing was changed:',
-    ...dangers.map(({ text }) => text),
-    hint,
-  ]);
+  const lines = ['nothing was changed:', ...dangers.map(({ text }) => text), hint];
+  throw new StackError(harmCodes['data-loss'], lines.join('\n'));
 }
 
 /** Prints the guard's warnings. @throws StackError `precondition` if data would be lost, and that is not allowed */
-async function assertIsSafe(
-  question: Question,
-  options: GuardOptions,
-  explain: (dangers: GuardAnswer['dangers']) => readonly string[],
-): Promise<void> {
-  const { dangers, warnings } = await askGuard(question, async () => {
-    const { dependencies, close } = await options.openDependencies(question.project);
-    return pollStack(dependencies).finally(close);
-  });
-  if (dangers.length > 0 && !options.allowDataLoss)
-    throw new StackError(harmCodes['data-loss'], explain(dangers).join('\n'));
-  for (const text of [...dangers.map((danger) => danger.text), ...warnings]) options.progress.note(text);
+export async function assertChangeIsSafe(change: PreparedChange, options: GuardOptions): Promise<void> {
+  const answer = await guardChange(change, options.openDependencies);
+  if (!options.allowDataLoss) assertNoDangers(answer.dangers);
+  printAnswer(answer, options);
+}
+
+async function pollOnce(openDependencies: ActionDependenciesOpener, project: string): Promise<StackState | null> {
+  const { dependencies, close } = await openDependencies(project);
+  return pollStack(dependencies).finally(close);
+}
+
+function printAnswer({ dangers, warnings }: GuardAnswer, { progress }: GuardOptions): void {
+  for (const text of [...dangers.map((danger) => danger.text), ...warnings]) progress.note(text);
 }

@@ -3,6 +3,7 @@ import type { ContainerHealth, ContainerState } from '../../base/topology.ts';
 import { systemLabel } from '../../base/topology.ts';
 import { buildContextHashLabel } from '../compose/shipped.ts';
 import type { ContainerDetails, ContainerOrigin } from '../container.ts';
+import { toHostPath } from '../host-paths.ts';
 
 /**
  * The fields of an inspect response that are used. All are optional, because Docker and Podman omit fields that do
@@ -48,10 +49,11 @@ export type ContainerInspectResponse = Partial<{
     NetworkMode: string;
     ExtraHosts: readonly string[] | null;
     AutoRemove: boolean;
+    Mounts: readonly { Target?: string; VolumeOptions?: { Subpath?: string } | null }[] | null;
     Tmpfs: Readonly<Record<string, string>> | null;
   }> | null;
   NetworkSettings: Partial<{ Ports: RawPorts; Networks: Readonly<Record<string, RawNetwork | null>> | null }> | null;
-  Mounts: readonly { Destination?: string; Type?: string; Name?: string; Source?: string }[] | null;
+  Mounts: readonly { Destination?: string; Type?: string; Name?: string; Source?: string; RW?: boolean }[] | null;
 }>;
 type RawHealth = {
   readonly Status?: string;
@@ -98,7 +100,7 @@ export function toContainerDetails(raw: ContainerInspectResponse): ContainerDeta
     ...toExtraHosts(raw),
     ...(raw.HostConfig?.AutoRemove && { isAutoRemoved: true }),
     ...(typeof raw.Config?.WorkingDir === 'string' && { workingDirectory: raw.Config.WorkingDir || '/' }),
-    ...(raw.Mounts ? { mounts: toMounts(raw.Mounts, raw.HostConfig?.Tmpfs ?? {}) } : {}),
+    ...(raw.Mounts ? { mounts: toMounts(raw, labels) } : {}),
   };
 }
 
@@ -276,17 +278,31 @@ function toExtraHosts(raw: ContainerInspectResponse): Pick<ContainerDetails, 'ex
 
 /** Sorted by destination, because the engine's order changes between responses. `--tmpfs` is listed only in HostConfig. */
 function toMounts(
-  raw: NonNullable<ContainerInspectResponse['Mounts']>,
-  tmpfs: Readonly<Record<string, string>>,
+  { Mounts, HostConfig }: ContainerInspectResponse,
+  labels: Labels,
 ): NonNullable<ContainerDetails['mounts']> {
-  const listed = raw.map(({ Destination = '', Type = '', Name, Source }) => ({
+  const listed = (Mounts ?? []).map(({ Destination = '', Type = '', Name, Source, RW }) => ({
     destination: Destination,
     type: Type,
     name: Name ?? null,
-    source: Type === 'bind' ? Source : undefined,
+    source: Type === 'bind' && Source ? toHostPath(findDesktopSource(labels, Destination) ?? Source) : undefined,
+    subpath: HostConfig?.Mounts?.find(({ Target }) => isSameTarget(Target, Destination))?.VolumeOptions?.Subpath,
+    isReadOnly: RW === false || undefined,
   }));
-  const inMemory = Object.keys(tmpfs)
+  const inMemory = Object.keys(HostConfig?.Tmpfs ?? {})
     .map((path) => ({ destination: posix.resolve('/', path), type: 'tmpfs', name: null }))
     .filter(({ destination }) => !listed.some((mount) => mount.destination === destination));
   return [...listed, ...inMemory].toSorted((a, b) => (a.destination < b.destination ? -1 : 1));
+}
+
+const isSameTarget = (target: string | undefined, destination: string): boolean =>
+  target !== undefined && posix.resolve('/', target) === posix.resolve('/', destination);
+
+/** Docker Desktop rewrites a bind mount's source. Some versions keep the original in a label, beside one with the target. */
+function findDesktopSource(labels: Labels, destination: string): string | undefined {
+  const targetKeys = Object.keys(labels).filter((key) =>
+    /^desktop\.docker\.io\/(binds|mounts)\/\d+\/Target$/.test(key),
+  );
+  const targetKey = targetKeys.find((key) => isSameTarget(labels[key], destination));
+  return targetKey === undefined ? undefined : labels[targetKey.replace(/Target$/, 'Source')];
 }

@@ -1,16 +1,12 @@
 /** Compares a container's mounts with those of its definition. */
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../container.ts';
+import { isSamePath } from '../../host-paths.ts';
 import type { Remount } from '../../storage.ts';
 import type { ResolvedConfig, ResolvedService } from './config.ts';
 import { unescapeDollars } from './config.ts';
 
 export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
-
-/** Docker Desktop reports a bind mount below the folder at which its machine sees the host. */
-export const isSameHostPath = (reported: string, declared: string): boolean =>
-  posix.resolve(reported.replace(/^\/host_mnt(?=\/)/, '')) === posix.resolve(declared) ||
-  reported.startsWith('/run/desktop/');
 
 type Mount = { readonly type: string; readonly source: string };
 
@@ -64,7 +60,7 @@ export function compareMounts(
 
 function isSameMount(from: Mount | undefined, to: Mount | undefined): boolean {
   if (from === undefined || from.type !== to?.type) return false;
-  return from.type === 'bind' ? isSameHostPath(from.source, to.source) : from.source === to.source;
+  return from.type === 'bind' ? isSamePath(from.source, to.source) : from.source === to.source;
 }
 
 function describeMount(mount: Mount | undefined): string | null {

@@ -5,6 +5,7 @@
 import { isAbsolute } from 'node:path';
 import { isRecord } from '../../../config/yaml.ts';
 import type { ContainerDetails } from '../../container.ts';
+import { isOpaquePath, isSamePath } from '../../host-paths.ts';
 import {
   type ComposeVariables,
   fillTemplate,
@@ -13,7 +14,6 @@ import {
   parseTemplate,
 } from '../compose-variables.ts';
 import { splitAtColons, splitPort, toEnvironmentMap, toList, toStringMap } from '../parse-compose-file.ts';
-import { isSameHostPath } from './mounts.ts';
 
 /** A service as its files define it, before interpolation. */
 export type ServiceTemplate = Readonly<Record<string, unknown>>;
@@ -162,7 +162,6 @@ function pairBindMount(
 
   const expected = interpolateVariables(source, defaults).replace(/^~/, defaults.HOME ?? '~');
   const absolute = isAbsolute(expected) ? expected : `${origin.folder}/${expected}`;
-  return [
-    { template: source, actual: isSameHostPath(actual, absolute) ? interpolateVariables(source, defaults) : actual },
-  ];
+  if (isSamePath(actual, absolute)) return [{ template: source, actual: interpolateVariables(source, defaults) }];
+  return isOpaquePath(actual) ? [] : [{ template: source, actual }];
 }
