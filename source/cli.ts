@@ -144,7 +144,11 @@ async function up(flags: Flags, [argument]: readonly string[]): Promise<number> 
     ...options,
     install: flags.install && !flags.dryRun,
     observe: flags.observe,
-    build: flags.build,
+    build: flags.build || !flags.cache,
+    noCache: !flags.cache,
+    pull: flags.pull,
+    renewAnonVolumes: flags.renewAnonVolumes,
+    runJobs: flags.runJobs,
     resetVariables: flags.resetVariables,
     async ready(project) {
       const { checkStackReadiness } = await import('./actions/project/up/wait.ts');

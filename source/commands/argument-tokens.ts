@@ -1,6 +1,6 @@
 /** Splits a command line into flags and words. No other code decides which argument is the value of which flag. */
 import { type FlagName, toKebabCase } from './flag-line.ts';
-import { flagTable } from './flag-table.ts';
+import { flagTable, pullPolicies } from './flag-table.ts';
 
 export type FlagToken = {
   /** Null for an unknown flag. */
@@ -59,6 +59,8 @@ function acceptsValue({ name, spelling }: FlagToken, next: string): boolean {
   // The value of an unknown flag may be a password, which an error about an unexpected word would quote.
   if (name === null) return !isFlag(next) && !isNegated(spelling);
   if (isSwitch(name)) return !isNegated(spelling) && (next === 'true' || next === 'false');
+  // Its value is optional, and a folder may follow it.
+  if (name === 'pull') return pullPolicies.some((policy) => policy === next);
   // A value may begin with one dash, as in `--since -5m`.
   return !next.startsWith('--');
 }

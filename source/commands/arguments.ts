@@ -11,7 +11,7 @@ import { type FlagToken, isNegated, isSwitch, tokenizeArguments } from './argume
 import { commands, findCommand } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { type FlagName, formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
-import { flagTable, terminalNotificationKinds } from './flag-table.ts';
+import { flagTable, pullPolicies, terminalNotificationKinds } from './flag-table.ts';
 import { conflictingFlagsError, type Flags, globalFlagNames, invalidValueError, screenFlagNames } from './flags.ts';
 import { commandHelp, formatHelpTopic, helpText } from './help.ts';
 import { parseLogFlags } from './logs/logs-flags.ts';
@@ -84,13 +84,14 @@ export function parseArguments(
 
   const { host, startAddresses } = parseStackSelection(command, flags, addresses);
   const { app = [], appHeader = [], attach = [], service = [], add = [], remove = [] } = flags;
+  const pull = parsePullPolicy(tokens.flags);
   const logFlags = parseLogFlags(command, flags);
   const parsed = { app, appHeader, attach, service, add, remove, host, ...logFlags, notify, interval, timeout };
 
   return {
     command,
     args: combineArguments(command, args, userCommand),
-    flags: { ...flags, ...parsed, settle: resolveValue('settle'), listen: resolveValue('listen') },
+    flags: { ...flags, ...parsed, pull, settle: resolveValue('settle'), listen: resolveValue('listen') },
     givenFlags,
     ...(startAddresses && { startAddresses }),
   };
@@ -200,6 +201,15 @@ function checkBreakArguments(args: readonly string[], userCommand: readonly stri
     throw new StackError('usage.missing-argument', `-- must be followed by a command, ${example}`);
 }
 
+function parsePullPolicy(tokens: readonly FlagToken[]): Flags['pull'] {
+  const token = tokens.find(({ name }) => name === 'pull');
+  if (token === undefined) return undefined;
+
+  const policy = pullPolicies.find((name) => name === (token.value ?? 'always'));
+  if (policy === undefined) throw invalidValueError(`--pull must be one of: ${pullPolicies.join(', ')}`);
+  return policy;
+}
+
 /** A number without a unit is in seconds. */
 function parseTimeoutMs(command: string | null, tokens: readonly FlagToken[]): number {
   const typed = tokens.find(({ name }) => name === 'timeout')?.value;
@@ -301,7 +311,9 @@ function checkFlags(command: string | null, tokens: readonly FlagToken[]): void 
     throw new StackError('usage.unknown-flag', `unknown flag ${spelling}; ${hint}`);
   }
 
-  const incomplete = tokens.find(({ name, value }) => name !== null && !isSwitch(name) && value === undefined);
+  const incomplete = tokens.find(
+    ({ name, value }) => name !== null && !isSwitch(name) && name !== 'pull' && value === undefined,
+  );
   if (incomplete !== undefined) throw new StackError('usage.missing-value', `${incomplete.spelling} requires a value`);
 }
 

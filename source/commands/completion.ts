@@ -21,7 +21,7 @@ export async function completeArguments(typed: readonly string[], lookup: Comple
   const { command, args, typedFlags, flagAwaitingValue, current } = parseTyped(typed);
 
   async function listCandidates(): Promise<readonly Candidate[] | string> {
-    if (flagAwaitingValue !== null)
+    if (flagAwaitingValue !== null && !current.startsWith('--'))
       return candidatesFor(resolveFlagSpec(flagAwaitingValue, command).completion, typedFlags, lookup);
     if (current.startsWith('-')) return flagCandidates(command, typedFlags);
     if (command === null) return candidatesFor('command', typedFlags, lookup);
@@ -60,7 +60,7 @@ function parseTyped(typed: readonly string[]) {
 
   for (const token of tokens) {
     const flag = kubectlSpellings.get(token) ?? flagsBySpelling.get(token);
-    if (flagAwaitingValue !== null) {
+    if (flagAwaitingValue !== null && !token.startsWith('--')) {
       typedFlags[flagAwaitingValue] = token;
       flagAwaitingValue = null;
     } else if (flag !== undefined) {

@@ -21,6 +21,7 @@ export type FlagSpec = {
 };
 
 export const terminalNotificationKinds = ['bell', 'osc9', 'osc777'] as const;
+export const pullPolicies = ['always', 'missing', 'never'] as const;
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
 /** All flags; the table is passed to meow as is. Flags that are on by default are described in their `--no-` form. */
@@ -117,6 +118,15 @@ export const flagTable = {
   timeout: { type: 'number', default: 120, placeholder: 'S', description: 'limit --wait to this many seconds' },
   volumes: { type: 'boolean', default: false, description: "also remove the stack's data and secrets" },
   build: { type: 'boolean', default: false, description: 'build the images again, and replace their containers' },
+  cache: { type: 'boolean', default: true, description: 'like --build, but without the build cache' },
+  pull: {
+    type: 'string',
+    placeholder: '[WHEN]',
+    description: 'pull the images: always (if WHEN is omitted), missing or never',
+    completion: pullPolicies,
+  },
+  renewAnonVolumes: { type: 'boolean', default: false, description: 'replace the anonymous volumes with new ones' },
+  runJobs: { type: 'boolean', default: false, description: 'also run the unchanged jobs that the services wait for' },
   service: {
     type: 'string',
     isMultiple: true,

@@ -3,7 +3,7 @@ import { StackError } from '../base/errors.ts';
 import { projectFileNames } from '../config/startup.ts';
 import type { LogLevel } from '../logs/types.ts';
 import type { ScreenPreferences } from '../ui/dependencies.ts';
-import { flagTable } from './flag-table.ts';
+import { flagTable, type pullPolicies } from './flag-table.ts';
 
 type FlagDefinitions = Omit<typeof flagTable, 'help' | 'version'>;
 type Values = { boolean: boolean; number: number; string: string };
@@ -12,6 +12,7 @@ type ParsedFlags = {
   /** The number of past lines to print per service; undefined for all. */
   readonly tail: number | undefined;
   readonly level: LogLevel | undefined;
+  readonly pull: (typeof pullPolicies)[number] | undefined;
   readonly notify: readonly string[];
   readonly app: readonly string[];
   readonly attach: readonly string[];

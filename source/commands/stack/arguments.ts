@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { platformTraitsAt } from '../../platform/address.ts';
 import { conflictingFlagsError, type Flags } from '../flags.ts';
+import type { UpOptions } from './options.ts';
 
 export const includedProfiles = ['minimal', 'backend', 'full', 'proxy'];
 
@@ -14,6 +15,22 @@ function namesFolder(argument: string, { project, composeFile }: Flags): boolean
   const mayBeProfile = includedProfiles.includes(argument) || project !== undefined || composeFile !== undefined;
   return !mayBeProfile && existsSync(argument);
 }
+
+const findGiven = (options: Readonly<Record<string, boolean | undefined>>): string | undefined =>
+  Object.keys(options).find((name) => options[name]);
+
+/** Returns one of the given flags that the included stack does not take. */
+export const findOwnProjectFlag = (
+  options: Pick<UpOptions, 'noCache' | 'build' | 'pull' | 'renewAnonVolumes' | 'runJobs' | 'services'>,
+): string | undefined =>
+  findGiven({
+    '--no-cache': options.noCache,
+    '--build': options.build,
+    '--pull': options.pull !== undefined,
+    '--renew-anon-volumes': options.renewAnonVolumes,
+    '--run-jobs': options.runJobs,
+    '--service': Boolean(options.services?.length),
+  });
 
 /** @throws StackError `usage` */
 export function parseStackArgument(
@@ -30,10 +47,13 @@ export function parseStackArgument(
   if (isFolder && flags.composeFile !== undefined)
     throw conflictingFlagsError('give either a folder or --compose-file, not both');
 
-  const needsCompose = isFolder || flags.dryRun || flags.build || flags.resetVariables || flags.service.length > 0;
-  if (needsCompose && (flags.swarm || platformTraitsAt(flags.host).hasDeployer))
-    throw conflictingFlagsError(
-      'a folder, --dry-run, --build, --service and --reset-variables work only with Compose, not on Swarm or Kubernetes',
-    );
+  const composeOnly =
+    findGiven({
+      'a folder': isFolder,
+      '--dry-run': flags.dryRun,
+      '--reset-variables': flags.resetVariables,
+    }) ?? findOwnProjectFlag({ ...flags, noCache: !flags.cache, services: flags.service });
+  if (composeOnly !== undefined && (flags.swarm || platformTraitsAt(flags.host).hasDeployer))
+    throw conflictingFlagsError(`${composeOnly} works only with Compose, not on Swarm or Kubernetes`);
   return isFolder ? { folder: resolve(argument), profile: null } : { folder: null, profile: argument ?? null };
 }

@@ -11,6 +11,7 @@ import { openEngineInstaller } from '../../platform/providers.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
+import { findOwnProjectFlag } from './arguments.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
 import { meansIncludedStack, selectProjectName, suggestFolder } from './select-project.ts';
@@ -65,16 +66,16 @@ export async function up(options: UpOptions): Promise<number> {
   });
 }
 
-function checkFlags({ file, isShipped }: ComposeProject, { profile, observe, build, services = [] }: UpOptions): void {
+function checkFlags({ file, isShipped }: ComposeProject, options: UpOptions): void {
+  const { profile, observe, services = [] } = options;
   if (profile !== null) requireProfile(file, profile);
   if (observe && !isShipped)
     throw conflictingFlagsError(
       '--observe works only with the included stack; for your own stack, use `paws-top metrics`',
     );
-  if (isShipped && (build || services.length > 0))
-    throw conflictingFlagsError(
-      '--build and --service are for your own project; name its folder, as in `paws-top up . --build`',
-    );
+  const ownProjectFlag = findOwnProjectFlag(options);
+  if (isShipped && ownProjectFlag !== undefined)
+    throw conflictingFlagsError(`${ownProjectFlag} is for your own project; name its folder, as in \`paws-top up .\``);
   if (profile !== null && services.length > 0)
     throw conflictingFlagsError('give either a profile or --service, not both');
 }

@@ -31,6 +31,8 @@ export type ComposeProject = Omit<ComposeFilePaths, 'envFiles'> & {
   readonly variables: ComposeVariables;
   /** Present only for paws-top's own files. The saved values are part of `variables`. */
   readonly addresses?: AdjustableAddresses | undefined;
+  /** Sentences on where the name or the files differ from Compose's own choice, and how to get that choice. */
+  readonly notices?: readonly string[];
 };
 
 /**

@@ -42,7 +42,10 @@ export function createDefinitionLoader(engine: ProjectEngine, found: ComposeProj
       key === identifyFiles(found)
         ? found
         : await loadComposeProject({ project: found.name, composeFile, env, mayFetch });
-    const definition = { project, ...(await readTemplates(engine, project)) };
+    const definition = {
+      project: { ...project, notices: found.notices ?? [] },
+      ...(await readTemplates(engine, project)),
+    };
     definitions.set(key, definition);
     return definition;
   };
