@@ -1,0 +1,182 @@
+/**
+ * What a user would type into Compose instead of a command of paws-top. It is the same command, except that:
+ *
+ * 1. A manual scale and profiles that were switched on by hand stay; after `down`, as paws-top last saw them.
+ * 2. A value from an earlier shell stays while a container has it.
+ * 3. The running dependencies of a named service are left alone.
+ * 4. A finished job that nothing waits for runs only if it is named.
+ * 5. A finished job that a service waits for runs if Compose replaces it, if it is named, or with `--run-jobs`.
+ * 6. A running service follows a replaced one whose network it shares, or on which it has `restart: true`.
+ * 7. `down` covers the whole project: every profile, and the containers of deleted services.
+ */
+import type { ContainerInspectInfo } from 'dockerode';
+import { type Design, manualProfiles, type Service, withDependencies } from './design.ts';
+import { containersOf, inspectProject, type Twin } from './twin.ts';
+
+type Containers = readonly ContainerInspectInfo[];
+export type Variables = Readonly<Record<string, string>>;
+export type UpFlag =
+  | '--build'
+  | '--no-cache'
+  | '--pull always'
+  | '--renew-anon-volumes'
+  | '--run-jobs'
+  | '--reset-variables';
+export type Request =
+  | { readonly kind: 'up'; readonly service: Service | null; readonly flags: readonly UpFlag[] }
+  | { readonly kind: 'add' | 'remove'; readonly service: Service }
+  | { readonly kind: 'down'; readonly flags: readonly '--volumes'[] };
+
+export const downCommand = '--profile * down --remove-orphans';
+
+const namesOf = (services: readonly Service[]): string[] => services.map(({ name }) => name);
+const isRunning = (all: Containers, { name }: Service): boolean =>
+  containersOf(all, name).some(({ State }) => State.Running);
+const isFinished = (all: Containers, { name, isJob }: Service): boolean =>
+  isJob === true && containersOf(all, name).some(({ State }) => State.Status === 'exited' && State.ExitCode === 0);
+
+/** Exception 2. The generator marks the values that it gives to a shell. */
+function readShellValues(all: Containers): Variables {
+  const entries = all.flatMap(({ Config }) => Config.Env).filter((entry) => entry.includes('=shell'));
+  return Object.fromEntries(entries.map((entry) => entry.split('=')));
+}
+
+export class Reference {
+  readonly #design: Design;
+  readonly #twin: Twin;
+  readonly #log: (line: string) => void;
+  #before: Containers = [];
+  #values: Variables = {};
+  /** Exception 1. Only `web` is scaled by hand. */
+  #scale = 1;
+  #profiles = new Set<string>();
+  #lastSeen: Containers = [];
+
+  constructor(design: Design, twin: Twin, log: (line: string) => void) {
+    this.#design = design;
+    this.#twin = twin;
+    this.#log = log;
+  }
+
+  async perform(request: Request, shell: Variables): Promise<void> {
+    this.#before = await inspectProject(this.#twin.name);
+    const isReset = request.kind === 'up' && request.flags.includes('--reset-variables');
+    this.#values = isReset ? shell : { ...readShellValues(this.#before), ...shell };
+    this.#remember(this.#before);
+
+    if (request.kind === 'up') await this.#up(request.service, request.flags);
+    else if (request.kind === 'down') await this.#compose(downCommand, ...request.flags);
+    else if (request.kind === 'add') await this.#createAndStart([request.service], ['--no-recreate'], []);
+    else {
+      await this.#compose('rm --stop --force', request.service.name);
+      this.#profiles.delete(request.service.name);
+    }
+    this.#lastSeen = await inspectProject(this.#twin.name);
+    this.#remember(this.#lastSeen);
+  }
+
+  #remember(all: Containers): void {
+    const isStartedAnew = all.length > 0 && !all.some(({ Id }) => this.#lastSeen.some((seen) => seen.Id === Id));
+    if (isStartedAnew) this.#profiles.clear();
+    for (const name of manualProfiles) if (containersOf(all, name).length > 0) this.#profiles.add(name);
+    this.#scale = containersOf(all, 'web').length || this.#scale;
+  }
+
+  async #compose(...words: readonly string[]): Promise<string> {
+    this.#log(`reference: docker compose ${words.join(' ')}`);
+    const { stdout, stderr } = await this.#twin.compose(words.join(' '), this.#values);
+    return `${stdout}\n${stderr}`;
+  }
+
+  #scaleFlags(services: readonly Service[]): string[] {
+    return this.#scale !== 1 && namesOf(services).includes('web') ? [`--scale web=${this.#scale}`] : [];
+  }
+
+  async #up(named: Service | null, flags: readonly UpFlag[]): Promise<void> {
+    const { services, dotEnv } = this.#design;
+    const profiles = [undefined, dotEnv.COMPOSE_PROFILES, ...this.#profiles];
+    const selected = named
+      ? withDependencies(this.#design, [named])
+      : services.filter(({ profile }) => profiles.includes(profile));
+    // Exception 3.
+    const spared = selected.filter((service) => named && service !== named && isRunning(this.#before, service));
+    const targets = selected.filter((service) => !spared.includes(service));
+
+    // `up` has no --no-cache, and would also build and pull for the spared services.
+    const built = namesOf(targets.filter(({ source }) => source !== undefined));
+    const pulled = namesOf(targets.filter(({ source }) => source === undefined));
+    if (flags.includes('--build') && built.length > 0)
+      await this.#compose('build', ...flags.filter((flag) => flag === '--no-cache'), ...built);
+    if (flags.includes('--pull always') && pulled.length > 0) await this.#compose('pull', ...pulled);
+    else if (spared.length > 0 && pulled.length > 0) await this.#compose('pull --policy missing', ...pulled);
+
+    // Exception 4.
+    const isWanted = (service: Service) =>
+      !isFinished(this.#before, service) || services.some(({ needs }) => needs.includes(service.name));
+    const roots = named ? [named] : targets.filter(isWanted);
+    const repeated = targets.filter((service) => service === named || flags.includes('--run-jobs'));
+    const options = flags.filter((flag) => flag === '--renew-anon-volumes');
+    if (spared.length > 0) await this.#replaceOutdated(roots, targets, spared, options);
+    await this.#createAndStart(roots, spared.length > 0 ? ['--no-recreate --pull never'] : options, repeated);
+    await this.#moveFollowers(targets);
+  }
+
+  /** Asks Compose what it would replace if the spared services had no containers, and replaces only that. */
+  async #replaceOutdated(
+    roots: readonly Service[],
+    targets: readonly Service[],
+    spared: readonly Service[],
+    options: readonly string[],
+  ): Promise<void> {
+    const scales = [...this.#scaleFlags(targets), ...spared.map(({ name }) => `--scale ${name}=0`)];
+    const answer = await this.#compose(
+      '--dry-run up --no-start --no-build --pull never',
+      ...options,
+      ...scales,
+      ...namesOf(roots),
+    );
+    const outdated = targets.filter(({ name }) => new RegExp(`-${name}-\\d+ +Recreate`).test(answer));
+    if (outdated.length === 0) return;
+    await this.#compose(
+      'up --no-start --no-deps --force-recreate',
+      ...options,
+      ...this.#scaleFlags(outdated),
+      ...namesOf(outdated),
+    );
+  }
+
+  /** One `up -d`, unless that would repeat a job (exception 5). */
+  async #createAndStart(
+    roots: readonly Service[],
+    options: readonly string[],
+    repeated: readonly Service[],
+  ): Promise<void> {
+    const services = withDependencies(this.#design, roots);
+    const isDue = (all: Containers, service: Service) => repeated.includes(service) || !isFinished(all, service);
+    const startsAll = services.every((service) => isDue(this.#before, service));
+    await this.#compose(
+      startsAll ? 'up -d' : 'up --no-start',
+      ...options,
+      ...this.#scaleFlags(services),
+      ...namesOf(roots),
+    );
+    if (startsAll) return;
+
+    const created = await inspectProject(this.#twin.name);
+    const due = services.filter((service) => isDue(created, service));
+    await this.#compose('up -d --no-deps --no-recreate --pull never', ...this.#scaleFlags(due), ...namesOf(due));
+  }
+
+  /** Exception 6. */
+  async #moveFollowers(targets: readonly Service[]): Promise<void> {
+    const after = await inspectProject(this.#twin.name);
+    const isReplaced = (name: string) =>
+      containersOf(this.#before, name).some(({ Id }) => !after.some((container) => container.Id === Id));
+    for (const service of this.#design.services) {
+      const { name, follows, needs } = service;
+      if (!follows || targets.includes(service) || !isRunning(this.#before, service) || !needs.some(isReplaced))
+        continue;
+      await this.#compose(follows === 'network' ? 'up -d' : 'restart --no-deps', name);
+    }
+  }
+}

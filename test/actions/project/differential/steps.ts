@@ -1,0 +1,181 @@
+/** Chooses what the user does next. The choice depends on the seed and on Compose's twin, and never on paws-top. */
+import type { ContainerInspectInfo } from 'dockerode';
+import { variable } from '../own-project.ts';
+import { createService, type Design, manualProfiles, type Random, type Service } from './design.ts';
+import { downCommand, type Request, type UpFlag, type Variables } from './reference.ts';
+import { containersOf } from './twin.ts';
+
+export type Situation = {
+  readonly design: Design;
+  readonly random: Random;
+  readonly containers: readonly ContainerInspectInfo[];
+  /** The step's number, which serves as a new value. */
+  readonly number: number;
+  /** Whether the previous command was paws-top's. */
+  readonly isSeen: boolean;
+  readonly publish: (tag: string) => Promise<unknown>;
+};
+
+export type Command = {
+  readonly line: string;
+  /** Absent from a plain command of Compose, which both twins get. */
+  readonly request?: Request;
+  readonly shell?: Variables;
+  readonly breaksJobs?: boolean;
+};
+
+const serviceNamed = ({ services }: Design, name: string): Service =>
+  services.find((service) => service.name === name) as Service;
+
+/** Changes the design, and says how. Returns null if it does not apply now. */
+type Edit = (situation: Situation) => string | null | Promise<string>;
+
+const editSource: Edit = ({ design, random, number }) => {
+  const edited = design.services.filter(({ source }) => source !== undefined && random.chance(0.7));
+  for (const service of edited) service.source = number;
+  return edited.length === 0 ? null : `the source of ${edited.map(({ name }) => name).join(', ')}`;
+};
+
+const edits: readonly Edit[] = [
+  editSource,
+  editSource,
+  ({ design, random, number }) => {
+    const service = random.pick(design.services);
+    service.environment.EDIT = String(number);
+    return `a variable of ${service.name} in compose.yaml`;
+  },
+  ({ design, random, number }) => {
+    const { name } = random.pick(design.services);
+    design.override[name] = random.pick([
+      { environment: { OVERRIDE: number } },
+      { labels: { edit: String(number) } },
+      { stop_grace_period: `${10 + number}s` },
+      { volumes: [`./journal:/mount${number}:ro`] },
+    ]);
+    return `the override of ${name}: ${JSON.stringify(design.override[name])}`;
+  },
+  ({ design, number }) => {
+    design.dotEnv.LEVEL = String(number);
+    return 'LEVEL in .env';
+  },
+  ({ design, number }) => {
+    design.envFile.SETTING = String(number);
+    return 'SETTING in the env_file';
+  },
+  async ({ design, number, publish }) => {
+    design.dotEnv.TAG = `v${number}`;
+    await publish(design.dotEnv.TAG);
+    return "store's TAG in .env, to one that is not pulled";
+  },
+  ({ design, containers }) => {
+    // A container that outlives the setting looks like one that was started by hand.
+    if (containersOf(containers, 'search').length > 0) return null;
+    design.dotEnv.COMPOSE_PROFILES = design.dotEnv.COMPOSE_PROFILES ? undefined : 'search';
+    return `COMPOSE_PROFILES in .env: ${design.dotEnv.COMPOSE_PROFILES}`;
+  },
+  ({ design, random, number }) => {
+    const extra = design.services.find(({ name }) => name.startsWith('extra'));
+    if (extra !== undefined) {
+      design.services = design.services.filter((service) => service !== extra);
+      delete design.override[extra.name];
+      return `delete ${extra.name} and its volume`;
+    }
+    const name = `extra${number}`;
+    const needs = [random.pick(['store', 'migrate', 'web'])];
+    design.services.push(createService(name, { needs, volumes: [`${name}:/files`] }));
+    return `add ${name}, which needs ${needs}`;
+  },
+  ({ design, random }) => {
+    const { name, settings } = serviceNamed(design, random.pick(['store', 'web']));
+    settings.networks = random.pick([['default'], ['back'], ['default', 'back']]);
+    return `the networks of ${name}: ${settings.networks}`;
+  },
+  // In containers that paws-top has not seen, nothing tells the next two edits from --scale and from a shell's value.
+  ({ design, random, isSeen }) => {
+    if (!isSeen) return null;
+    const replicas = random.pick([1, 2, 3]);
+    serviceNamed(design, 'worker').settings.deploy = { replicas };
+    return `the replicas of worker: ${replicas}`;
+  },
+  ({ design, number, isSeen }) => {
+    if (!isSeen) return null;
+    design.dotEnv.MODE = undefined;
+    serviceNamed(design, 'web').environment.MODE = variable(`MODE:-default${number}`);
+    return "the default of web's MODE, which .env no longer sets";
+  },
+];
+
+/** Makes the edits that precede a command, and describes them. A build or a pull usually has something to fetch. */
+export async function makeEdits(situation: Situation, { line }: Command): Promise<string[]> {
+  const { design, random, publish } = situation;
+  const chosen = new Set(Array.from({ length: random.pick([0, 1, 1, 2, 3]) }, () => random.pick(edits)));
+  if (line.includes('build') && random.chance(0.7)) chosen.add(editSource);
+  const descriptions: (string | null)[] = [];
+  for (const edit of chosen) descriptions.push(await edit(situation));
+  if (line.includes('--pull')) {
+    await publish(String(design.dotEnv.TAG));
+    descriptions.push(`the registry's image ${design.dotEnv.TAG}`);
+  }
+  return descriptions.filter((description) => description !== null);
+}
+
+function chooseComposeCommand({ random: { pick }, containers, number }: Situation): Command {
+  const starts: Command[] = [
+    { line: 'up -d' },
+    { line: 'up -d --build' },
+    { line: 'up -d --scale web=2' },
+    { line: 'up -d', shell: { FLAG: `shell${number}` } },
+    { line: `--profile ${pick(manualProfiles)} up -d` },
+  ];
+  if (containers.length === 0) return pick(starts);
+  return pick([
+    ...starts,
+    { line: 'stop' },
+    { line: `stop ${pick(['store', 'web', 'worker'])}` },
+    { line: `rm --stop --force ${pick(['migrate', 'web', 'worker'])}` },
+    { line: 'build' },
+    { line: downCommand },
+    { line: 'up -d --no-recreate migrate', breaksJobs: true },
+  ]);
+}
+
+const upFlags: readonly (readonly UpFlag[])[] = [
+  [],
+  [],
+  [],
+  ['--build'],
+  ['--build'],
+  ['--build'],
+  ['--build', '--no-cache'],
+  ['--build', '--renew-anon-volumes'],
+  ['--renew-anon-volumes'],
+  ['--pull always'],
+  ['--run-jobs'],
+];
+
+function up(service: Service | null, flags: readonly UpFlag[]): Command {
+  const command = service === null ? 'up .' : `up . --service ${service.name}`;
+  return { line: [command, ...flags].join(' '), request: { kind: 'up', service, flags } };
+}
+
+export function chooseCommand(situation: Situation): Command {
+  const { design, random, containers, number } = situation;
+  const { chance, pick } = random;
+  if (chance(0.3)) return chooseComposeCommand(situation);
+
+  if (containers.length > 0 && chance(0.1)) {
+    const flags = pick([[], ['--volumes']] as const);
+    return { line: ['down .', ...flags].join(' '), request: { kind: 'down', flags } };
+  }
+  if (containers.length > 0 && chance(0.18)) {
+    const service = serviceNamed(design, pick(manualProfiles));
+    const kind = containersOf(containers, service.name).length > 0 ? 'remove' : 'add';
+    return { line: `profile --${kind} ${service.name}`, request: { kind, service } };
+  }
+  if (chance(0.1)) return { ...up(null, []), shell: { SHARED: `shell${number}` } };
+  if (chance(0.08)) return up(null, ['--reset-variables']);
+  if (chance(containers.length > 0 ? 0.4 : 0.85)) return up(null, pick(upFlags));
+
+  const names = ['web', 'web', 'web', 'worker', 'store', 'migrate', 'seed', 'tools'];
+  return up(pick(names.map((name) => serviceNamed(design, name)).filter(Boolean)), pick(upFlags));
+}
