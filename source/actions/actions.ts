@@ -40,6 +40,8 @@ type StartOptions = Parameters<ActionController['start']>[1];
 /** The connection is closed after this idle time, because it polls the stack twice as often as the UI does. */
 const idleMs = 30_000;
 const outputLineCount = 5;
+/** An edit or a new image has overtaken the confirmed plan, so the user is asked again. */
+const outdatedCodes: readonly string[] = ['precondition.plan-changed', 'precondition.volatile-data'];
 
 type WithDependencies = <T>(use: (dependencies: ActionDependencies) => Promise<T>) => Promise<T>;
 
@@ -119,7 +121,11 @@ export function createActionController(options: ActionControllerOptions): Action
         logEvent(title, subject, 'warning', 'action.started');
         for (const line of preview.redactedCommands ?? preview.commands)
           logEvent(line, subject, 'info', 'action.command');
-        return action.run({ ...context, choice, log, showOutput, signal });
+        return action.run({ ...context, choice, log, showOutput, signal }).catch(async (error: unknown) => {
+          if (error instanceof StackError && outdatedCodes.includes(error.code))
+            updateProgress({ changedPreview: await action.preview(context) });
+          throw error;
+        });
       });
       logEvent(`${title}: ${result}`, subject, 'good', 'action.finished', title);
       updateProgress({ stage: 'done', endedAt: now(), result, output: [] });

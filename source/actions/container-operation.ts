@@ -114,16 +114,23 @@ function switchoverCommands(
   return leadership.switchoverCommands({ leader, candidate }, state);
 }
 
+export async function orderForShutdown({
+  targets,
+  dependencies,
+  stackState,
+}: ActionContext): Promise<readonly ActionTarget[]> {
+  const systems = await loadSystemOperations();
+  return sortForShutdown(targets, dependencies.stackState() ?? stackState, createLeadershipLookup(systems));
+}
+
 /** Applies the operation to one target at a time, least disruptive first. An abort stops it between targets. */
 export async function runContainerOperation(operation: ContainerOperation, running: ActionRunContext): Promise<string> {
-  const { targets, choice, signal, log, dependencies } = running;
+  const { choice, signal, log } = running;
   if (choice === cancelChoice.id) return cancelledMessage;
 
   const completed: ActionTarget[] = [];
   const systems = await loadSystemOperations();
-  const ordered = [
-    ...sortForShutdown(targets, dependencies.stackState() ?? running.stackState, createLeadershipLookup(systems)),
-  ];
+  const ordered = await orderForShutdown(running);
   for (const target of ordered) {
     const remaining = ordered.filter((other) => !completed.includes(other));
     if (signal.aborted) throw abortedError(operation, completed, remaining);

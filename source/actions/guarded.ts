@@ -62,7 +62,7 @@ export function guardAction(action: Action): Action {
     async preview(context) {
       const preview = await action.preview(context);
       if (preview.refused !== null) return preview;
-      const choices = preview.choices.filter(({ id }) => id !== cancelChoice.id);
+      const choices = preview.choices.filter(({ id, input }) => id !== cancelChoice.id && input === undefined);
       const ids = choices.map(({ id }) => id);
       const refusal = await findRefusal(context, ids[0] ?? '');
       if (refusal !== null) return refusedPreview(refusal);
@@ -75,7 +75,7 @@ export function guardAction(action: Action): Action {
       const refused = answer?.dangers.find(({ harm }) => !allowed.includes(`allow-${harm}`));
       const refusal = refused?.text ?? (await findRefusal(context, choice));
       if (refusal !== null) throw new StackError('precondition.action-refused', refusal);
-      return action.run({ ...context, choice });
+      return action.run({ ...context, choice, acceptedDangers: answer?.dangers.map(({ text }) => text) ?? [] });
     },
   };
 }
@@ -110,5 +110,6 @@ function addAnswers(preview: ActionPreview, choices: readonly ActionChoice[], an
   if (harmful.length === 0) return { ...preview, effects };
   // Enter selects the first choice.
   const isCancelFirst = safe.length === 0 || preview.choices[0]?.id === cancelChoice.id;
-  return { ...preview, effects, choices: [...(isCancelFirst ? [cancelChoice] : []), ...safe, ...harmful] };
+  const variants = preview.choices.filter(({ input }) => input !== undefined);
+  return { ...preview, effects, choices: [...(isCancelFirst ? [cancelChoice] : []), ...safe, ...harmful, ...variants] };
 }

@@ -32,19 +32,8 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
   const { env, project, host, engine, program, ...healing } = options;
   const journal = openJournal({ env, project });
   const lockFolder = lockFolderOf(env, project);
-  // Entries can nest, as with a switchover within a profile change. They share the lock, and the last one releases it.
-  let sharedLock: Promise<FileLock> | null = null;
-  let lockUsers = 0;
   /** The entries that this process is still using, which must not be undone as leftovers. */
   const ownEntryIds = new Set<string>();
-
-  async function releaseLock(): Promise<void> {
-    lockUsers -= 1;
-    if (lockUsers > 0) return;
-    const lock = sharedLock;
-    sharedLock = null;
-    await lock?.then(({ release }) => release()).catch(ignoreError('release the lock')); // rejects if the lock was never acquired
-  }
 
   return {
     /** Returns one message for each reason why the stack must not be changed now. */
@@ -64,7 +53,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
           ? `a fault has not been undone yet (${entry.what}): run paws-top heal`
           : `process ${entry.owner.pid} is changing the stack (${entry.what}): wait for it to finish`,
       );
-      const isHolderAccountedFor = lockUsers > 0 || pending.some(({ owner }) => owner.pid === holder?.pid);
+      const isHolderAccountedFor = heldLocks.has(lockFolder) || pending.some(({ owner }) => owner.pid === holder?.pid);
 
       const changes = await Promise.all(messages);
       if (holder !== null && !isHolderAccountedFor)
@@ -73,7 +62,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
     },
     /** Undoes what earlier actions could not, so that a new action does not save a leftover setting as the original. */
     async undoLeftovers() {
-      if (lockUsers === 0 && (await findLockHolder(lockFolder)) !== null) return; // `journalUndo` will report who holds the lock
+      if (!heldLocks.has(lockFolder) && (await findLockHolder(lockFolder)) !== null) return; // `journalUndo` will report who holds the lock
 
       // An entry that runs a user's command is left to `paws-top heal`, because this action's preview did not show it.
       const isLeftover = (entry: JournalEntry): boolean =>
@@ -95,10 +84,8 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
     },
     /** Takes the lock and records the undo steps. Returns the function to call when the change is over. */
     async journalUndo(what, undo, { maxMs = defaultMaxMs } = {}) {
-      lockUsers += 1;
-      sharedLock ??= lockStack(env, project);
+      const lock = await lockStack(env, project, journal);
       try {
-        await sharedLock;
         const owner = await currentProcessIdentity();
         if (undo.length > 0) {
           await startWatchdog({ args: { project, owner }, argv: [...program, 'heal', '--dead-man'], env });
@@ -129,11 +116,11 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
             else await journal.remove(id);
           } finally {
             ownEntryIds.delete(id);
-            await releaseLock();
+            await lock.release();
           }
         };
       } catch (error) {
-        await releaseLock();
+        await lock.release();
         throw error;
       }
     },
@@ -147,9 +134,39 @@ const defaultMaxMs = 3_600_000;
 
 const lockFolderOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'drilling');
 
-/** Takes the lock that drills and actions share. @throws StackError `precondition` if another process has it */
-export async function lockStack(env: NodeJS.ProcessEnv, project: string): Promise<FileLock> {
+/** Changes can nest, as with a switchover within `up`. They share the lock, and the last one releases it. */
+const heldLocks = new Map<string, { readonly lock: Promise<FileLock>; readonly user: object | null; depth: number }>();
+
+/**
+ * Takes the lock that drills and actions share. An action's journal shares it only with itself, and a command, which has
+ * no `user`, with all of its parts. @throws StackError `precondition` if something else has it
+ */
+export async function lockStack(
+  env: NodeJS.ProcessEnv,
+  project: string,
+  user: object | null = null,
+): Promise<FileLock> {
   const lockFolder = lockFolderOf(env, project);
+  const held = heldLocks.get(lockFolder) ?? { lock: acquireLock(lockFolder), user, depth: 0 };
+  if (held.user !== null && held.user !== user) return acquireLock(lockFolder);
+
+  heldLocks.set(lockFolder, held);
+  held.depth += 1;
+  const lock = await held.lock.catch((error: unknown) => {
+    heldLocks.delete(lockFolder);
+    throw error;
+  });
+  return {
+    async release() {
+      held.depth -= 1;
+      if (held.depth > 0) return;
+      heldLocks.delete(lockFolder);
+      await lock.release().catch(ignoreError('release the lock'));
+    },
+  };
+}
+
+async function acquireLock(lockFolder: string): Promise<FileLock> {
   const lock = await writeInStateDir(lockFolder, () => tryLock(lockFolder));
   if ('release' in lock) return lock;
   const message = `process ${lock.heldBy.pid} is running a drill or changing the stack: wait for it to finish`;

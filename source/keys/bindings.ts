@@ -247,6 +247,8 @@ export const keyBindings: readonly KeyBinding[] = [
     label: 'all', help: 'Show all services or levels', hint: { priority: 80 } },
   { id: 'dialog.stop', chords: ['S'], scope: 'dialog', intent: { ui: 'action-stop' }, changesStack: true,
     label: 'stop action', help: 'Stop the running action at its next safe point', hint: { priority: 70 } },
+  { id: 'dialog.jobs', chords: ['J'], scope: 'dialog', intent: { ui: 'action-variant', id: 'run-jobs' }, changesStack: true,
+    label: 'run jobs', help: 'Add the jobs that the services wait for, such as migrations, to the plan', hint: { priority: 70 } },
   { id: 'dialog.accept', chords: ['enter', 'y'], scope: 'dialog', intent: { ui: 'accept' },
     label: 'confirm', help: 'Confirm the selected item', hint: { priority: 90 } },
   { id: 'dialog.copy', chords: ['c'], scope: 'dialog', intent: { ui: 'copy' },

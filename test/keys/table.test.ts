@@ -40,6 +40,7 @@ test('every key that changes the stack is flagged and can be filtered out', () =
       'actions',
       'act',
       'action-stop',
+      'action-variant',
       'console',
       'profiles',
       'finding-act',
@@ -64,6 +65,7 @@ test('every key that changes the stack is flagged and can be filtered out', () =
     'P',
     'enter',
     'S',
+    'J',
   ]);
   expect(changing.every(({ changesStack }) => changesStack === true)).toBe(true);
   const harmless = groupBindingsByScope(({ changesStack }) => changesStack !== true).flatMap(

@@ -5,30 +5,30 @@ import { formatList } from '../../base/format.ts';
 import { pause, retryOnce } from '../../base/wait.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { retryOnConflict } from '../../platform/compose/compose.ts';
-import { listComposePaths } from '../../platform/compose/compose-files.ts';
 import {
   type ComposeInput,
   createInputRedactor,
   createInputRunner,
   type ProjectEngine,
 } from '../../platform/compose/project/config.ts';
-import { isModifiedSince } from '../../platform/compose/project/file-times.ts';
+import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { type ProfileChoice, rememberLaunch } from '../../platform/compose/project/remember.ts';
+import { traitsOf } from '../../platform/compose/project/traits.ts';
+import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { type PreparedChange, prepareChange } from './prepare.ts';
+import { isImageCall } from './calls.ts';
+import type { PreparedChange } from './prepare.ts';
 import { type ChangeProgress, OutputError } from './progress.ts';
 import { type AwaitedContainer, assertNoneFailed, waitForContainers } from './readiness.ts';
-import type { ComposeCall, PlannedChange, ProjectPlan } from './types.ts';
+import type { ComposeCall, ProjectPlan } from './types.ts';
 import { findDeviations, findOutcome } from './verify.ts';
 
 const callTimeoutMs = 3_600_000;
 /** After a cancellation, a replacement that has begun gets this long to finish, so that the service is not left down. */
 const replacementGraceMs = 15_000;
 const failureLineCount = 20;
-
-const isImageCall = ({ step }: ComposeCall): boolean => step === 'pull' || step === 'build';
 
 /** @throws StackError with the first reason why the plan cannot run */
 export function assertUnblocked({ blockers }: ProjectPlan): void {
@@ -39,25 +39,24 @@ export function assertUnblocked({ blockers }: ProjectPlan): void {
 /** Pulls and builds. No container changes, so a failure or a cancellation leaves the project as it was. @throws StackError */
 export async function makeImages(change: PreparedChange, progress: ChangeProgress): Promise<void> {
   assertUnblocked(change.plan);
-  for (const call of change.plan.calls.filter(isImageCall)) {
-    const isPulled =
-      call.unlessPulled !== undefined && (await change.engine.platform.inspectImage?.(call.unlessPulled));
-    if (!isPulled) await runCall(change, call, progress);
-  }
+  for (const call of change.plan.calls.filter(isImageCall)) await runCall(change, call, progress);
 }
 
 /** Changes the containers, after `makeImages`. Returns those that it started, which may not be healthy yet. @throws StackError */
 export async function changeContainers(
-  confirmed: PreparedChange,
+  change: PreparedChange,
   progress: ChangeProgress,
 ): Promise<readonly AwaitedContainer[]> {
-  const { engine, launch } = confirmed;
+  const { engine, launch, facts, request } = change;
   const list = async () => listServiceContainers(await retryOnce(engine.platform.list), launch.project.name);
   const before = await list();
-  const change = isOutdated(confirmed, before) ? await planAgain(confirmed) : confirmed;
   const { changes, calls } = change.plan;
   const listOutcomes = (after: readonly ContainerDetails[]) =>
     changes.map((planned) => findOutcome(planned, after)).filter((details) => details !== undefined);
+
+  // A replacement no longer shows that the origin of a value is unclear.
+  if (launch.services.some(({ unclearVariables }) => unclearVariables.length > 0))
+    await save(launch.project, () => rememberLaunch(engine.env, launch));
 
   progress.signal?.throwIfAborted();
   const isReplacing = changes.some(({ kind }) => kind === 'replace');
@@ -76,7 +75,7 @@ export async function changeContainers(
     throw error;
   } finally {
     after = await list();
-    await remember(engine, launch, after, { profiles: change.facts.profiles });
+    await remember(engine, launch, after, { profiles: facts.profiles }, request.origins);
   }
 
   const deviations = findDeviations(changes, before, after);
@@ -92,43 +91,6 @@ export async function changeContainers(
       ...(findOutcome(planned, after) as ContainerDetails).container,
       mustComplete: planned.outcome === 'completes',
     }));
-}
-
-/** A build or a prompt can take minutes, in which the user may edit a file or run Compose. */
-function isOutdated({ launch, inputs, plannedAt }: PreparedChange, current: readonly ContainerDetails[]): boolean {
-  const identify = (all: readonly ContainerDetails[]): string =>
-    all
-      .map(({ container }) => `${container.id} ${container.state}`)
-      .sort()
-      .join();
-  const planned = [...launch.services.flatMap(({ containers }) => containers), ...launch.orphans];
-  const paths = inputs.flatMap(({ project }) => [...listComposePaths(project), ...project.envFiles]);
-  // The files of `include` and `env_file` are not known here.
-  const isOld = Date.now() - plannedAt > trustedAgeMs;
-  return isOld || identify(planned) !== identify(current) || paths.some((path) => isModifiedSince(path, plannedAt));
-}
-
-const trustedAgeMs = 10_000;
-
-async function planAgain(confirmed: PreparedChange): Promise<PreparedChange> {
-  const current = await prepareChange(confirmed.engine, confirmed.launch.project, confirmed.request);
-  assertUnblocked(current.plan);
-  assertConfirmed(current.plan.changes, confirmed.plan.changes);
-  return current;
-}
-
-/** @throws StackError `precondition` if one of the changes is not among the confirmed ones */
-export function assertConfirmed(changes: readonly PlannedChange[], confirmed: readonly PlannedChange[]): void {
-  // The plan's own build makes the image newer.
-  const identify = (change: PlannedChange): string =>
-    JSON.stringify({ ...change, differences: change.differences.filter(({ kind }) => kind !== 'newer-image') });
-  const known = new Set(confirmed.map(identify));
-  const names = changes.filter((change) => !known.has(identify(change))).map(({ container }) => container);
-  if (names.length === 0) return;
-  throw new StackError(
-    'precondition.plan-changed',
-    `the plan for ${formatList(names)} is out of date and was not applied; try again to get a new plan`,
-  );
 }
 
 function delayAbort(signal: AbortSignal | undefined): AbortSignal {
@@ -157,44 +119,56 @@ const gerunds: Readonly<Record<ComposeCall['step'], string>> = {
 };
 
 async function runCall(
-  { engine, inputs }: PreparedChange,
+  { engine, inputs, facts, plan }: PreparedChange,
   call: ComposeCall,
   { note, detail, signal }: ChangeProgress,
 ): Promise<void> {
   const input = inputs[call.input] as ComposeInput;
   const compose = createInputRunner(engine, input, call.profiles);
   const redact = createInputRedactor(input);
-  const what = `${gerunds[call.step]} ${formatList(call.services)}`;
+  const changed = call.services.filter(
+    (name) => isImageCall(call) || plan.changes.some(({ service }) => service === name),
+  );
+  const what = `${gerunds[call.step]} ${formatList(changed.length > 0 ? changed : call.services)}`;
   note(what);
 
   let lastLines: readonly string[] = [];
   function onLine(line: string): void {
     if (line.trim() === '') return;
     const text = redact(line);
-    lastLines = [...lastLines.slice(1 - failureLineCount), text];
-    detail(text);
+    const [warning] = parseComposeWarnings(line).map(redact);
+    lastLines = [...lastLines.slice(1 - failureLineCount), warning ?? text];
+    if (warning === undefined) detail(text);
+    else if (![...facts.warnings, ...plan.effects].some((known) => known.endsWith(warning)))
+      note(`Compose warns: ${warning}`);
   }
 
   const run = () => compose([...call.args, ...call.services], { signal, onLine, timeoutMs: callTimeoutMs });
-  // A second attempt would repeat the jobs that the first one has run, and the included stack has none.
-  const { exitCode } = await (input.project.isShipped ? retryOnConflict(run, signal) : run());
+  const { exitCode } = await (traitsOf(input.project).isRepeatable ? retryOnConflict(run, signal) : run());
   if (exitCode === 0) return;
   const summary = isImageCall(call) ? `${what} failed; no container was changed` : `${what} failed`;
   throw new OutputError('rejected.command-failed', summary, lastLines);
 }
 
-/** Saves how the project now runs. A failure costs only that memory, so it is a warning. */
+/** Saves how the project now runs. */
 export async function remember(
   engine: ProjectEngine,
   { project }: Pick<ProjectLaunch, 'project'>,
   containers: readonly ContainerDetails[],
   choice?: ProfileChoice,
+  origins?: ValueOrigins,
 ): Promise<void> {
-  if (project.isShipped) return;
-  try {
-    await rememberLaunch(engine.env, await readLaunch(engine, project, containers), choice);
-  } catch (error) {
+  if (!traitsOf(project).hasUserFiles) return;
+  await save(project, async () => {
+    const launch = await readLaunch(engine, project, containers, 'labels', origins);
+    await rememberLaunch(engine.env, launch, choice);
+  });
+}
+
+/** A failure costs only that memory, so it is a warning. */
+async function save({ name }: ProjectLaunch['project'], write: () => Promise<void>): Promise<void> {
+  await write().catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
-    warnOnce(`cannot remember how "${project.name}" was started: ${error.message}`);
-  }
+    warnOnce(`cannot remember how "${name}" was started: ${error.message}`);
+  });
 }

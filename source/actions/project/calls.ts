@@ -1,138 +1,151 @@
 /**
- * Turns a selection into Compose commands. A plain `up` would run finished jobs again, reset the scale, and replace any
- * dependency that differs. So images are made first, then containers are created, and then exactly those are started.
- * Pure.
+ * Writes the Compose commands for a selection. Images come first, so that the guard sees them before a container
+ * changes. Then one `up` does the rest, unless it would start something that is left out. Pure.
  */
-import { collectDependencies, isAlive, type Selection } from './select.ts';
-import type { ComposeCall, ProjectFacts, ServiceFacts } from './types.ts';
+import { exists, isAlive, isEnabled, type Selection } from './select.ts';
+import type { ComposeCall, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
 
-const withoutImageWork = ['--no-build', '--pull', 'never'];
+export type Draft = { readonly facts: ProjectFacts; readonly request: ProjectRequest; readonly selection: Selection };
+type Services = readonly ServiceFacts[];
 
-type Draft = { readonly facts: ProjectFacts; readonly selection: Selection };
-
-const isResized = ({ selection }: Draft, service: ServiceFacts): boolean =>
-  selection.running.has(service) && service.containers.length !== selection.scaleOf(service);
-const getsContainer = (draft: Draft, service: ServiceFacts): boolean =>
-  draft.selection.replaced.has(service) || isResized(draft, service);
-
-export function listCalls(facts: ProjectFacts, selection: Selection): readonly ComposeCall[] {
-  const draft = { facts, selection };
-  const services = facts.services.filter(({ isProvider }) => !isProvider);
-  const created = services.filter((service) => getsContainer(draft, service));
-  const running = services.filter((service) => selection.running.has(service) && selection.scaleOf(service) > 0);
-  const paused = running.filter(({ containers }) => containers.some(({ state }) => state === 'paused'));
-  const starting = running.filter((service) => getsContainer(draft, service) || !service.containers.every(isAlive));
-  const imageCalls = listImageCalls(draft, [...created, ...selection.rebuilt]);
-
-  return [
-    ...imageCalls,
-    ...splitByInput(paused).map((group) => createCall(draft, 'resume', ['unpause'], group)),
-    ...splitByInput(created).flatMap((group) => listCreateCalls(draft, group, imageCalls)),
-    ...listStartCalls(draft, starting),
-    ...splitByInput([...selection.restarted]).map((group) => ({
-      ...createCall(draft, 'restart', ['restart', '--no-deps'], group),
-      awaits: listAwaited(draft, group),
-    })),
-  ];
-}
-
-const splitByInput = (services: readonly ServiceFacts[]): readonly (readonly ServiceFacts[])[] => [
+const splitByInput = (services: Services): readonly Services[] => [
   ...Map.groupBy(services, ({ input }) => input).values(),
 ];
+export const isImageCall = ({ step }: ComposeCall): boolean => step === 'pull' || step === 'build';
+export const isIsolated = ({ args }: ComposeCall): boolean => args.includes('--no-deps');
+
+const isResized = ({ selection }: Draft, service: ServiceFacts): boolean =>
+  selection.running.has(service) && !service.isProvider && service.containers.length !== selection.scaleOf(service);
+export const getsContainer = (draft: Draft, service: ServiceFacts): boolean =>
+  draft.selection.replaced.has(service) || isResized(draft, service);
+
+/** Returns the services of a call with their dependencies, which Compose loads even if it then leaves them out. */
+export function listLoaded({ facts, selection }: Draft, call: ComposeCall): Services {
+  const named = facts.services.filter(({ name }) => call.services.includes(name));
+  return [...new Set([...named, ...selection.dependenciesOf(named)])];
+}
 
 function createCall(
   { facts, selection }: Draft,
   step: ComposeCall['step'],
   args: readonly string[],
-  services: readonly ServiceFacts[],
+  services: Services,
 ): ComposeCall {
   // Compose rejects a project in which an enabled service requires a disabled one.
-  const profiles = new Set(facts.profiles);
-  const enabled = facts.services.filter(
-    (service) => service.profiles.length === 0 || service.profiles.some((name) => profiles.has(name)),
-  );
-  for (const service of [...services, ...collectDependencies([...services, ...enabled], selection.dependenciesOf)]) {
-    const [first] = service.profiles;
-    if (first !== undefined && !service.profiles.some((name) => profiles.has(name))) profiles.add(first);
+  const profiles = [...facts.profiles];
+  const enabled = facts.services.filter((service) => isEnabled(service, profiles));
+  for (const service of [...services, ...selection.dependenciesOf([...services, ...enabled])]) {
+    if (!isEnabled(service, profiles)) profiles.push(...service.profiles.slice(0, 1));
   }
   return {
     step,
     input: services[0]?.input ?? 0,
-    profiles: [...profiles],
+    profiles,
     args,
     services: services.map(({ name }) => name),
     awaits: [],
   };
 }
 
-/** Follows `pull_policy` for the containers that are created (compose-spec, 05-services.md and build.md). */
-function listImageCalls(draft: Draft, created: readonly ServiceFacts[]): readonly ComposeCall[] {
-  const pulled: ServiceFacts[] = [];
-  const built: ServiceFacts[] = [];
-  const pulledOrBuilt: ServiceFacts[] = [];
-  for (const [name, users] of Map.groupBy(created, ({ image }) => image.name)) {
-    const builder = [...users, ...draft.facts.services].find(({ image }) => image.name === name && image.isBuilt);
-    const service = builder ?? (users[0] as ServiceFacts);
-    const { exists, pullPolicy } = service.image;
-    const isRebuilt = users.some((user) => draft.selection.rebuilt.has(user));
-    if (exists && !isRebuilt && pullPolicy !== 'always' && pullPolicy !== 'build') continue;
+const policyOf = ({ pull }: ProjectRequest, { image }: ServiceFacts): string => pull ?? image.pullPolicy;
+/** Such a policy pulls or builds an image that exists (compose-spec, 05-services.md). */
+const isRenewing = (policy: string): boolean => !['missing', 'if_not_present', 'never'].includes(policy);
 
-    if (builder === undefined) pulled.push(service);
-    else if (isRebuilt || pullPolicy === 'never' || pullPolicy === 'build') built.push(service);
-    else pulledOrBuilt.push(service);
-  }
+/** Returns the services whose images are built, and those whose images Compose may pull or build by its own rules. */
+export function findImageWork(draft: Draft): Readonly<Record<'built' | 'fetched', Services>> {
+  const { facts, request, selection } = draft;
+  if (request.hasImages) return { built: [], fetched: [] };
 
-  return [
-    ...splitByInput(pulled).map((group) => createCall(draft, 'pull', ['pull'], group)),
-    ...splitByInput(pulledOrBuilt).map((group) => createCall(draft, 'pull', ['pull', '--ignore-pull-failures'], group)),
-    ...pulledOrBuilt.map((service) => ({
-      ...createCall(draft, 'build', ['build'], [service]),
-      unlessPulled: service.image.name,
-    })),
-    ...splitByInput(built).map((group) => createCall(draft, 'build', ['build'], group)),
-  ];
-}
+  const isUsed = (service: ServiceFacts): boolean =>
+    getsContainer(draft, service) ||
+    (request.replaces !== 'none' && exists(service) && selection.scope.includes(service));
+  const users = facts.services.filter(isUsed);
+  const missing = users.filter(({ image }) => !image.exists).map(({ image }) => image.name);
+  const builders = facts.services.filter(({ image }) => image.isBuilt && missing.includes(image.name));
+  const candidates = [...new Set([...users, ...builders])];
 
-function listCreateCalls(
-  draft: Draft,
-  services: readonly ServiceFacts[],
-  imageCalls: readonly ComposeCall[],
-): readonly ComposeCall[] {
-  const { facts, selection } = draft;
-  const isAnyReplaced = services.some((service) => selection.replaced.has(service));
-  const forced = services.filter(
-    (service) => isAnyReplaced && (selection.replaced.has(service) || service.containers.length === 0),
+  const built = candidates.filter(
+    ({ image }) => image.isBuilt && (request.builds || (!image.exists && image.pullPolicy === 'never')),
   );
-  const others = services.filter((service) => !forced.includes(service));
-  const renewed = facts.services.filter(({ name }) => imageCalls.some((call) => call.services.includes(name)));
-
-  function toCall(group: readonly ServiceFacts[], flag: string): ComposeCall {
-    const dependencies = [...collectDependencies(group, selection.dependenciesOf)].filter(
-      (service) => !group.includes(service),
-    );
-    // The dry run comes before the build, and cannot show that a new image would get a dependency replaced.
-    const isAtRisk = ({ image, differences }: ServiceFacts): boolean =>
-      differences.length > 0 || renewed.some((other) => other.image.name === image.name);
-    const isIsolated = dependencies.some(
-      (service) =>
-        service.input !== group[0]?.input || isResized(draft, service) || (group === forced && isAtRisk(service)),
-    );
-    // A provider gives its dependents their variables, so it must be part of the call.
-    const named = [...group, ...dependencies.filter(({ isProvider }) => isProvider)];
-    const args = ['up', '--no-start', ...withoutImageWork, flag, ...listScaleArgs(draft, [...group, ...dependencies])];
-    const call = createCall(draft, 'create', args, named);
-    return isIsolated || named.length > group.length ? isolate(call) : call;
-  }
-
-  const calls: ComposeCall[] = [];
-  if (forced.length > 0) calls.push(toCall(forced, '--force-recreate'));
-  if (others.length > 0) calls.push(toCall(others, '--no-recreate'));
-  return calls;
+  const others = candidates.filter(({ image }) => !built.some((builder) => builder.image.name === image.name));
+  const fetched = others.filter(
+    (service) =>
+      !service.image.exists ||
+      isRenewing(policyOf(request, service)) ||
+      (service.image.hasVariants && getsContainer(draft, service)),
+  );
+  return { built, fetched };
 }
 
 /**
- * Keeps a call away from the services that it does not name. This is the second choice, because Compose then records
- * no dependencies, and in older versions the user's next `up` replaces the container once more.
+ * `pull` has other rules than `up` for tags, platforms and hooks. So an `up` that may change no container fetches the
+ * images (docker/compose, pkg/compose/create.go).
+ */
+export function listImageCalls(draft: Draft): readonly ComposeCall[] {
+  const { pull, skipsCache } = draft.request;
+  const { built, fetched } = findImageWork(draft);
+  const pullArgs = ['up', '--no-start', '--no-recreate', '--no-deps', ...(pull ? [`--pull=${pull}`] : [])];
+  const countContainers = ({ containers }: ServiceFacts): number => containers.length;
+  return [
+    ...splitByInput(fetched).map((group) =>
+      createCall(draft, 'pull', [...pullArgs, ...listScaleArgs(group, countContainers)], group),
+    ),
+    ...splitByInput(built).map((group) =>
+      createCall(draft, 'build', skipsCache ? ['build', '--no-cache'] : ['build'], group),
+    ),
+  ];
+}
+
+function listScaleArgs(services: Services, scaleOf: Selection['scaleOf']): readonly string[] {
+  const scaled = [...new Set(services)].filter((service) => scaleOf(service) !== service.declaredScale);
+  return scaled.map((service) => `--scale=${service.name}=${scaleOf(service)}`);
+}
+
+export function createUpCall(draft: Draft, flags: readonly string[], services: Services): ComposeCall {
+  const { facts, request, selection } = draft;
+  const args = ['up', '--no-start', ...flags];
+  // A second pull could bring an image that the guard has not seen.
+  if (request.pull === 'never' || facts.services.some(({ image }) => isRenewing(image.pullPolicy)))
+    args.push('--pull=never');
+  if (request.renewsVolumes && !flags.includes('--no-recreate')) args.push('--renew-anon-volumes');
+  args.push(...listScaleArgs([...services, ...selection.dependenciesOf(services)], selection.scaleOf));
+  return createCall(draft, 'create', args, services);
+}
+
+/** Returns the call in which Compose alone decides what to replace; null if one call cannot do. */
+export function writePlainCall(draft: Draft): ComposeCall | null {
+  const { facts, request, selection } = draft;
+  const open = [...selection.open];
+  const implied = selection.dependenciesOf(open);
+  const named = open.filter((service) => selection.targets.includes(service) || !implied.includes(service));
+  const flags = { none: ['--no-recreate'], changed: [], all: ['--force-recreate'] }[request.replaces];
+  const hasOneInput = splitByInput([...open, ...implied]).length === 1;
+  return named.length > 0 && hasOneInput && !facts.namesReplacements ? createUpCall(draft, flags, named) : null;
+}
+
+/** Returns calls that name exactly the services that need a container. */
+export function writeExplicitCalls(draft: Draft): readonly ComposeCall[] {
+  const { facts, selection } = draft;
+  function toCall(group: Services, flag: string): ComposeCall {
+    const dependencies = selection.dependenciesOf(group).filter((service) => !group.includes(service));
+    // A provider gives its dependents their variables, so it must be part of the call.
+    const call = createUpCall(draft, [flag], [...group, ...dependencies.filter(({ isProvider }) => isProvider)]);
+    return dependencies.some(({ input }) => input !== call.input) ? isolate(call) : call;
+  }
+
+  const due = facts.services.filter((service) => getsContainer(draft, service));
+  return splitByInput(due).flatMap((services) => {
+    const isAnyReplaced = services.some((service) => selection.replaced.has(service));
+    const isForced = (service: ServiceFacts): boolean =>
+      isAnyReplaced && (selection.replaced.has(service) || !exists(service));
+    const byFlag = Map.groupBy(services, (service) => (isForced(service) ? '--force-recreate' : '--no-recreate'));
+    return [...byFlag].map(([flag, group]) => toCall(group, flag));
+  });
+}
+
+/**
+ * Keeps a call away from the services that it does not name. This is the last choice, because Compose then records
+ * no dependencies, and in older versions the next `up` replaces the container once more.
  */
 export function isolate(call: ComposeCall): ComposeCall {
   const isForOther = (arg: string): boolean =>
@@ -140,22 +153,48 @@ export function isolate(call: ComposeCall): ComposeCall {
   return { ...call, args: [...call.args.filter((arg) => !isForOther(arg)), '--no-deps'] };
 }
 
-function listScaleArgs({ selection }: Draft, services: readonly ServiceFacts[]): readonly string[] {
-  const scaled = services.filter((service) => selection.scaleOf(service) !== service.declaredScale);
-  return scaled.map((service) => `--scale=${service.name}=${selection.scaleOf(service)}`);
+const toStartCall = (call: ComposeCall): ComposeCall => ({
+  ...call,
+  step: 'start',
+  args: call.args.with(1, '--detach'),
+});
+
+type Work = Readonly<Record<'created' | 'resumed' | 'started' | 'restarted', Services>>;
+
+/** Adds the starts to the calls that create containers. */
+export function completeCalls(draft: Draft, creations: readonly ComposeCall[], work: Work): readonly ComposeCall[] {
+  const { created, resumed, started, restarted } = work;
+  function startsExactly(call: ComposeCall): boolean {
+    const loaded = listLoaded(draft, call);
+    const runsOn = (service: ServiceFacts): boolean => !service.isJob && service.containers.every(isAlive);
+    const hasAll = started.length > 0 && started.every((service) => loaded.includes(service));
+    return hasAll && !isIsolated(call) && loaded.every((service) => started.includes(service) || runsOn(service));
+  }
+
+  const isOneCommand = creations.length === 1 && creations.every(startsExactly);
+  const separate = [...(created.length > 0 ? creations : []), ...listStartCalls(draft, started)];
+  return [
+    ...splitByInput(resumed).map((group) => createCall(draft, 'resume', ['unpause'], group)),
+    ...(isOneCommand ? creations.map(toStartCall) : separate),
+    ...splitByInput(restarted).map((group) => ({
+      ...createCall(draft, 'restart', ['restart', '--no-deps'], group),
+      awaits: listAwaited(draft, group),
+    })),
+  ];
 }
 
 /**
  * Compose orders the services of one call by itself. It cannot if the chain between two of them leads through a service
  * that the call leaves out, such as a finished migration, so the second then gets a later call.
  */
-function listStartCalls(draft: Draft, starting: readonly ServiceFacts[]): readonly ComposeCall[] {
+function listStartCalls(draft: Draft, starting: Services): readonly ComposeCall[] {
   const turns = new Map<ServiceFacts, number>();
   function findTurn(service: ServiceFacts): number {
     if (turns.has(service)) return turns.get(service) ?? 0;
     // Compose rejects a cycle later, with a better message.
     turns.set(service, 0);
-    const after = draft.selection.dependenciesOf(service).map((dependency) => {
+    const direct = draft.facts.services.filter(({ name }) => service.dependsOn.some((other) => other.service === name));
+    const after = direct.map((dependency) => {
       const sharesCall = starting.includes(service) && service.input === dependency.input;
       return findTurn(dependency) + (starting.includes(dependency) && !sharesCall ? 1 : 0);
     });
@@ -165,18 +204,16 @@ function listStartCalls(draft: Draft, starting: readonly ServiceFacts[]): readon
 
   const ordered = starting.toSorted((a, b) => findTurn(a) - findTurn(b));
   return [...Map.groupBy(ordered, findTurn).values()].flatMap(splitByInput).map((group) => {
-    const args = ['up', '--detach', ...withoutImageWork, '--no-recreate', '--no-deps', ...listScaleArgs(draft, group)];
-    return { ...createCall(draft, 'start', args, group), awaits: listAwaited(draft, group) };
+    const call = isolate(createUpCall(draft, ['--no-recreate'], group));
+    return { ...toStartCall(call), awaits: listAwaited(draft, group) };
   });
 }
 
 /** A finished job passes its own conditions on: its dependents usually need the database that it needed. */
-function listAwaited({ facts, selection }: Draft, group: readonly ServiceFacts[]): ComposeCall['awaits'] {
-  const isLeftOutJob = (service: ServiceFacts): boolean => service.isJob && !selection.running.has(service);
-  const jobs = collectDependencies(group, (service) => selection.dependenciesOf(service).filter(isLeftOutJob));
-  const outside = facts.services.filter(
-    (service) => selection.running.has(service) && !group.includes(service) && !service.isProvider,
-  );
+function listAwaited({ selection }: Draft, group: Services): ComposeCall['awaits'] {
+  const dependencies = selection.dependenciesOf(group).filter((service) => !group.includes(service));
+  const jobs = dependencies.filter((service) => service.isJob && !selection.running.has(service));
+  const outside = dependencies.filter((service) => selection.running.has(service) && !service.isProvider);
   return [...group, ...jobs]
     .flatMap(({ dependsOn }) => dependsOn)
     .filter(

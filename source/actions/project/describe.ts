@@ -1,30 +1,41 @@
 /** Puts a plan into sentences, the same for the screen and the commands. Pure. */
+
 import { dirname, relative } from 'node:path';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
-import type { Selection } from './select.ts';
-import type { ComposeCall, PlannedChange, ProjectFacts, ProjectPlan, ProjectRequest, ServiceFacts } from './types.ts';
+import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
+import { type Draft as CallDraft, findImageWork } from './calls.ts';
+import type { Preview } from './preview.ts';
+import { exists } from './select.ts';
+import type { PlannedChange, ProjectFacts, ProjectPlan, ServiceFacts } from './types.ts';
 
-type Draft = {
-  readonly facts: ProjectFacts;
-  readonly request: ProjectRequest;
-  readonly selection: Selection;
-  readonly changes: readonly PlannedChange[];
-  readonly calls: readonly ComposeCall[];
-};
+type Draft = CallDraft &
+  Pick<ProjectPlan, 'changes' | 'possibleChanges' | 'calls'> & {
+    readonly previews: readonly Preview[];
+    /** The services that may get a new container, and those whose files are applied. */
+    readonly created: readonly ServiceFacts[];
+    readonly concerned: readonly ServiceFacts[];
+  };
 
 export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'hasWarnings'> {
-  const { facts, changes } = draft;
-  const findServices = (some: readonly PlannedChange[]) =>
-    facts.services.filter(({ name }) => some.some(({ service }) => service === name));
-  const created = findServices(changes.filter(({ kind }) => kind === 'create' || kind === 'replace'));
-  const losses = describeLosses(draft, created);
+  const { facts, changes, possibleChanges, previews } = draft;
+  const changed = facts.services.filter(({ name }) =>
+    [...changes, ...possibleChanges].some(({ service }) => service === name),
+  );
+  const resources = previews.flatMap(({ steps }) => steps?.deletedResources ?? []);
+  const losses = describeLosses(draft);
   const sentences = [
+    ...facts.notices,
+    ...describeWarnings(draft),
     ...describeImages(draft),
-    ...describeChanges(draft),
+    ...resources.map((resource) => `Replaces the ${resource}.`),
+    ...describeChanges(changes),
+    ...describeFollowers(draft),
+    ...describePossibleChanges(possibleChanges),
     ...losses,
-    ...describeWhatStays(draft, created),
-    ...describeFiles(findServices(changes)),
+    ...describeExceptions(draft),
+    ...describeWhatIsLeft(draft),
+    ...describeFiles(changed),
   ];
   return { effects: sentences.map(sanitizeLine), hasWarnings: losses.length > 0 };
 }
@@ -40,22 +51,59 @@ export function formatCalls({ project, calls }: ProjectPlan): readonly string[] 
   });
 }
 
-function describeImages({ facts, calls }: Draft): readonly string[] {
-  const listImages = (some: readonly ComposeCall[]): readonly string[] =>
-    facts.services
-      .filter(({ name }) => some.some(({ services }) => services.includes(name)))
-      .map(({ image }) => image.name);
-  const pulled = listImages(calls.filter(({ step }) => step === 'pull'));
-  const built = listImages(calls.filter(({ step, unlessPulled }) => step === 'build' && unlessPulled === undefined));
-  const fallbacks = listImages(calls.filter(({ unlessPulled }) => unlessPulled !== undefined));
+/** An unset variable matters only where it is about to be used. */
+function describeWarnings(draft: Draft): readonly string[] {
+  const { facts, previews, created, concerned } = draft;
+  const { built, fetched } = findImageWork(draft);
+  const attributed = facts.services.flatMap(({ blankVariables }) => [
+    ...blankVariables.container,
+    ...blankVariables.build,
+  ]);
+  const warnings = new Set([...facts.warnings, ...previews.flatMap(({ steps }) => steps?.warnings ?? [])]);
+  const general = [...warnings].filter((text) => !attributed.includes(findUnsetVariable(text) ?? ''));
+  const blank = [
+    ...created.flatMap(({ blankVariables }) => blankVariables.container),
+    ...[...built, ...fetched].flatMap(({ blankVariables }) => blankVariables.build),
+  ];
+
+  const sentences = general.map((text) => `Compose warns: ${text}`);
+  if (blank.length > 0)
+    sentences.push(
+      `Compose warns: nothing sets ${formatUnique(blank)}, so the value is blank. If a script usually sets it, add it to .env.`,
+    );
+
+  const unclear = concerned.filter(({ unclearVariables }) => unclearVariables.length > 0);
+  const variables = formatUnique(unclear.flatMap(({ unclearVariables }) => unclearVariables));
+  if (unclear.length > 0)
+    sentences.push(
+      `Warning: keeps the old value of ${variables} in ${formatNames(unclear)}, because it may have come from a shell. If you edited it, apply that with up --reset-variables.`,
+    );
+  return sentences;
+}
+
+/** Words the question about one of a plan's unclear variables. */
+export function describeUnclearValue({ services }: ProjectFacts, variable: string): string {
+  const users = formatNames(services.filter(({ unclearVariables }) => unclearVariables.includes(variable)));
+  return sanitizeLine(
+    `The value of ${variable} in ${users} differs from the files. Either you have edited them, or a shell set it.`,
+  );
+}
+
+function describeImages(draft: Draft): readonly string[] {
+  const { facts, calls } = draft;
+  const { built, fetched } = findImageWork(draft);
+  const formatImages = (services: readonly ServiceFacts[]): string =>
+    formatUnique(services.map(({ image }) => image.name));
+  const byVerb = Map.groupBy(fetched, ({ image }) => {
+    if (image.exists) return 'Lets Compose update';
+    return image.isBuilt ? 'Pulls or builds' : 'Pulls';
+  });
   const providers = facts.services.filter(
     ({ name, isProvider }) => isProvider && calls.some(({ services }) => services.includes(name)),
   );
 
-  const sentences: string[] = [];
-  if (pulled.length > 0) sentences.push(`Pulls ${formatFullList(pulled)}.`);
-  if (fallbacks.length > 0) sentences.push(`Builds ${formatFullList(fallbacks)} if the pull fails.`);
-  if (built.length > 0) sentences.push(`Builds ${formatFullList(built)}. If that fails, no container changes.`);
+  const sentences = [...byVerb].map(([verb, services]) => `${verb} ${formatImages(services)}.`);
+  if (built.length > 0) sentences.push(`Builds ${formatImages(built)}. If that fails, no container changes.`);
   if (providers.length > 0)
     sentences.push(`Runs the provider of ${formatNames(providers)}, which is a program on this machine.`);
   return sentences;
@@ -69,11 +117,23 @@ export function splitForSentences<Item>(items: readonly Item[]): readonly (reado
 const namesPerSentence = 15;
 
 /** Containers that undergo the same change share a sentence. */
-function describeChanges({ changes }: Draft): readonly string[] {
+function describeChanges(changes: readonly PlannedChange[]): readonly string[] {
   const groups = Map.groupBy(changes, (change) => describeChange(change, ''));
   return [...groups.values()]
     .flatMap(splitForSentences)
     .map((group) => describeChange(group[0] as PlannedChange, formatFullList(group.map(({ container }) => container))));
+}
+
+function describeFollowers({ changes, request, selection }: Draft): readonly string[] {
+  const forced = request.replaces === 'all' || request.renewsVolumes ? selection.targets.map(({ name }) => name) : [];
+  const unedited = changes.filter(({ kind, differences }) => kind === 'replace' && differences.length === 0);
+  const names = unedited.map(({ service }) => service).filter((name) => !forced.includes(name));
+  return names.length === 0 ? [] : [`Compose replaces ${formatUnique(names)} because of a dependency or a network.`];
+}
+
+function describePossibleChanges(changes: readonly PlannedChange[]): readonly string[] {
+  const sentences = describeChanges(changes.map((change) => ({ ...change, differences: [] })));
+  return sentences.map((text) => `If an image changes, ${text.charAt(0).toLowerCase()}${text.slice(1)}`);
 }
 
 function describeChange({ kind, outcome, differences }: PlannedChange, names: string): string {
@@ -96,7 +156,7 @@ function describeChange({ kind, outcome, differences }: PlannedChange, names: st
     case 'start':
       return outcome === 'completes' ? `Runs the job ${names} again.` : `Starts ${names}.`;
     case 'restart':
-      return `Restarts ${names}, as depends_on asks.`;
+      return `Restarts ${names}.`;
     case 'resume':
       return `Unpauses ${names}.`;
     case 'remove':
@@ -132,12 +192,12 @@ function describeDifference(difference: Exclude<Difference, { kind: 'variable' }
   }
 }
 
-function describeLosses({ selection }: Draft, created: readonly ServiceFacts[]): readonly string[] {
+function describeLosses({ request, selection, created }: Draft): readonly string[] {
   const sentences: string[] = [];
   const lostVariables = created.flatMap((service) => service.lostVariables);
   if (lostVariables.length > 0)
     sentences.push(
-      `If an earlier shell set ${formatUnique(lostVariables)}, that value is lost. To keep it, set it in the shell that starts paws-top.`,
+      `If an earlier shell set ${formatUnique(lostVariables)}, that value is lost. To keep it, add it to .env.`,
     );
 
   const unexplained = created.filter(({ hasUnexplainedSetting }) => hasUnexplainedSetting);
@@ -150,13 +210,14 @@ function describeLosses({ selection }: Draft, created: readonly ServiceFacts[]):
   const droppedFiles = formatUnique(withoutFiles.flatMap((service) => service.droppedFiles));
   if (withoutFiles.length > 0) sentences.push(`${droppedFiles} will no longer apply to ${formatNames(withoutFiles)}.`);
 
-  const synced = created.filter(
-    (service) => service.syncsFiles && selection.replaced.has(service) && !selection.rebuilt.has(service),
-  );
+  const synced = created.filter((service) => service.syncsFiles && selection.replaced.has(service) && !request.builds);
   if (synced.length > 0)
     sentences.push(
       `If docker compose watch has copied files into ${formatNames(synced)}, they are lost. Rebuild instead to keep your edits.`,
     );
+
+  const renewed = request.renewsVolumes ? created.filter(exists) : [];
+  if (renewed.length > 0) sentences.push(`Gives ${formatNames(renewed)} new anonymous volumes.`);
 
   for (const { name, abandonedVolumes } of created.filter((service) => service.abandonedVolumes.length > 0))
     sentences.push(
@@ -165,10 +226,9 @@ function describeLosses({ selection }: Draft, created: readonly ServiceFacts[]):
   return sentences;
 }
 
-function describeWhatStays({ facts, request, selection }: Draft, created: readonly ServiceFacts[]): readonly string[] {
+/** Names each exception of `select.ts` that applies. */
+function describeExceptions({ facts, request, selection, concerned }: Draft): readonly string[] {
   const sentences: string[] = [];
-  // Someone who applies the file needs to know why a part of it has no effect.
-  const concerned = request.replaces === 'changed' ? [...new Set([...selection.targets, ...created])] : created;
   const keptVariables = concerned.flatMap((service) => service.keptVariables);
   if (keptVariables.length > 0)
     sentences.push(
@@ -180,11 +240,42 @@ function describeWhatStays({ facts, request, selection }: Draft, created: readon
       `Keeps ${service.name} at ${plural(selection.scaleOf(service), 'container')}, although the file says ${service.declaredScale}.`,
     );
 
-  const jobs = [...selection.keptJobs];
-  if (jobs.length > 0)
-    sentences.push(`Does not repeat ${formatNames(jobs)}. "Run again" or up --service repeats a job that has ended.`);
+  if (request.services === null && facts.profilesByHand.length > 0)
+    sentences.push(
+      `Keeps the profile ${formatFullList(facts.profilesByHand)} on. To switch it off, use profile --remove.`,
+    );
 
-  const failed = jobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
+  const { keptJobs, offeredJobs, scope, targets } = selection;
+  const isOutdated = ({ differences, image }: ServiceFacts): boolean =>
+    differences.length > 0 || (request.builds === true && image.isBuilt);
+  const dependencies = selection
+    .dependenciesOf(targets)
+    .filter((service) => !scope.includes(service) && !selection.replaced.has(service));
+  const spared = dependencies.filter(isOutdated);
+  if (spared.length > 0) sentences.push(`Does not update the running dependency ${formatNames(spared)}.`);
+
+  const unexplained = scope.filter((service) => service.hasUnexplainedSetting && !selection.replaced.has(service));
+  if (unexplained.length > 0)
+    sentences.push(
+      `Keeps a setting of ${formatNames(unexplained)} that no edit explains. "Reset variables" or up --reset-variables changes that.`,
+    );
+
+  if (offeredJobs.length > 0)
+    sentences.push(
+      `Does not run ${formatNames(offeredJobs)} unless its image or configuration changes. For mounted migrations, press J or pass --run-jobs to up.`,
+    );
+  const otherJobs = keptJobs.filter((job) => !offeredJobs.includes(job));
+  if (otherJobs.length > 0)
+    sentences.push(
+      `Does not repeat ${formatNames(otherJobs)}. "Run again" or up --service repeats a job that has ended.`,
+    );
+  return sentences;
+}
+
+function describeWhatIsLeft(draft: Draft): readonly string[] {
+  const { facts, request, selection, created } = draft;
+  const sentences: string[] = [];
+  const failed = selection.keptJobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
   if (failed.length > 0)
     sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
 
@@ -193,13 +284,17 @@ function describeWhatStays({ facts, request, selection }: Draft, created: readon
   if (stale.length > 0)
     sentences.push(`Does not build ${formatNames(stale)} again. To run the current code, use "Rebuild" or --build.`);
 
-  const newImages = [...selection.rebuilt].map(({ image }) => image.name);
+  const newImages = findImageWork(draft).built.map(({ image }) => image.name);
   const sharing = facts.services.filter(
     (service) =>
-      newImages.includes(service.image.name) && service.containers.length > 0 && !selection.replaced.has(service),
+      newImages.includes(service.image.name) && exists(service) && !created.includes(service) && !service.isJob,
   );
   if (sharing.length > 0) sentences.push(`Leaves ${formatNames(sharing)} on the old image.`);
 
+  if (request.services === null && facts.droppedProfiles.length > 0)
+    sentences.push(
+      `Leaves the containers of the profile ${formatFullList(facts.droppedProfiles)} alone, which COMPOSE_PROFILES does not name. To remove them, use profile --remove.`,
+    );
   if (request.services === null && facts.orphans.length > 0)
     sentences.push(`Leaves ${formatFullList(facts.orphans)} alone, which the files no longer define.`);
   return sentences;

@@ -1,9 +1,11 @@
 /** Reduces a project's definition and containers to what a plan needs. */
+
 import { listComposePaths, readComposeFileLabels } from '../../platform/compose/compose-files.ts';
 import { parseDependencies } from '../../platform/compose/parse-compose-file.ts';
-import { hasNewerFiles, type ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
+import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
 import type { ProjectEngine, ResolvedService } from '../../platform/compose/project/config.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
+import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import { listReplicaNumbers } from '../../platform/compose/project/launch.ts';
 import { listDeclaredMounts } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -13,6 +15,8 @@ type Context = {
   readonly engine: ProjectEngine;
   readonly request: ProjectRequest;
   readonly input: number;
+  /** The variables whose values are unclear in any service. */
+  readonly unclear: readonly string[];
   readonly differences: readonly Difference[];
 };
 
@@ -39,6 +43,9 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
       isBuilt: resolved.build !== undefined,
       // An image without a name of its own is in no registry.
       pullPolicy: resolved.pull_policy ?? (resolved.image === undefined ? 'never' : 'missing'),
+      hasVariants: Boolean(
+        resolved.platform ?? resolved.pre_start ?? resolved.volumes?.some(({ type }) => type === 'image'),
+      ),
     },
     containers: containers.map(toContainerFacts).toSorted((a, b) => a.number - b.number),
     containerName: resolved.container_name ?? null,
@@ -46,8 +53,10 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
     isJob: service.isJob,
     isNew: remembered === undefined && containers.length === 0,
     isProvider: resolved.provider !== undefined,
+    usesModels: resolved.models !== undefined,
     syncsFiles: resolved.develop?.watch?.some(({ action }) => action.startsWith('sync')) === true,
     ...explainDifferences(service, context),
+    ...findUnsetVariables(service, context),
     abandonedVolumes: rememberedVolumes.filter(
       (name) => !mounted.includes(name) && resolved.volumes_from === undefined,
     ),
@@ -72,9 +81,11 @@ function findScale({
   resolved,
   containers,
   remembered,
+  declared,
+  appliedScale,
 }: ResolvedLaunchService): Pick<ServiceFacts, 'scale' | 'editedScale' | 'declaredScale'> {
   const declaredScale = resolved.scale ?? resolved.deploy?.replicas ?? 1;
-  const isEdited = remembered !== undefined && remembered.declaredScale !== declaredScale;
+  const isEdited = appliedScale !== declared.scale;
   if (containers.length === 0) {
     const scale = isEdited ? declaredScale : remembered?.scale || declaredScale;
     return { scale, editedScale: null, declaredScale };
@@ -88,27 +99,55 @@ function findScale({
 function explainDifferences(
   service: ResolvedLaunchService,
   { engine, request, differences }: Context,
-): Pick<ServiceFacts, 'differences' | 'hasUnexplainedSetting' | 'keptVariables' | 'lostVariables'> {
-  const { input, containers, remembered, hiddenVariables, resolved } = service;
+): Pick<
+  ServiceFacts,
+  'differences' | 'hasUnexplainedSetting' | 'keptVariables' | 'lostVariables' | 'unclearVariables'
+> {
+  const { input, containers, remembered, resolved, usedVariables, buildVariables } = service;
+  const hiddenVariables = service.hiddenVariables.filter((name) => usedVariables.includes(name));
   const hasUnnamedDifference = differences.some(({ kind }) => kind === 'settings');
   // With `volumes_from`, the hash includes container ids that `config` cannot be given.
   const followsThisShell =
     request.values === 'update' && hiddenVariables.length === 0 && resolved.volumes_from === undefined;
   const hasUnexplainedSetting =
-    hasUnnamedDifference && request.values !== 'reset' && !followsThisShell && !hasNewerFiles(service);
+    hasUnnamedDifference && request.values !== 'reset' && !followsThisShell && !service.hasNewerFiles;
 
   const forgotten = containers.length === 0 ? (remembered?.shellVariables ?? []) : [];
   // While the hash is unchanged, so are the values that do not show in the container.
   const isEdited = differences.some(({ kind }) => kind !== 'newer-image');
   const isRebuilt = request.builds === true && containers.length > 0;
-  const buildArguments = isRebuilt ? hiddenVariables.filter((name) => service.buildVariables.includes(name)) : [];
-  const suspects = isEdited ? hiddenVariables : [...forgotten, ...buildArguments];
+  const buildArguments = isRebuilt ? service.hiddenVariables.filter((name) => buildVariables.includes(name)) : [];
+  const suspects = [...(isEdited ? hiddenVariables : forgotten), ...buildArguments];
+  const kept = [...usedVariables, ...buildVariables].filter(
+    (name) => name in input.values && input.values[name] !== engine.env[name],
+  );
   return {
     differences: hasUnexplainedSetting ? differences.filter(({ kind }) => kind !== 'settings') : differences,
     hasUnexplainedSetting,
-    keptVariables: Object.keys(input.values).filter(
-      (name) => service.usedVariables.includes(name) && input.values[name] !== engine.env[name],
-    ),
+    keptVariables: kept.filter((name) => !service.unclearVariables.includes(name)),
+    unclearVariables: service.unclearVariables.filter((name) => name in input.values),
     lostVariables: suspects.filter((name) => !(name in input.values) && engine.env[name] === undefined),
+  };
+}
+
+function findUnsetVariables(
+  service: ResolvedLaunchService,
+  { unclear }: Context,
+): Pick<ServiceFacts, 'missingVariables' | 'blankVariables'> {
+  const { resolved, config, input, project, usedVariables, buildVariables } = service;
+  // Since 2.37.3, Compose reads these only at the start, when the old container is gone (pkg/compose/secrets.go).
+  const sources = (['secrets', 'configs'] as const).flatMap((kind) =>
+    (resolved[kind] ?? []).map(({ source }) => config[kind]?.[source]?.environment),
+  );
+  const isUnset = (name: string): boolean => (input.values[name] ?? project.variables[name]) === undefined;
+  const unsetSources = sources.filter((name) => name !== undefined).filter(isUnset);
+  const isBorrowed = (name: string): boolean => unclear.includes(name) && !(name in service.shellValues);
+  const blank = (config.warnings ?? []).map(findUnsetVariable);
+  return {
+    missingVariables: [...unsetSources, ...service.missingVariables.filter(isBorrowed)],
+    blankVariables: {
+      container: usedVariables.filter((name) => blank.includes(name)),
+      build: buildVariables.filter((name) => blank.includes(name)),
+    },
   };
 }

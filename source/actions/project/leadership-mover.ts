@@ -3,8 +3,6 @@ import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { loadSystemOperations } from '../operable-systems.ts';
 import { moveLeadership } from './profile/move-leadership.ts';
 import { planLeadershipMoves } from './profile/plan-switchovers.ts';
-import { waitForUnblockedProfilePlan } from './profile/ready.ts';
-import { runProfileChange } from './profile/run.ts';
 import type { ProgressReporter } from './progress.ts';
 
 /** Opens the connections needed to change a project's stack. */
@@ -15,16 +13,14 @@ export type ActionDependenciesOpener = (
 export type LeadershipMover = {
   /** Moves leadership to the `staying` services if they can take over now. Returns the number of moves. @throws StackError */
   move(project: string, staying: ReadonlySet<string>): Promise<number>;
-  /** Switches to the profile once the remaining members can take over. @throws StackError with the blocking reason */
-  changeProfile(project: string, profile: string): Promise<void>;
+  /** Runs other work that moves leaders. It ends and closes its connections even if the caller has stopped waiting. */
+  withDependencies<T>(project: string, use: (dependencies: ActionDependencies) => Promise<T>): Promise<T>;
   /** Resolves once temporary changes are reverted, even if the caller abandoned the operation. Waits at most 15 s. */
   settled(): Promise<void>;
 };
 
 /** How long to wait for a failover candidate. It is short, so that an unhealthy stack does not delay shutdown. */
 const candidateTimeoutMs = 5_000;
-/** How long a profile change waits to become possible: two lease periods plus the Sentinels' wait for a new master. */
-const profileTimeoutMs = 60_000;
 const settleTimeoutMs = 15_000;
 
 /** Creates the helper that moves leadership for a command that may be interrupted at any time. */
@@ -36,7 +32,6 @@ export function createLeadershipMover(options: {
   const { openDependencies, progress, signal = new AbortController().signal } = options;
   let inFlight: Promise<unknown> = Promise.resolve();
 
-  /** Runs `use` to completion and closes its connections, even if the caller has stopped waiting. */
   function withDependencies<T>(project: string, use: (dependencies: ActionDependencies) => Promise<T>): Promise<T> {
     const work = async () => {
       const { dependencies, close } = await openDependencies(project);
@@ -79,21 +74,7 @@ export function createLeadershipMover(options: {
         const moves = await moveLeadership({ dependencies, staying, log: progress.note, signal });
         return moves.length;
       }),
-    changeProfile: (project, profile) =>
-      withDependencies(project, async (dependencies) => {
-        progress.detail('finding the current leaders');
-        const plan = await waitForUnblockedProfilePlan(dependencies, profile, {
-          timeoutMs: profileTimeoutMs,
-          signal,
-          print: progress.note,
-        });
-        signal.throwIfAborted();
-        if (plan.missing.length > 0)
-          throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing.join('\n'));
-
-        const { note: log, detail: onDetail } = progress;
-        await runProfileChange({ dependencies, plan, signal, log, onDetail, onStep: ({ text }) => onDetail(text) });
-      }),
+    withDependencies,
     async settled() {
       const { promise: timedOut, resolve } = Promise.withResolvers<void>();
       const timer = setTimeout(resolve, settleTimeoutMs);

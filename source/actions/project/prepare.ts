@@ -17,11 +17,14 @@ import {
   type ProjectEngine,
 } from '../../platform/compose/project/config.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
-import { dryRunTimeoutMs } from '../../platform/compose/project/dry-run.ts';
+import { dryRunTimeoutMs, parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
+import { listConfiguredProfiles } from '../../platform/compose/project/profiles.ts';
+import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { toServiceFacts } from './facts.ts';
-import { type DryRun, type DryRunAnswer, planProjectChange } from './plan.ts';
+import { planProjectChange } from './plan.ts';
+import type { DryRun, DryRunAnswer } from './preview.ts';
 import { findDataInUse } from './shared-data.ts';
 import type { Blocker, ProjectFacts, ProjectPlan, ProjectRequest } from './types.ts';
 
@@ -47,31 +50,37 @@ export async function prepareChange(
 ): Promise<PreparedChange> {
   const plannedAt = Date.now();
   const all = listed ?? (await retryOnce(engine.platform.list));
-  const launch = await readLaunch(engine, project, all, request.files);
+  const launch = await readLaunch(engine, project, all, request.files, request.origins);
   const profiles = request.profiles ?? launch.profiles;
   const namedProfiles = listProfilesOfServices(launch, request.services ?? []);
   const services = await resolveServices(engine, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
   const inputs = [...new Set(services.map(({ input }) => input))];
   const dryRun = createDryRun(engine, inputs);
+  const unclear = services.flatMap(({ unclearVariables }) => unclearVariables);
+  const { version } = await engine.compose();
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({
-    name: project.name,
-    profiles,
+    ...describeProject(launch, profiles, version),
+    warnings: [...new Set(services.flatMap(({ config }) => config.warnings ?? []))],
     services: services.map((service) =>
       toServiceFacts(service, {
         engine,
         request,
+        unclear,
         input: inputs.indexOf(service.input),
         differences: differences.get(service.declared.name) ?? [],
       }),
     ),
-    orphans: launch.orphans.map(({ container }) => container.name).sort(),
   });
 
-  // If the differences do not decide what is replaced, the dry runs need not wait for them.
+  // The differences seldom change the command, so its dry run need not wait for them.
   const [differences] = await Promise.all([
-    readDifferences(engine, request.replaces === 'none' ? [] : services),
-    request.replaces === 'all' ? planProjectChange(toFacts(new Map()), request, dryRun) : null,
+    readDifferences(
+      engine,
+      services.filter(({ isJob }) => isJob || request.replaces !== 'none'),
+      services,
+    ),
+    planProjectChange(toFacts(new Map()), request, dryRun),
   ]);
   const facts = toFacts(differences);
   const plan = await planProjectChange(facts, request, dryRun);
@@ -83,6 +92,28 @@ export async function prepareChange(
     ...(await findTakenPorts(engine, plan, services, all)),
   ];
   return { plan: { ...plan, blockers }, request, facts, engine, launch, services, inputs, plannedAt };
+}
+
+function describeProject(
+  { project, orphans, droppedProfiles }: ProjectLaunch,
+  profiles: readonly string[],
+  composeVersion: string,
+): Omit<ProjectFacts, 'services' | 'warnings'> {
+  // A cluster must not lose all its members at once because one of their dependencies has changed.
+  const { hasOneProfile } = traitsOf(project);
+  const configured = listConfiguredProfiles(project);
+  // docker/compose, pkg/compose/convergence.go had `setDependentLifecycle` until then.
+  const isOld = composeVersion.localeCompare('2.29.4', 'en', { numeric: true }) < 0;
+  return {
+    name: project.name,
+    profiles,
+    profilesByHand: hasOneProfile ? [] : profiles.filter((profile) => !configured.includes(profile)),
+    droppedProfiles,
+    orphans: orphans.map(({ container }) => container.name).sort(),
+    notices: project.notices ?? [],
+    replacesDependents: isOld && !hasOneProfile,
+    namesReplacements: hasOneProfile,
+  };
 }
 
 /** @throws StackError `usage` for a name that no file defines */
@@ -104,13 +135,18 @@ export function createDryRun(engine: ProjectEngine, inputs: readonly ComposeInpu
   const ask: DryRun = async (call) => {
     const input = inputs[call.input] as ComposeInput;
     const compose = createInputRunner(engine, input, call.profiles);
-    const { exitCode, stdout, stderr } = await compose(['--dry-run', ...call.args, ...call.services], {
+    // Even a dry run would ask the registry about a pull.
+    const args = ['--dry-run', ...call.args, '--no-build', '--pull=never', ...call.services];
+    const { exitCode, stdout, stderr } = await compose(args, {
       timeoutMs: dryRunTimeoutMs,
     });
     const lines = `${stdout}\n${stderr}`.trim().split('\n');
-    // The last line of a failure is shown, and may quote a value.
-    if (exitCode !== 0) lines.push(createInputRedactor(input)(lines.pop() ?? ''));
-    return { hasSucceeded: exitCode === 0, output: lines.join('\n') };
+    // Warnings and the last line of a failure are shown, and may quote a value.
+    const redact = createInputRedactor(input);
+    const isShown = (line: string): boolean =>
+      parseComposeWarnings(line).length > 0 || (exitCode !== 0 && line === lines.at(-1));
+    const output = lines.map((line) => (isShown(line) ? redact(line) : line)).join('\n');
+    return { hasSucceeded: exitCode === 0, output };
   };
 
   return (call) => {
@@ -137,7 +173,9 @@ async function findTakenPorts(
       project.addresses === undefined && created.some(({ service }) => service === declared.name),
   );
 
-  const conflicts = starting.map(({ project, declared, resolved }) => {
+  // One at a time, because two tests of one port would take it from each other.
+  const conflicts: Blocker[] = [];
+  for (const { project, declared, resolved } of starting) {
     const fixed = (resolved.ports ?? []).filter(
       ({ published, protocol = 'tcp' }) => Number(published) > 0 && protocol === 'tcp',
     );
@@ -147,12 +185,13 @@ async function findTakenPorts(
       port: target,
       variable: declared.ports.find(({ port }) => port === target)?.variable ?? null,
     }));
-    return findPortConflicts({
+    const found = await findPortConflicts({
       project,
       services: [{ ...declared, ports }],
       containers,
       hasLocalPorts: publishesOnThisMachine(platform),
     });
-  });
-  return (await Promise.all(conflicts)).flat();
+    conflicts.push(...found);
+  }
+  return conflicts;
 }

@@ -1,16 +1,22 @@
 /** Recreate and Rebuild. Like a restart, they take one service down at a time, and the leader last. */
+
 import type { StackChange } from '../../model/guard.ts';
-import { containerRowOfTarget, memberOfTarget } from '../../systems/kit/actions/targets.ts';
+import { containerRowOfTarget, formatTargetNames, memberOfTarget } from '../../systems/kit/actions/targets.ts';
 import { cancelChoice, refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget } from '../../systems/kit/types.ts';
-import { type ContainerOperation, previewContainerOperation, runContainerOperation } from '../container-operation.ts';
-import { changeContainers, makeImages } from './apply.ts';
-import { formatCalls } from './describe.ts';
+import {
+  type ContainerOperation,
+  orderForShutdown,
+  previewContainerOperation,
+  runContainerOperation,
+} from '../container-operation.ts';
+import { formatCalls, summariseChanges } from './describe.ts';
+import { executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';
 import type { PreparedChange } from './prepare.ts';
-import { createActionProgress } from './progress.ts';
 import { waitForContainers } from './readiness.ts';
-import { createPlanStore, holdLock, prepareForTargets } from './run-action.ts';
+import { createPlanStore, prepareForTargets, toExecution } from './run-action.ts';
+import { findQuestion, listVariants } from './variants.ts';
 
 type Replacements = ReadonlyMap<ActionTarget, PreparedChange>;
 
@@ -26,17 +32,13 @@ const plans = createPlanStore(async (context, builds: boolean): Promise<Replacem
   return replacements;
 });
 
-const toOperation = (replacements: Replacements, builds: boolean): ContainerOperation => ({
+const toOperation = (replacements: Replacements, builds: boolean, apply = async () => {}): ContainerOperation => ({
   verb: 'recreate',
   isTemporary: true,
   isGraceful: true,
   waitsForContainer: true,
   commands: (target) => formatCalls((replacements.get(target) as PreparedChange).plan),
-  async apply(target, running) {
-    const progress = createActionProgress(running);
-    const started = await changeContainers(replacements.get(target) as PreparedChange, progress);
-    await waitForContainers(running.dependencies.platform, started, progress);
-  },
+  apply,
   pastParticiple: builds ? 'rebuilt' : 'recreated',
 });
 
@@ -54,6 +56,8 @@ export async function listReplacements(
 
 export async function previewReplacement(context: ActionContext, builds: boolean): Promise<ActionPreview> {
   const replacements = await plans.renew(context, builds);
+  const question = findQuestion([...replacements.values()], context.input);
+  if (question !== null) return question;
   for (const [{ name }, { plan, facts, request }] of replacements) {
     if (plan.blockers[0] !== undefined) return refusedPreview(plan.blockers[0].message);
     const isBuilt = facts.services.some((service) => request.services?.includes(service.name) && service.image.isBuilt);
@@ -70,6 +74,7 @@ export async function previewReplacement(context: ActionContext, builds: boolean
   const choices = preview.choices.map((choice) =>
     builds ? { ...choice, label: choice.label.replace('recreate', 'rebuild') } : choice,
   );
+  choices.push(...listVariants([...replacements.values()], context.input));
 
   // A switchover cannot help members that all go down together, so Enter does not confirm that.
   const replacesSeveralMembers = planned.some(
@@ -87,8 +92,26 @@ export async function previewReplacement(context: ActionContext, builds: boolean
 
 export async function runReplacement(running: ActionRunContext, builds: boolean): Promise<string> {
   const replacements = await plans.get(running, builds);
-  return holdLock(running, async () => {
-    for (const change of replacements.values()) await makeImages(change, createActionProgress(running));
-    return runContainerOperation(toOperation(replacements, builds), { ...running, targets: [...replacements.keys()] });
-  });
+  const targets = await orderForShutdown({ ...running, targets: [...replacements.keys()] });
+  const execution = toExecution(running);
+  const around = (index: number, apply: () => Promise<void>): Promise<string> =>
+    runContainerOperation(toOperation(replacements, builds, apply), {
+      ...running,
+      targets: targets.slice(index, index + 1),
+    });
+  const applied = await executeChanges(
+    targets.map((target) => replacements.get(target) as PreparedChange),
+    {
+      ...execution,
+      handover: { isChosen: running.choice === 'handover', around },
+      // The operation waits for a member itself.
+      wait: ({ started }) => waitForContainers(running.dependencies.platform, started, execution.progress),
+    },
+  );
+
+  const result = `${formatTargetNames(targets)} ${toOperation(replacements, builds).pastParticiple}`;
+  const others = applied.flatMap(({ plan, request }) =>
+    plan.changes.filter(({ service }) => !request.services?.includes(service)),
+  );
+  return others.length === 0 ? result : `${result}; ${summariseChanges(others)}`;
 }

@@ -3,16 +3,16 @@ import type { StackChange } from '../../model/guard.ts';
 import { containerRowOfTarget } from '../../systems/kit/actions/targets.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
-import { changeContainers, makeImages } from './apply.ts';
 import { formatCalls, summariseChanges } from './describe.ts';
+import { type Execution, executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';
 import { createLeadershipMover, type LeadershipMover } from './leadership-mover.ts';
-import { describeInterruptions, moveLeadersAway, waitForMembers } from './members.ts';
+import { describeInterruptions } from './members.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import { createActionProgress } from './progress.ts';
-import { waitForContainers } from './readiness.ts';
 import type { ProjectRequest } from './types.ts';
 import { findUnpreparedStack } from './up/included.ts';
+import { findQuestion, listVariants, parseVariant } from './variants.ts';
 
 type Request = Omit<ProjectRequest, 'services'>;
 
@@ -38,13 +38,18 @@ export function createPlanStore<Argument, Plan>(
 
 /** Plans a request for the services of the targets, or for the project if that is the target. @throws StackError */
 export async function prepareForTargets(
-  { targets, stackState, dependencies }: ActionContext,
+  { targets, input, stackState, dependencies }: ActionContext,
   request: Request,
 ): Promise<PreparedChange> {
   const names = targets.map((target) => containerRowOfTarget(target, stackState)?.service ?? target.name);
   const services = targets[0]?.container === null ? null : [...new Set(names)];
   const { project, containers, files } = await dependencies.compose();
-  const change = await prepareChange(dependencies.engine, project, { ...request, services, files }, containers);
+  const change = await prepareChange(
+    dependencies.engine,
+    project,
+    { ...request, ...parseVariant(input), services, files },
+    containers,
+  );
   const blockers = [...findUnpreparedStack(change), ...change.plan.blockers];
   return { ...change, plan: { ...change.plan, blockers } };
 }
@@ -53,16 +58,24 @@ const plans = createPlanStore(prepareForTargets);
 
 export async function previewChange(context: ActionContext, request: Request, label: string): Promise<ActionPreview> {
   const change = await plans.renew(context, request);
-  const { changes, effects, blockers } = change.plan;
+  const { calls, effects, blockers } = change.plan;
+  const question = findQuestion([change], context.input);
+  if (question !== null) return question;
   if (blockers[0] !== undefined) return refusedPreview(blockers[0].message);
-  if (changes.length === 0) {
-    const choices = [{ ...cancelChoice, label: 'close' }];
+
+  const variants = listVariants([change], context.input);
+  if (calls.length === 0) {
+    const first =
+      change.request.origins === undefined
+        ? { ...cancelChoice, label: 'close' }
+        : { id: 'go', label: 'remember the answer' };
+    const choices = [first, ...variants];
     return createActionPreview({ effects: [`There is nothing to ${label}.`, ...effects], commands: [], choices });
   }
   return createActionPreview({
     effects: [...(await describeInterruptions(change)), ...effects],
     commands: formatCalls(change.plan),
-    choices: [{ id: 'go', label }],
+    choices: [{ id: 'go', label }, ...variants],
   });
 }
 
@@ -70,26 +83,24 @@ export async function listStackChanges(context: ActionContext, request: Request)
   return [describeToGuard(await plans.get(context, request))];
 }
 
-/** The journal's lock keeps drills and other processes of paws-top away. There is nothing to undo. */
-export async function holdLock<T>({ dependencies, targets }: ActionRunContext, work: () => Promise<T>): Promise<T> {
-  const release = await dependencies.journalUndo(`change of ${formatList(targets.map(({ name }) => name))}`, []);
-  return work().finally(release);
+export function toExecution(running: ActionRunContext): Execution {
+  const { dependencies, targets, acceptedDangers = [] } = running;
+  return {
+    progress: createActionProgress(running),
+    openDependencies: async () => ({ dependencies, close: () => {} }),
+    // There is nothing to undo. The journal's entry tells other processes who has the lock.
+    lock: () => dependencies.journalUndo(`change of ${formatList(targets.map(({ name }) => name))}`, []),
+    isAccepted: ({ text }) => acceptedDangers.includes(text),
+  };
 }
 
 export function createActionMover(running: ActionRunContext): LeadershipMover {
-  const openDependencies = async () => ({ dependencies: running.dependencies, close: () => {} });
+  const { openDependencies } = toExecution(running);
   return createLeadershipMover({ openDependencies, progress: createActionProgress(running), signal: running.signal });
 }
 
 export async function runChange(running: ActionRunContext, request: Request): Promise<string> {
   const change = await plans.get(running, request);
-  const progress = createActionProgress(running);
-  return holdLock(running, async () => {
-    await makeImages(change, progress);
-    await moveLeadersAway(change, createActionMover(running), progress);
-    const started = await changeContainers(change, progress);
-    await waitForContainers(change.engine.platform, started, progress);
-    await waitForMembers(change, running, progress);
-    return summariseChanges(change.plan.changes);
-  });
+  const applied = await executeChanges([change], { ...toExecution(running), mover: createActionMover(running) });
+  return summariseChanges(applied.flatMap(({ plan }) => plan.changes));
 }

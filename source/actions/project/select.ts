@@ -1,122 +1,155 @@
-/** Decides which services a request touches. Everything else must stay as it is. Pure. */
+/**
+ * A change is `docker compose up`, with these exceptions, which the manual lists too. Pure.
+ *
+ * | what                                         | unlike with Compose alone      | by                     |
+ * | -------------------------------------------- | ------------------------------ | ---------------------- |
+ * | a manual scale, a profile that is on by hand | stays                          | `--scale`, `--profile` |
+ * | a dependency that runs                       | is not restarted               | leaving it out         |
+ * | a finished job that nothing waits for        | is not repeated                | leaving it out         |
+ * | a finished job that a service waits for      | runs only if it has changed    | leaving it out         |
+ * | a value from an earlier shell                | stays                          | the environment        |
+ * | a service that is tied to a replaced one     | follows it, even if not named  | naming it              |
+ */
 import type { ContainerFacts, ProjectFacts, ProjectRequest, ServiceFacts } from './types.ts';
+
+type Services = ReadonlySet<ServiceFacts>;
 
 export type Selection = {
   /** The services that the request is about. */
   readonly targets: readonly ServiceFacts[];
+  /** The targets and their dependencies, except those that run. Their images are pulled and built. */
+  readonly scope: readonly ServiceFacts[];
+  /** Those whose containers Compose may create and replace as it sees fit. */
+  readonly open: Services;
   /** Those that must run afterwards, or complete, whether or not they run now. */
-  readonly running: ReadonlySet<ServiceFacts>;
-  readonly replaced: ReadonlySet<ServiceFacts>;
-  readonly rebuilt: ReadonlySet<ServiceFacts>;
+  readonly running: Services;
+  /** Those that Compose is expected to replace, going by its hashes. */
+  readonly replaced: Services;
   /** Running services that ask to restart with one that is replaced. */
-  readonly restarted: ReadonlySet<ServiceFacts>;
-  /** The jobs that Compose alone would run again. */
-  readonly keptJobs: ReadonlySet<ServiceFacts>;
+  readonly restarted: Services;
+  /** The finished jobs that are left out, and those among them that a service waits for. */
+  readonly keptJobs: readonly ServiceFacts[];
+  readonly offeredJobs: readonly ServiceFacts[];
   scaleOf(service: ServiceFacts): number;
-  /** Returns the dependencies that count under the active profiles. */
-  dependenciesOf(service: ServiceFacts): readonly ServiceFacts[];
+  /** Returns the direct and indirect dependencies that count under the active profiles. */
+  dependenciesOf(services: Iterable<ServiceFacts>): readonly ServiceFacts[];
 };
 
 export const isAlive = ({ state }: Pick<ContainerFacts, 'state'>): boolean =>
   ['running', 'restarting', 'paused'].includes(state);
-const isUp = ({ containers }: ServiceFacts): boolean => containers.some(isAlive);
-const hasEnded = ({ isJob, containers }: ServiceFacts): boolean =>
-  isJob && containers.length > 0 && containers.every(({ state }) => state === 'exited');
+export const isUp = ({ containers }: ServiceFacts): boolean => containers.some(isAlive);
+export const exists = ({ containers }: ServiceFacts): boolean => containers.length > 0;
+export const isEnabled = ({ profiles }: ServiceFacts, active: readonly string[]): boolean =>
+  profiles.length === 0 || profiles.some((profile) => active.includes(profile));
+const hasEnded = (service: ServiceFacts): boolean =>
+  service.isJob && exists(service) && service.containers.every(({ state }) => state === 'exited');
 const hasFinished = (service: ServiceFacts): boolean =>
   hasEnded(service) && service.containers.every(({ exitCode }) => exitCode === 0);
 
 export function selectServices(facts: ProjectFacts, request: ProjectRequest): Selection {
-  const byName = new Map(facts.services.map((service) => [service.name, service]));
-  const isInActiveProfile = ({ profiles }: ServiceFacts): boolean =>
-    profiles.length === 0 || profiles.some((profile) => facts.profiles.includes(profile));
-  const targets = facts.services.filter((service) =>
-    request.services === null
-      ? isInActiveProfile(service) || service.containers.length > 0
-      : request.services.includes(service.name),
+  const dependenciesOf = createDependencyFinder(facts);
+  const targets = facts.services.filter(
+    (service) => request.services?.includes(service.name) ?? isInProject(facts, service),
   );
-
-  function dependenciesOf({ dependsOn }: ServiceFacts): readonly ServiceFacts[] {
-    const dependencies: ServiceFacts[] = [];
-    for (const { service, isRequired } of dependsOn) {
-      const dependency = byName.get(service);
-      if (dependency !== undefined && (isRequired || isInActiveProfile(dependency))) dependencies.push(dependency);
-    }
-    return dependencies;
-  }
-
   const isRepeated = (service: ServiceFacts): boolean => request.repeatsJobs === true && targets.includes(service);
   // A job that failed is tried again if it is part of the project's start.
+  const isDone = (service: ServiceFacts): boolean =>
+    !isRepeated(service) && (isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service));
+
+  const wanted = targets.filter((service) => !isDone(service));
+  const awaited = dependenciesOf(targets.filter((service) => isEnabled(service, facts.profiles) || !isDone(service)));
   const isKept = (service: ServiceFacts): boolean =>
-    !isRepeated(service) && (isInActiveProfile(service) ? hasFinished(service) : hasEnded(service));
-  const changeable = targets.filter((service) => !isKept(service));
-  // A finished job gets its new image too, or it would later run again with the old code.
-  const rebuilt = new Set(targets.filter(({ image }) => image.isBuilt && request.builds));
-  const replaced = selectReplaced(facts, request, changeable, rebuilt);
-  const scaleOf = (service: ServiceFacts): number =>
-    request.replaces === 'changed' && changeable.includes(service)
-      ? (service.editedScale ?? service.scale)
-      : service.scale;
+    isDone(service) && (hasFinished(service) || !awaited.includes(service));
+  const scope = [...new Set([...targets, ...awaited.filter((service) => !isUp(service))])];
+  const replaced = selectReplaced(
+    facts,
+    request,
+    targets,
+    scope.filter((service) => !isKept(service) || awaited.includes(service)),
+  );
 
-  const running = new Set([...replaced].filter(isUp));
-  const keptJobs = new Set(targets.filter(isKept));
-  const requested = changeable.filter((service) => request.starts === 'all' || isDueToStart(service, replaced));
-  for (const service of requested) running.add(service);
+  const awaitedJobs = awaited.filter(isKept);
+  const dueJobs = awaitedJobs.filter((job) => request.runsJobs || replaced.has(job));
+  const requested = wanted.filter((service) => request.starts === 'all' || isDueToStart(service, replaced));
+  const starting = [...requested, ...dueJobs, ...[...replaced].filter(isUp)];
+  const needed = dependenciesOf(starting).filter((service) => !isKept(service));
+  const running = new Set([...starting, ...needed, ...wanted.filter(isUp)]);
+  const keptJobs = scope.filter((service) => isKept(service) && !running.has(service));
 
-  // A service that already runs gets along with its dependencies as they are.
-  const starting = requested.filter((service) => !isUp(service) && scaleOf(service) > 0);
-  for (const dependency of collectDependencies(starting, dependenciesOf)) {
-    if (hasFinished(dependency) && !isRepeated(dependency)) keptJobs.add(dependency);
-    else running.add(dependency);
-  }
-  for (const service of running) keptJobs.delete(service);
-
+  const isOpen = (service: ServiceFacts): boolean =>
+    !keptJobs.includes(service) && !service.hasUnexplainedSetting && (exists(service) || running.has(service));
   const restartsWithReplaced = ({ dependsOn }: ServiceFacts): boolean =>
     [...replaced].some(
       (other) => running.has(other) && dependsOn.some(({ service, restarts }) => restarts && service === other.name),
     );
   const servers = facts.services.filter((service) => isUp(service) && !service.isJob && !replaced.has(service));
-  const restarted = new Set(servers.filter(restartsWithReplaced));
-  return { targets, running, replaced, rebuilt, restarted, keptJobs, scaleOf, dependenciesOf };
+  const appliesScale = (service: ServiceFacts): boolean =>
+    request.replaces === 'changed' && scope.includes(service) && running.has(service);
+  return {
+    targets,
+    scope,
+    open: new Set([...scope.filter(isOpen), ...needed.filter((service) => !exists(service)), ...replaced]),
+    running,
+    replaced,
+    restarted: new Set(servers.filter(restartsWithReplaced)),
+    keptJobs,
+    offeredJobs: keptJobs.filter((job) => awaitedJobs.includes(job)),
+    scaleOf: (service) => (appliesScale(service) ? service.editedScale : null) ?? service.scale,
+    dependenciesOf,
+  };
 }
 
-function isDueToStart(service: ServiceFacts, replaced: ReadonlySet<ServiceFacts>): boolean {
+/** A service that was started by its name belongs to the project, although its profile is off. */
+const isInProject = ({ profiles, droppedProfiles }: ProjectFacts, service: ServiceFacts): boolean =>
+  isEnabled(service, profiles) || (exists(service) && !isEnabled(service, droppedProfiles));
+
+function createDependencyFinder({ services, profiles }: ProjectFacts): Selection['dependenciesOf'] {
+  const byName = new Map(services.map((service) => [service.name, service]));
+  return (dependents) => {
+    const found = new Set<ServiceFacts>();
+    // The loop also visits the services that it adds.
+    const visited = new Set(dependents);
+    for (const { dependsOn } of visited) {
+      for (const { service, isRequired } of dependsOn) {
+        const dependency = byName.get(service);
+        if (dependency === undefined || !(isRequired || isEnabled(dependency, profiles))) continue;
+        found.add(dependency);
+        visited.add(dependency);
+      }
+    }
+    return [...found];
+  };
+}
+
+function isDueToStart(service: ServiceFacts, replaced: Services): boolean {
   const hasCrashed = ({ containers }: ServiceFacts): boolean =>
     containers.some(({ exitCode }) => exitCode !== null && exitCode > 0 && exitCode < 128);
   const isHeldUp = service.containers.some(({ state }) => state === 'created') && [...replaced].some(hasCrashed);
-  const isRescaled = service.editedScale !== null && isUp(service);
-  return service.isNew || isRescaled || isHeldUp || (replaced.has(service) && hasCrashed(service));
+  return service.isNew || isHeldUp || (replaced.has(service) && hasCrashed(service));
 }
 
 function selectReplaced(
   facts: ProjectFacts,
-  { replaces }: ProjectRequest,
+  { replaces, renewsVolumes, repeatsJobs }: ProjectRequest,
+  targets: readonly ServiceFacts[],
   candidates: readonly ServiceFacts[],
-  rebuilt: ReadonlySet<ServiceFacts>,
-): ReadonlySet<ServiceFacts> {
-  const newImages = [...rebuilt].map(({ image }) => image.name);
-  const isChanged = ({ differences, image }: ServiceFacts): boolean =>
-    differences.length > 0 || newImages.includes(image.name);
-  const existing = candidates.filter(({ containers }) => containers.length > 0);
-  const replaced = new Set(
-    existing.filter((service) => replaces === 'all' || (replaces === 'changed' && isChanged(service))),
-  );
+): Services {
+  // The versions that replace dependents are also those in which `--renew-anon-volumes` replaces nothing by itself.
+  const forces = replaces === 'all' || (renewsVolumes === true && !facts.replacesDependents);
+  const isForced = (service: ServiceFacts): boolean =>
+    forces && targets.includes(service) && (repeatsJobs || !hasFinished(service));
+  // A start replaces no server, but new code must not meet an old migration.
+  const isOutdated = (service: ServiceFacts): boolean =>
+    service.differences.length > 0 && (replaces !== 'none' || hasEnded(service));
+  const replaced = new Set(candidates.filter(exists).filter((service) => isForced(service) || isOutdated(service)));
 
+  const cascades = facts.replacesDependents && replaces !== 'none';
+  const dependents = candidates.filter(({ hasUnexplainedSetting }) => cascades && !hasUnexplainedSetting);
   // The loop also visits the services that it adds.
   for (const { name } of replaced) {
-    const attached = facts.services.filter(
-      (other) => other.attachedTo.includes(name) && other.containers.length > 0 && !hasEnded(other),
-    );
-    for (const service of attached) replaced.add(service);
+    const attached = facts.services.filter((other) => other.attachedTo.includes(name) && !hasEnded(other));
+    const following = dependents.filter(({ dependsOn }) => dependsOn.some(({ service }) => service === name));
+    for (const service of [...attached, ...following].filter(exists)) replaced.add(service);
   }
   return replaced;
-}
-
-/** Returns the direct and indirect dependencies of these services. */
-export function collectDependencies(
-  services: readonly ServiceFacts[],
-  dependenciesOf: Selection['dependenciesOf'],
-): ReadonlySet<ServiceFacts> {
-  const dependencies = new Set(services.flatMap(dependenciesOf));
-  for (const service of dependencies) for (const next of dependenciesOf(service)) dependencies.add(next);
-  return dependencies;
 }

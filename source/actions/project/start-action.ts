@@ -1,4 +1,5 @@
 /** Start all: the user's project, the included stack if there is no project, or containers that have no files. */
+
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
@@ -10,6 +11,7 @@ import { openEngineInstaller } from '../../platform/providers.ts';
 import { createActionPreview } from '../../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
 import { waitForStackHealthy } from '../stack-healthy.ts';
+import { prepareIncludedStack } from './included/preparation.ts';
 import { createActionProgress } from './progress.ts';
 import { createActionMover, createPlanStore, previewChange, runChange } from './run-action.ts';
 import { bringUp } from './up/bring-up.ts';
@@ -105,6 +107,9 @@ async function startIncludedStack(running: ActionRunContext, project: ComposePro
       setup: await installer.ensureEngine(),
       stderr: { write: (text) => log(text.trim()) },
       mover: createActionMover(running),
+      request: { values: 'reset' },
+      prepare: prepareIncludedStack,
+      lock: () => dependencies.journalUndo(`start of ${project.name}`, []),
       openDependencies: async () => ({ dependencies, close: () => {} }),
     });
     if (started === null)

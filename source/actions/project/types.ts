@@ -1,13 +1,15 @@
 /**
- * Every change of a Compose project takes the same way: `prepare.ts` makes a plan, `guard.ts` checks it for data loss,
- * the screen or the command has it confirmed, and `apply.ts` runs it and compares the outcome with it.
+ * Every change of a Compose project takes the same way: `prepare.ts` makes a plan, the screen or the command has it
+ * confirmed, and `execute.ts` guards and runs it.
  */
+
 import type { ErrorCode } from '../../base/errors.ts';
 import type { ContainerState } from '../../base/topology.ts';
 import type { ServiceDependency } from '../../platform/compose/compose-file.ts';
 import type { ValueChoice } from '../../platform/compose/project/compare.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
+import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
 
 export type ProjectRequest = {
   /** Null selects the services of the active profiles, and any other that has a container. */
@@ -16,15 +18,22 @@ export type ProjectRequest = {
   readonly starts: 'all' | 'new';
   /** Which of their containers are replaced. */
   readonly replaces: 'none' | 'changed' | 'all';
-  /** Builds their images again, and replaces their containers. A missing image is built in any case. */
+  /** These three are Compose's `--build`, `--no-cache` and `--pull`. */
   readonly builds?: boolean;
+  readonly skipsCache?: boolean;
+  readonly pull?: 'always' | 'missing' | 'never' | undefined;
+  /** The pulls and builds are done. */
+  readonly hasImages?: boolean;
   /** The containers that are replaced get new anonymous volumes. */
   readonly renewsVolumes?: boolean;
   /** A finished job among `services` runs again. */
   readonly repeatsJobs?: boolean;
+  /** The jobs that the services wait for run again, even if they are unchanged. */
+  readonly runsJobs?: boolean;
   /** The profiles that are active afterwards, if they change. */
   readonly profiles?: readonly string[] | undefined;
   readonly values?: ValueChoice;
+  readonly origins?: ValueOrigins;
   readonly files?: FileChoice;
 };
 
@@ -52,6 +61,8 @@ export type ServiceFacts = {
     readonly exists: boolean;
     readonly isBuilt: boolean;
     readonly pullPolicy: string;
+    /** It needs another platform's image, or one for a hook or a mount. Only Compose knows whether that exists. */
+    readonly hasVariants?: boolean;
   };
   readonly containers: readonly ContainerFacts[];
   readonly containerName: string | null;
@@ -64,6 +75,7 @@ export type ServiceFacts = {
   readonly isNew: boolean;
   /** A program on this machine provides it, instead of a container. */
   readonly isProvider: boolean;
+  readonly usesModels: boolean;
   readonly syncsFiles: boolean;
   readonly differences: readonly Difference[];
   /** Its container has a setting that neither an edit nor this shell explains, which is no reason to replace it. */
@@ -71,6 +83,12 @@ export type ServiceFacts = {
   /** The variables whose values from an earlier shell are kept, and those whose values cannot be. */
   readonly keptVariables: readonly string[];
   readonly lostVariables: readonly string[];
+  /** The variables that are kept for this container alone, because an edit explains their values equally well. */
+  readonly unclearVariables: readonly string[];
+  /** The variables without which it cannot get a new container. */
+  readonly missingVariables: readonly string[];
+  /** The variables that Compose calls unset, by where they are used. */
+  readonly blankVariables: Readonly<Record<'container' | 'build', readonly string[]>>;
   /** The volumes that it had at the last start, and that its new container will not mount. */
   readonly abandonedVolumes: readonly string[];
 };
@@ -80,6 +98,15 @@ export type ProjectFacts = {
   readonly profiles: readonly string[];
   readonly services: readonly ServiceFacts[];
   readonly orphans: readonly string[];
+  readonly profilesByHand: readonly string[];
+  readonly droppedProfiles: readonly string[];
+  /** What the user should read first: how the files were chosen, and Compose's warnings about them. */
+  readonly notices: readonly string[];
+  readonly warnings: readonly string[];
+  /** This Compose replaces the dependents of whatever it replaces. */
+  readonly replacesDependents: boolean;
+  /** Compose is always told which containers to replace. */
+  readonly namesReplacements: boolean;
 };
 
 export type PlannedChange = {
@@ -100,8 +127,6 @@ export type ComposeCall = {
   readonly services: readonly string[];
   /** What must hold before the call, because the call leaves these dependencies out. */
   readonly awaits: readonly Pick<ServiceDependency, 'service' | 'condition'>[];
-  /** The call is skipped if this image has been pulled. */
-  readonly unlessPulled?: string;
 };
 
 export type Blocker = { readonly code: ErrorCode; readonly message: string };
@@ -109,7 +134,13 @@ export type Blocker = { readonly code: ErrorCode; readonly message: string };
 export type ProjectPlan = {
   readonly project: string;
   readonly changes: readonly PlannedChange[];
+  /** What changes as well if a pull or a build yields another image. */
+  readonly possibleChanges: readonly PlannedChange[];
   readonly calls: readonly ComposeCall[];
+  /** The jobs that `runsJobs` would add. */
+  readonly offeredJobs: readonly string[];
+  /** The variables about which to ask the user. Without an answer, their values stay. */
+  readonly unclearVariables: readonly string[];
   /** Sentences for the user: every change, then what is kept or cannot be kept. */
   readonly effects: readonly string[];
   /** Whether one of them says that something cannot be kept. */

@@ -13,6 +13,8 @@ export function printPlan(output: ProgressOutput, effects: readonly string[], co
   output.write(`${['plan', ...lines, ...commandLines].join('\n')}\n`);
 }
 
+export const hasTerminal = (): boolean => process.stdin.isTTY && process.stderr.isTTY;
+
 /** @throws StackError `usage` if there is no terminal to ask on */
 export async function askToConfirm(question: string, signal = new AbortController().signal): Promise<boolean> {
   const prompt = createTerminalPrompt(process.stdin, process.stderr, signal);

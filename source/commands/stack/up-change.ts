@@ -1,33 +1,27 @@
 /** Plans, confirms and applies the change that `up` asks for, once its project is known. */
-import { assertUnblocked, changeContainers, makeImages } from '../../actions/project/apply.ts';
-import { formatCalls, summariseChanges } from '../../actions/project/describe.ts';
+
+import { assertUnblocked } from '../../actions/project/apply.ts';
+import { describeUnclearValue, formatCalls, summariseChanges } from '../../actions/project/describe.ts';
+import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
 import { assertChangeIsSafe } from '../../actions/project/guard.ts';
+import { prepareIncludedStack } from '../../actions/project/included/preparation.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import {
-  describeInterruptions,
-  listStartedMembers,
-  moveLeadersAway,
-  waitForMembers,
-} from '../../actions/project/members.ts';
+import { describeInterruptions } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import { type AwaitedContainer, waitForContainers } from '../../actions/project/readiness.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
-import {
-  bringUp,
-  checkStart,
-  countContainers,
-  requestProfile,
-  toProjectEngine,
-} from '../../actions/project/up/bring-up.ts';
-import type { UpContext } from '../../actions/project/up/context.ts';
+import { bringUp, countContainers, requestProfile, toProjectEngine } from '../../actions/project/up/bring-up.ts';
+import { checkStart } from '../../actions/project/up/check.ts';
+import type { Preparation, UpContext } from '../../actions/project/up/context.ts';
 import { findContainersOutsideProfile } from '../../actions/project/up/remove.ts';
 import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
+import { StackError } from '../../base/errors.ts';
 import { formatFullList } from '../../base/format.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { lockStack } from '../action-journal.ts';
-import { printPlan, requireConsent } from './confirm.ts';
+import { askToConfirm, hasTerminal, printPlan, requireConsent } from './confirm.ts';
 import type { UpOptions } from './options.ts';
 
 type Context = Omit<UpOptions, 'project'> &
@@ -37,63 +31,136 @@ type Context = Omit<UpOptions, 'project'> &
     readonly containers: readonly ContainerDetails[];
   };
 
-function readRequestFlags({
-  build = false,
-  resetVariables,
-  files,
-}: Context): Pick<ProjectRequest, 'builds' | 'values' | 'files'> {
-  return { builds: build, values: resetVariables ? 'reset' : 'update', files };
+function readRequestFlags(context: Context): Partial<ProjectRequest> {
+  const { build = false, noCache = false, renewAnonVolumes = false, runJobs = false, pull, files } = context;
+  return {
+    builds: build || noCache,
+    skipsCache: noCache,
+    pull,
+    renewsVolumes: renewAnonVolumes,
+    // Scripts rely on `up --compose-file` to migrate.
+    runsJobs: runJobs || context.composeFile !== null,
+    values: context.resetVariables ? 'reset' : 'update',
+    files,
+  };
 }
 
-/** Scripts run `up --compose-file` and the included stack's `up` without `--yes`, so those never ask. */
-const mayAsk = ({ yes, composeFile, project }: Context): boolean => !yes && composeFile === null && !project.isShipped;
+/** Scripts run `up --compose-file` and the included stack's `up` without `--yes`, and also to repair a fault that is held. */
+const isScripted = ({ composeFile, project }: Context): boolean => composeFile !== null || project.isShipped;
+const mayAsk = (context: Context): boolean => !context.yes && !context.dryRun && !isScripted(context);
 
-/** Prints the plan, and has it checked and confirmed. One that only starts services needs no answer. @throws StackError */
-async function review(context: Context, change: PreparedChange, removed: readonly string[] = []): Promise<void> {
-  const { plan } = change;
+async function lock(context: Context): Promise<() => Promise<void>> {
+  try {
+    const { release } = await lockStack(context.env, context.project.name);
+    return release;
+  } catch (error) {
+    if (!(error instanceof StackError) || !isScripted(context)) throw error;
+    if (error.code === 'precondition.busy') context.progress.note('warning: a drill or another change is under way');
+    return async () => {};
+  }
+}
+
+async function askAboutValues(change: PreparedChange, { stderr, signal }: Context): Promise<PreparedChange> {
+  const { engine, launch, facts, request, plan } = change;
+  if (plan.unclearVariables.length === 0) return change;
+
+  const origins = { ...request.origins };
+  for (const name of plan.unclearVariables) {
+    stderr.write(`${describeUnclearValue(facts, name)}\n`);
+    const isEdit = await askToConfirm(`Use the files' value of ${name}?`, signal);
+    signal?.throwIfAborted();
+    origins[name] = isEdit ? 'file' : 'shell';
+  }
+  return prepareChange(engine, launch.project, { ...request, origins });
+}
+
+/** Prints the plan, has it checked and confirmed, and returns what was confirmed. @throws StackError */
+async function review(
+  context: Context,
+  proposed: PreparedChange,
+  removed: readonly string[] = [],
+): Promise<PreparedChange> {
+  const canAsk = mayAsk(context) && hasTerminal();
+  const change = canAsk ? await askAboutValues(proposed, context) : proposed;
+  const { plan, facts, request } = change;
   const effects = [...plan.effects, ...(await describeInterruptions(change))];
   if (removed.length > 0)
     effects.push(`Stops and removes ${formatFullList(removed)}, which the profile does not have.`);
-  else if (plan.changes.length === 0) effects.unshift('Changes no container.');
+  else if (plan.changes.length + plan.possibleChanges.length === 0) effects.unshift('Changes no container.');
 
   if (context.dryRun) printPlan(context.stdout, effects, formatCalls(plan));
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
   await assertChangeIsSafe(change, context);
+  if (!mayAsk(context)) return change;
 
-  const isHarmless =
-    !plan.hasWarnings &&
-    removed.length === 0 &&
-    plan.changes.every(({ kind, outcome }) => kind === 'create' || (kind === 'start' && outcome === 'runs'));
-  if (!context.dryRun && !isHarmless && mayAsk(context)) await requireConsent('Apply this plan?', context.signal);
+  // A pull that the file asks for seldom brings a new image, so its question can wait until it has.
+  const expected =
+    request.builds || request.pull === 'always' ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
+  const onlyStarts = expected.every(
+    ({ kind, outcome }) => kind === 'create' || (kind === 'start' && outcome === 'runs'),
+  );
+  const isDown = facts.services.every(({ containers }) => containers.length === 0);
+  const hasDoubtfulFiles = canAsk && isDown && facts.notices.length > 0;
+  if (onlyStarts && !plan.hasWarnings && removed.length === 0 && !hasDoubtfulFiles)
+    return { ...change, plan: { ...plan, possibleChanges: [] } };
+
+  await requireConsent('Apply this plan?', context.signal);
+  return change;
 }
+
+/** A question cannot share the terminal with a step that is being drawn. */
+async function reviewAgain(context: Context, change: PreparedChange): Promise<PreparedChange> {
+  context.progress.done('');
+  context.stderr.write('the plan has changed\n');
+  const confirmed = await review(context, change);
+  context.progress.step('start');
+  return confirmed;
+}
+
+const prepareOwnProject: Preparation = async (context, services) => ({
+  project: await checkStart(context, services, false),
+});
 
 export async function startProfile(context: Context, profile: string): Promise<boolean> {
   const { project, containers } = context;
-  const profileContext = { ...context, profile, request: readRequestFlags(context) };
-  if (context.dryRun || mayAsk(context)) {
-    const request = requestProfile(profileContext);
+  const flags = readRequestFlags(context);
+  // The included stack's settings are those of this shell and of `./.env`.
+  const { prepare, request } = project.isShipped
+    ? { prepare: prepareIncludedStack, request: { ...flags, values: 'reset' as const } }
+    : { prepare: prepareOwnProject, request: flags };
+  if (context.dryRun) {
+    const start = requestProfile({ project, profile, request });
     const leaving = findContainersOutsideProfile(
       project,
-      servicesInAnyProfile(project.file, request.profiles),
+      servicesInAnyProfile(project.file, start.profiles),
       containers,
     );
+    const change = await prepareChange(toProjectEngine(context), project, start, containers);
     await review(
       context,
-      await prepareChange(toProjectEngine(context), project, request, containers),
+      change,
       leaving.map(({ name }) => name),
     );
-    if (context.dryRun) return true;
+    return true;
   }
 
-  const started = await bringUp(profileContext);
+  const started = await bringUp({
+    ...context,
+    profile,
+    request,
+    prepare,
+    lock: () => lock(context),
+    review: mayAsk(context) ? (change, leaving) => review(context, change, leaving) : undefined,
+    confirmAgain: mayAsk(context) ? (change) => reviewAgain(context, change) : undefined,
+  });
   if (started === null || !context.observe) return started !== null;
   const { startObservability } = await import('./up-observe.ts');
   return startObservability({ ...context, project: started });
 }
 
 export async function startProject(context: Context): Promise<boolean> {
-  const { project, progress, setup, services = [], signal } = context;
+  const { project, progress, services = [], signal } = context;
   const named = services.length > 0 ? services : null;
   const request = {
     ...readRequestFlags(context),
@@ -102,36 +169,34 @@ export async function startProject(context: Context): Promise<boolean> {
     replaces: 'changed',
     repeatsJobs: named !== null,
   } as const;
-  const change = await prepareChange(toProjectEngine(context), project, request, context.containers);
-  await review(context, change);
+  const proposed = await prepareChange(toProjectEngine(context), project, request, context.containers);
+  const change = await review(context, proposed);
   if (context.dryRun) return true;
 
-  const { changes } = change.plan;
   const added = project.file.services.filter(({ name }) =>
-    changes.some(({ kind, service }) => kind === 'create' && service === name),
+    change.plan.changes.some(({ kind, service }) => kind === 'create' && service === name),
   );
   if (added.length > 0) await checkStart(context, added, false);
 
   progress.step('start');
-  const changeProgress = { note: progress.note, detail: progress.detail, signal };
-  await makeImages(change, changeProgress);
-  await moveLeadersAway(change, context.mover, changeProgress);
-  // `up --compose-file` is also used to repair a stack while a fault is held.
-  const lock = context.composeFile === null && changes.length > 0 ? await lockStack(context.env, project.name) : null;
-  const started = await changeContainers(change, changeProgress).finally(() => lock?.release());
-  if (context.composeFile !== null && named === null) return waitForVerdict(context, change);
-
-  await waitForContainers(setup.platform, [...started, ...listUnchangedTargets(change)], changeProgress);
-  if (listStartedMembers(change).length > 0) {
-    const { dependencies, close } = await context.openDependencies(project.name);
-    await waitForMembers(
-      change,
-      { dependencies, signal: signal ?? new AbortController().signal },
-      changeProgress,
-    ).finally(close);
+  const promisesVerdict = context.composeFile !== null && named === null;
+  const waitOptions = { ...context, progress: { note: progress.note, detail: progress.detail, signal } };
+  function wait(applied: AppliedChange): Promise<void> {
+    const jobs = applied.started.filter(({ mustComplete }) => mustComplete);
+    if (promisesVerdict) return waitForContainers(context.setup.platform, jobs, waitOptions.progress);
+    return waitForChange({ ...applied, started: [...applied.started, ...listUnchangedTargets(applied)] }, waitOptions);
   }
-  progress.done(summariseChanges(changes));
-  await printResult(context, change);
+
+  const [applied = change] = await executeChanges([change], {
+    ...waitOptions,
+    lock: () => lock(context),
+    isAccepted: () => context.allowDataLoss === true,
+    confirmAgain: mayAsk(context) ? (next) => reviewAgain(context, next) : undefined,
+    wait,
+  });
+  if (promisesVerdict) return waitForVerdict(context, applied);
+  progress.done(summariseChanges(applied.plan.changes));
+  await printResult(context, applied);
   return true;
 }
 

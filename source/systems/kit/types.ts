@@ -45,6 +45,8 @@ export type ActionChoice = {
   readonly label: string;
   /** The user must type the target's name, whatever the action's danger level. */
   readonly isDestructive?: true;
+  /** The choice runs nothing, but opens the action's dialog again with this input. */
+  readonly input?: string;
 };
 
 export type DiffLine = { readonly sign: '+' | '-' | ' '; readonly text: string };
@@ -77,6 +79,8 @@ export type ActionContext = {
 
 export type ActionRunContext = ActionContext & {
   readonly choice: string;
+  /** The guard's dangers that this choice has accepted. */
+  readonly acceptedDangers?: readonly string[];
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
   readonly log: (text: string) => void;
   /** Shows a line of a program's output, such as a build's. Only the last few stay, and none reaches the timeline. */

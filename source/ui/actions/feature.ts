@@ -9,7 +9,7 @@ import { withStatusMessage } from '../connections/state-connections.ts';
 import { markedOrSelectedTargets } from '../detail/targets.ts';
 import { chooseDrill, drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
-import { type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../layers.ts';
+import { closeTopLayer, type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../layers.ts';
 import { engineUnavailableReason, toActionMenuItem } from './action-menu-items.ts';
 import type { ActionDialog, ActionMenuItem } from './action-types.ts';
 import {
@@ -52,6 +52,10 @@ export const actionsFeature: Feature = {
     },
     profiles: { isAvailable: ({ actions }) => actions },
     act: { isAvailable: ({ actions }) => actions, isEnabled: canActOnRow },
+    'action-variant': {
+      isAvailable: ({ actions }) => actions,
+      isEnabled: (state, { id }) => findVariant(state, id) !== null,
+    },
     'action-stop': {
       isAvailable: ({ actions }) => actions,
       isEnabled: ({ actions, layers }) => actions && layers.at(-1)?.kind === 'action-progress',
@@ -97,6 +101,8 @@ function perform(context: ActionContext, intent: KeyIntent): boolean | KeyIntent
       // The outcome is reported through the action's progress.
       context.actions.stop().catch(ignoreError('stop an action'));
       return true;
+    case 'action-variant':
+      return openVariant(context, intent.id);
     case 'accept':
       return accept(context);
     default:
@@ -163,6 +169,22 @@ function openDialog(context: ActionContext, subject: DialogSubject): void {
   const blockReason = actionBusyReason(actions) ?? drillBusyReason(dependencies.drills);
   setState(openActionDialog(state(), subject, blockReason === null ? null : refusedPreview(blockReason)));
   if (blockReason === null) loadPreview(context, subject);
+}
+
+/** Returns the dialog to which this choice of the open dialog leads; null if it leads to none. */
+function findVariant({ layers }: UiState, id: string | undefined): DialogSubject | null {
+  const dialog = layers.at(-1);
+  if (dialog?.kind !== 'action') return null;
+  const input = dialog.preview?.choices.find((choice) => choice.id === id)?.input;
+  return input === undefined ? null : { ...dialog, targets: [...dialog.targets], input };
+}
+
+function openVariant(context: ActionContext, id: string | undefined): boolean {
+  const subject = findVariant(context.state(), id);
+  if (subject === null) return false;
+  context.setState(closeTopLayer(context.state()));
+  openDialog(context, subject);
+  return true;
 }
 
 function openMenuItem(context: ActionContext, item: ActionMenuItem, input = ''): void {
@@ -244,7 +266,7 @@ function accept(context: ActionContext): boolean | KeyIntent {
       return true;
     }
     case 'action':
-      confirm(context, top);
+      if (!openVariant(context, top.preview?.choices[top.index]?.id)) confirm(context, top);
       return true;
     default:
       return false;

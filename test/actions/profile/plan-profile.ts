@@ -1,4 +1,4 @@
-import { listCalls } from '../../../source/actions/project/calls.ts';
+import { completeCalls, writeExplicitCalls } from '../../../source/actions/project/calls.ts';
 import { type ProfilePlan, planProfileChange } from '../../../source/actions/project/profile/plan.ts';
 import { type ProfilePlanInput, servicesToStart } from '../../../source/actions/project/profile/plan-input.ts';
 import { selectServices } from '../../../source/actions/project/select.ts';
@@ -14,7 +14,10 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
   const wanted = servicesInProfile(project.file, profile);
   const names = servicesToStart(wanted, containers).map(({ name }) => name);
   const facts = projectWith(names.map((name) => serviceWith(name, [])));
-  const calls = listCalls(facts, selectServices(facts, { services: names, starts: 'all', replaces: 'none' }));
+  const request = { services: names, starts: 'all', replaces: 'none' } as const;
+  const draft = { facts, request, selection: selectServices(facts, request) };
+  const work = { created: facts.services, started: facts.services, resumed: [], restarted: [] };
+  const calls = completeCalls(draft, writeExplicitCalls(draft), work);
   const changes = names.map(
     (service) => ({ container: service, service, kind: 'create', outcome: 'runs', differences: [] }) as const,
   );
@@ -27,7 +30,17 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
       ...stack,
       activeProfiles: active === null ? [] : [active],
       selection: { profiles: [profile], profilesOff: [], wanted, staying: wanted, effects: [], blockers: [] },
-      start: { project: project.name, changes, calls, effects: [], hasWarnings: false, blockers: [] },
+      start: {
+        project: project.name,
+        changes,
+        possibleChanges: [],
+        offeredJobs: [],
+        unclearVariables: [],
+        calls,
+        effects: [],
+        hasWarnings: false,
+        blockers: [],
+      },
     },
     profile,
   );

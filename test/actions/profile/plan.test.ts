@@ -114,7 +114,7 @@ test('scaling up starts the missing services and leaves running ones untouched',
   const plan = planProfile(factsOf(h.healthySnapshot({ profile: 'minimal' })), 'full');
   expect(plan.steps.map(({ kind }) => kind)).toEqual(['start', 'await']);
   expect(plan.steps[0]?.literal).toMatch(
-    /^docker compose -p paws .*--no-recreate --no-deps patroni2 patroni3 redis2 redis3 sentinel1 sentinel2 sentinel3 backend$/,
+    /^docker compose -p paws .*--no-recreate patroni2 patroni3 redis2 redis3 sentinel1 sentinel2 sentinel3 backend$/,
   );
   expect(plan.moves).toEqual([]);
   expect(plan.effects).toContainEqual(expect.stringContaining('no downtime'));

@@ -7,36 +7,9 @@ import Docker from 'dockerode';
 import { expect, onTestFinished, test } from 'vitest';
 import { reserveAddresses } from '../../helpers/addresses.ts';
 import { runCli } from '../../helpers/cli.ts';
-import {
-  after,
-  created,
-  createProject,
-  job,
-  type OwnProject,
-  removed,
-  replaced,
-  server,
-  variable,
-} from './own-project.ts';
+import { expectChange, projectOf } from './expect-change.ts';
+import { after, created, job, removed, replaced, server, variable } from './own-project.ts';
 import { database, shopFiles, sql } from './shop.ts';
-
-function projectOf(...args: Parameters<typeof createProject>): OwnProject {
-  const project = createProject(...args);
-  onTestFinished(project.remove, 60_000);
-  return project;
-}
-
-/** Runs a command, checks its exit code and all that it did to the containers, and returns its output on one line. */
-async function expectChange(
-  project: OwnProject,
-  line: string,
-  expected: Record<string, string>,
-  code = 0,
-): Promise<string> {
-  const { result, events } = await project.watch(() => project.paws(line));
-  expect({ line, code: result.code, events }, result.stderr).toEqual({ line, code, events: expected });
-  return `${result.stdout}${result.stderr}`.replaceAll(/\s+/g, ' ');
-}
 
 test("a project's name selects its own files, and never those of the included stack", async () => {
   const project = projectOf({ 'compose.yaml': { services: { db: await database() }, volumes: { data: null } } });
@@ -64,7 +37,10 @@ test('a day of commands: start, rebuild, switch profiles, take down and start ag
 
   shop.write('version', 'v2');
   await expectChange(shop, 'up . --build --service web', {}, 64);
-  await expectChange(shop, 'up . --build --service web --yes', { 'web-1': replaced });
+  await expectChange(shop, 'up . --build --service web --yes', {
+    'migrate-1': 'create destroy start',
+    'web-1': replaced,
+  });
   expect(await shop.exec('web', 'cat', '/version')).toBe('v2');
 
   await shop.compose('up -d --no-deps --no-recreate --scale web=2 web');

@@ -53,14 +53,14 @@ test('u builds and starts a project that is down', async () => {
   await sql(shop, 'CREATE TABLE orders AS SELECT 42 AS id');
 });
 
-test('B rebuilds the selected service', async () => {
+test('B rebuilds the selected service, and runs its changed migration', async () => {
   shop.write('version', 'v2');
   await screen.waitFor(/web +running/);
   screen.press('/');
   await press('web', /\/ ?web/);
   screen.press('Enter');
   await press('B', /Rebuild ── web[\s\S]*› rebuild/);
-  expect(await confirm()).toEqual({ 'web-1': replaced });
+  expect(await confirm()).toEqual({ 'migrate-1': 'create destroy start', 'web-1': replaced });
   expect(await shop.exec('web', 'cat', '/version')).toBe('v2');
 });
 

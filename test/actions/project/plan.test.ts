@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { assertConfirmed } from '../../../source/actions/project/apply.ts';
-import { type DryRun, planProjectChange } from '../../../source/actions/project/plan.ts';
+import { planProjectChange } from '../../../source/actions/project/plan.ts';
+import type { DryRun } from '../../../source/actions/project/preview.ts';
 import type {
   PlannedChange,
   ProjectPlan,
@@ -12,7 +12,6 @@ import type {
 import { findDeviations } from '../../../source/actions/project/verify.ts';
 import type { ServiceDependency } from '../../../source/platform/compose/compose-file.ts';
 import { containerWith } from '../../platform/containers.ts';
-import { errorWith } from '../../platform/error-with.ts';
 import { projectWith, serviceWith } from './facts.ts';
 
 const summarise = ({ changes, blockers }: ProjectPlan): string =>
@@ -29,14 +28,15 @@ describe.each(['2.26', '5'])('with the recorded answers of Compose %s', (version
     return planProjectChange(facts, request, async ({ args, services }) => answers[[...args, ...services].join(' ')]);
   }
 
+  const dependents = version === '5' ? '' : ', replace migrate-1, replace worker-1, replace worker-2, replace web-1';
   test.each([
     ['first start', 'create db-1, create migrate-1, create worker-1, create web-1'],
     ['nothing to apply', ''],
     ['scaled dependency', 'replace web-1'],
     ['scaled service', 'replace worker-1, replace worker-2'],
     ['edited dependency', 'replace web-1'],
-    ['edited variable', 'replace db-1'],
-    ['renamed volume', 'replace db-1'],
+    ['edited variable', `replace db-1${dependents}`],
+    ['renamed volume', `replace db-1${dependents}`],
     ['edited network', version === '5' ? 'precondition.side-effect' : 'replace web-1'],
     ['stopped and removed', 'start db-1, create web-1'],
   ])('%s', async (situation, expected) => {
@@ -46,6 +46,10 @@ describe.each(['2.26', '5'])('with the recorded answers of Compose %s', (version
   test('dependencies are left out only if Compose would change them', async () => {
     expect((await replay('scaled dependency')).calls[0]?.args.at(-1)).toBe('--scale=worker=2');
     expect((await replay('edited dependency')).calls[0]?.args.at(-1)).toBe('--no-deps');
+  });
+
+  test('without an exception, a change is one plain command', async () => {
+    expect((await replay('first start')).calls).toMatchObject([{ args: ['up', '--detach', '--no-recreate'] }]);
   });
 
   test('the differences are named', async () => {
@@ -101,21 +105,30 @@ test('an edited scale is applied only with the file', async () => {
   expect(summarise(await plan([worker], apply))).toBe('remove worker-2');
 });
 
-test('a rebuild leaves out a dependency that shares the image, which no dry run would show', async () => {
-  const image = { name: 'app', exists: true, isBuilt: true, pullPolicy: 'missing' };
-  const services = [
-    serviceWith('api', ['running'], { image }),
-    serviceWith('web', ['running'], { image, ...needs('api') }),
+describe('a job that a service waits for', () => {
+  const built = (name: string) => ({ image: { name, exists: true, isBuilt: true, pullPolicy: 'never' } });
+  const shop = (job: Partial<ServiceFacts> = {}) => [
+    serviceWith('db', ['running'], { ...built('db'), ...edited }),
+    serviceWith('migrate', [0], { isJob: true, ...built('migrate'), ...needs('db'), ...job }),
+    serviceWith('web', ['running'], { ...built('web'), ...needs('migrate', 'completed') }),
   ];
-  const { calls } = await plan(services, { services: ['web'], replaces: 'all', builds: true }, async () => ({
-    hasSucceeded: true,
-    output: '',
-  }));
-  expect(calls.map(({ step, args }) => `${step} ${args.includes('--no-deps')}`)).toEqual([
-    'build false',
-    'create true',
-    'start true',
-  ]);
+  const recreate = { services: ['web'], replaces: 'all', repeatsJobs: true } as const;
+
+  test('is rebuilt with it, unlike a running dependency, and may then run', async () => {
+    const { calls, possibleChanges } = await plan(shop(), { ...recreate, builds: true });
+    expect(calls[0]).toMatchObject({ step: 'build', services: ['migrate', 'web'] });
+    expect(possibleChanges).toMatchObject([{ service: 'migrate', kind: 'replace', outcome: 'completes' }]);
+  });
+
+  test.each([
+    ['is offered if it is unchanged', {}, {}, 'replace web-1', ['migrate']],
+    ['runs on request', {}, { runsJobs: true }, 'start migrate-1, replace web-1', []],
+    ['runs if it has changed', edited, {}, 'replace migrate-1, replace web-1', []],
+    ['runs even in a plain start if it has changed', edited, { replaces: 'none' }, 'replace migrate-1', []],
+  ] as const)('%s', async (_, job, request, changes, offered) => {
+    const result = await plan(shop(job), { ...recreate, ...request });
+    expect([summarise(result), result.offeredJobs]).toEqual([changes, offered]);
+  });
 });
 
 test('a finished job gets its new image, but does not run', async () => {
@@ -160,7 +173,7 @@ test.each([
   ['a failed dry run', false, 'external volume "data" not found', 'rejected.command-failed'],
 ])('%s blocks the plan', async (_, hasSucceeded, output, code) => {
   const services = [serviceWith('api', ['running']), serviceWith('web', [])];
-  expect(summarise(await plan(services, {}, async () => ({ hasSucceeded, output })))).toBe(code);
+  expect(summarise(await plan(services, { services: ['web'] }, async () => ({ hasSucceeded, output })))).toBe(code);
 });
 
 test('a large plan names every container', async () => {
@@ -178,15 +191,6 @@ const replacement: PlannedChange = {
   outcome: 'runs',
   differences: [],
 };
-
-test('an edit during the build invalidates the confirmation, and the new image does not', () => {
-  expect(() =>
-    assertConfirmed([{ ...replacement, differences: [{ kind: 'newer-image' }] }], [replacement]),
-  ).not.toThrow();
-  expect(() => assertConfirmed([{ ...replacement, ...edited }], [replacement])).toThrow(
-    errorWith('precondition.plan-changed'),
-  );
-});
 
 const running = (name: string, fields = {}, lastStartAt = 1) =>
   containerWith({ lastStartAt, container: { id: name, name, service: name, ...fields } });

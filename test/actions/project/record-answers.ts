@@ -1,8 +1,10 @@
 /** Records what the installed Compose answers in each situation of plan.test.ts: `node record-answers.ts NAME`. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type DryRunAnswer, planProjectChange } from '../../../source/actions/project/plan.ts';
+import { planProjectChange } from '../../../source/actions/project/plan.ts';
 import { createDryRun, prepareChange } from '../../../source/actions/project/prepare.ts';
+import type { DryRunAnswer } from '../../../source/actions/project/preview.ts';
 import type { ProjectRequest } from '../../../source/actions/project/types.ts';
 import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import { findComposeProject } from '../../../source/platform/compose/project/find.ts';

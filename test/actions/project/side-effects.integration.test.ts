@@ -31,6 +31,11 @@ async function act(project: OwnProject, id: string, on?: string, choice?: string
 const preview = (project: OwnProject, id: string, on?: string) =>
   withActions((driver) => driver.preview(id, on), project.name);
 
+async function wouldReplaceWeb(project: OwnProject, flags = ''): Promise<boolean> {
+  const { stdout, stderr } = await project.compose(`--dry-run up --no-start${flags}`);
+  return /web-1 +Recreate/.test(stdout + stderr);
+}
+
 test("the shell's values stay through a recreation and an edit, until they are reset", async () => {
   const environment = { FLAG: variable('FLAG:-off'), TOKEN: variable('TOKEN:?'), MODE: 'dev' };
   const project = projectWith({ web: { ...server, environment }, mail: { ...server, environment } });
@@ -96,7 +101,9 @@ test('the scale, a changed dependency and a finished job survive a recreation', 
     'worker-2': replaced,
     'worker-3': replaced,
   });
-  expect((await preview(project, 'stack.apply')).commands).toEqual([]);
+  // Older versions of Compose replace a container that was created without its dependencies once more.
+  const { effects } = await preview(project, 'stack.apply');
+  expect(effects.join().includes('Replaces')).toBe(await wouldReplaceWeb(project, ' --scale worker=3'));
 });
 
 test('a start fails with the job that its services wait for, and goes on once the job is corrected', async () => {
@@ -113,7 +120,8 @@ test('a start fails with the job that its services wait for, and goes on once th
   });
 
   project.edit('compose.yaml', 'exit 1', 'exit 0');
-  expect((await act(project, 'stack.apply')).events).toEqual({ 'init-1': 'create destroy start', 'web-1': 'start' });
+  const web = (await wouldReplaceWeb(project)) ? 'create destroy start' : 'start';
+  expect((await act(project, 'stack.apply')).events).toEqual({ 'init-1': 'create destroy start', 'web-1': web });
 });
 
 test('a start repeats no job and enables no profile, and a job runs again when it is chosen', async () => {
@@ -146,7 +154,10 @@ test('a database that would get another volume needs consent', async () => {
       await preview(project, 'container.recreate', 'db'),
       await preview(project, 'stack.apply'),
     ])
-      expect(choices.map(({ id }) => id)).toEqual(['leave', expect.stringMatching(/\+allow-data-loss$/)]);
+      expect(choices.filter(({ input }) => input === undefined).map(({ id }) => id)).toEqual([
+        'leave',
+        expect.stringMatching(/\+allow-data-loss$/),
+      ]);
   }
 
   project.write('compose.override.yaml', 'services: {}');

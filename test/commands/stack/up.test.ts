@@ -78,7 +78,7 @@ function fakeDocker(
       return { exitCode: 0, stdout: argv.includes('--hash') ? String(answers.hashes ?? known) : known, stderr: '' };
     if (/^docker (compose.* down |rm --force)/.test(line) && answers.stuck === undefined)
       for (const { container } of before) engine.remove(container.id);
-    if (/--force-recreate/.test(line)) engine.remove('id-db');
+    if (/ up --detach db/.test(line)) engine.remove('id-db');
     if (/^docker compose.* (up|unpause) /.test(line)) for (const each of after) engine.put(each);
     if (/^docker rm /.test(line))
       for (const name of argv.slice(2)) engine.remove(name.replace(/^theirs-(.*)-1$/, 'id-$1'));
@@ -116,13 +116,12 @@ const upWith = (fake: FakeDocker, change: Partial<UpOptions> = {}) =>
 const downWith = (fake: FakeDocker, change: Partial<DownOptions> = {}) =>
   down({ ...base(fake), volumes: false, ...change });
 
-const create = (flag: string) => `docker compose --profile small up --no-start --no-build --pull never ${flag} db`;
-const start = 'docker compose --profile small up --detach --no-build --pull never --no-recreate --no-deps db';
+const start = 'docker compose --profile small up --detach db';
 
 test('up starts missing containers and waits until they are healthy', async () => {
   const fake = fakeDocker([], [member('db')]);
   expect(await upWith(fake)).toBe(0);
-  expect(fake.changed()).toEqual([create('--no-recreate'), start]);
+  expect(fake.changed()).toEqual([start]);
   expect(stderr).toContain('db: healthy\n');
   expect(stderr).toMatch(/theirs \(small\) is up: 1 container\n$/);
 });
@@ -134,7 +133,7 @@ test('up reports the containers that it recreates', async () => {
   });
   expect(await upWith(fake)).toBe(0);
   expect(stderr).toMatch(/Replaces theirs-db-1/);
-  expect(fake.changed()).toEqual([create('--force-recreate'), start]);
+  expect(fake.changed()).toEqual([start]);
 });
 
 test('a container that Compose itself would keep is not replaced because of its hash', async () => {

@@ -128,6 +128,17 @@ test.each([
   expect(Object.fromEntries(deviating.map(({ name, value }) => [name, value]))).toEqual(expected);
 });
 
+test("a setting is split where the files' own values end, and any other split is a guess", () => {
+  const observe = (defaults: Record<string, string>) =>
+    observeVariables(
+      { environment: { DB: '${APP}-${STAGE}' } },
+      containerWith({ env: { DB: 'my-shop-test' } }),
+      defaults,
+    ).deviating;
+  expect(observe({ APP: 'my-shop', STAGE: 'dev' })).toMatchObject([{ name: 'STAGE', value: 'test', isGuess: false }]);
+  expect(observe({})).toMatchObject([{ isGuess: true }, { isGuess: true }]);
+});
+
 test('a variable that is passed through, and that the container lacks, is known to have been unset', () => {
   expect(observeVariables({ environment: ['A'] }, containerWith({}), {})).toEqual({ visible: ['A'], deviating: [] });
 });

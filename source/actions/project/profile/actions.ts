@@ -4,6 +4,7 @@ import { describeRemoval } from '../../../guard/removal.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { type ComposeFile, listComposeProfiles, servicesInProfile } from '../../../platform/compose/compose-file.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { Action, ActionDependencies, ActionPreview } from '../../../systems/kit/types.ts';
 import { guardAction } from '../../guarded.ts';
 import { createPlanStore } from '../run-action.ts';
@@ -14,9 +15,10 @@ import { runProfileChange } from './run.ts';
 import type { ProfileRequest } from './selection.ts';
 
 /** The included stack's profiles are sizes, so choosing one switches to it. A project's own are switched on and off. */
-export function profileActions({ file, isShipped }: Pick<ComposeProject, 'file' | 'isShipped'>): readonly Action[] {
+export function profileActions(project: Pick<ComposeProject, 'file' | 'isShipped'>): readonly Action[] {
+  const { file } = project;
   const names = listComposeProfiles(file);
-  if (isShipped) return names.map((name) => guardAction(switchAction(file, name)));
+  if (traitsOf(project).hasOneProfile) return names.map((name) => guardAction(switchAction(file, name)));
 
   // Profiles that share a service may be alternatives too.
   const alternatives = names.filter((name) =>
@@ -49,8 +51,8 @@ function toggleAction(file: ComposeFile, name: string): Action {
   const services = file.services.filter(({ profiles }) => profiles.includes(name)).map((service) => service.name);
   async function toggle({ engine, compose }: ActionDependencies): Promise<ProfileRequest> {
     const { project, containers, files } = await compose();
-    const { profiles } = await readLaunch(engine, project, containers, files);
-    return profiles.includes(name) ? { add: [], remove: [name] } : { add: [name], remove: [] };
+    const { profiles, droppedProfiles } = await readLaunch(engine, project, containers, files);
+    return [...profiles, ...droppedProfiles].includes(name) ? { add: [], remove: [name] } : { add: [name], remove: [] };
   }
 
   return {

@@ -1,6 +1,7 @@
 import { formatBytes, formatFullList, formatList } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
 import type { MemberCountChange, PlannedSwitchover } from '../../../systems/kit/actions/scale-down.ts';
 import { sortDependentsFirst } from '../../operable-systems.ts';
@@ -21,7 +22,7 @@ export function describeProfileEffects(change: Change): readonly string[] {
   return [
     ...moves.map(({ effect }) => effect),
     ...(departing.length === 0 ? ['no downtime: running services are not affected'] : []),
-    ...(departing.length === 0 || input.project.isShipped
+    ...(departing.length === 0 || traitsOf(input.project).hasOneProfile
       ? []
       : [`Stops and removes ${formatFullList(departing.map(({ name }) => name))}.`]),
     ...applicationOutages(change),

@@ -4,6 +4,7 @@ import type { SystemName } from '../../../base/topology.ts';
 import type { MemberRowBase } from '../../../model/report.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
 import type { PlannedSwitchover, ProfileChangeStep } from '../../../systems/kit/actions/scale-down.ts';
 import { containerRowOfTarget, memberOfTarget } from '../../../systems/kit/actions/targets.ts';
@@ -56,7 +57,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     memory: estimateMemory(input, starting, departing),
     moves: moves.map(({ system, from, to }) => ({ system, from, to })),
     effects: [
-      ...(project.isShipped ? [] : (start?.effects ?? [])),
+      ...(traitsOf(project).hasOneProfile ? [] : (start?.effects ?? [])),
       ...describeProfileEffects({ input, starting, departing, moves }),
       ...selection.effects,
       ...(input.portChanges ?? []),
@@ -78,7 +79,7 @@ function involvesMembers(
   const isMember = (service: ComposeService): boolean =>
     recogniseComposeService(service) !== null ||
     containers.some(({ role, service: name }) => name === service.name && role !== null);
-  return project.isShipped || changed.some(isMember);
+  return traitsOf(project).hasOneProfile || changed.some(isMember);
 }
 
 /** Lists the containers to remove. The former leader precedes the synchronous replicas, so commits stall only once. */
@@ -121,7 +122,7 @@ function startStep(start: ProjectPlan | null, starting: readonly string[]): read
 const removeStep = (container: DepartingContainer): ProfileChangeStep => ({
   kind: 'remove',
   names: [container.service],
-  text: `stop and remove ${container.service}; its volumes are kept`,
+  text: `stop and remove ${container.service}; its named volumes are kept`,
   literal: formatRemoveCommands(container),
 });
 
@@ -172,7 +173,7 @@ function estimateMemory(
 function collectBlockers(input: ProfilePlanInput, wanted: string, others: readonly Blocker[]): readonly Blocker[] {
   const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
   if (!isDataStoreDown(input)) return [...unique.values()];
-  const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${input.project.isShipped ? wanted : '.'} to start it safely`;
+  const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${traitsOf(input.project).hasOneProfile ? wanted : '.'} to start it safely`;
   return [createProfileBlocker('precondition.stack-not-running', message)];
 }
 
@@ -184,7 +185,7 @@ function isDataStoreDown({ systems, project, containers }: ProfilePlanInput): bo
     const isStopped = members.every(({ state }) => state === 'exited' || state === 'created' || state === 'dead');
     // `isStopped` is also true if there are no members at all. That does not count in a user's own stack that has other
     // containers.
-    const isExpected = members.length > 0 || project.isShipped || containers.length === 0;
+    const isExpected = members.length > 0 || traitsOf(project).hasOneProfile || containers.length === 0;
     const isCluster = members.length > 1 || roles.filter((role) => role === system).length > 1;
     return holdsData && isCluster && isStopped && isExpected;
   });

@@ -2,15 +2,21 @@ import { StackError } from '../../../base/errors.ts';
 import { serverProblemsOf } from '../../../model/finding.ts';
 import type { StackState } from '../../../model/view.ts';
 import { applyAddressChoices } from '../../../platform/compose/choose-addresses.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { systemNames } from '../../../systems/by-system.ts';
 import { undoLeftoverChanges } from '../../../systems/kit/actions/rollback.ts';
 import type { ProfileChangeStep } from '../../../systems/kit/actions/scale-down.ts';
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
-import { assertConfirmed, changeContainers, makeImages, remember } from '../apply.ts';
-import { waitForMembers } from '../members.ts';
-import type { PreparedChange } from '../prepare.ts';
-import { type AwaitedContainer, waitForContainers } from '../readiness.ts';
+import { remember } from '../apply.ts';
+import {
+  type AppliedChange,
+  createOutdatedError,
+  type Execution,
+  executeChanges,
+  isCovered,
+  waitForChange,
+} from '../execute.ts';
 import { saveMemoryUsage } from './memory.ts';
 import { moveLeadership } from './move-leadership.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
@@ -37,7 +43,7 @@ const convergeMs = 20_000;
  * same profile change again resumes it. @throws StackError, or the signal's reason when aborted
  */
 export async function runProfileChange(options: ProfileChangeOptions): Promise<void> {
-  const { dependencies, plan, log, signal, onDetail = () => {}, onStep = () => {} } = options;
+  const { dependencies, plan, log, signal, onStep = () => {} } = options;
   const [compose, systems] = await Promise.all([dependencies.compose(), loadSystemOperations()]);
   const { name: project } = compose.project;
   const staying = new Set(plan.services);
@@ -45,13 +51,13 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
   const rememberChoice = async () => remember(dependencies.engine, compose, await dependencies.containers(), choice);
   if (plan.steps.length === 0) return rememberChoice();
 
-  let started: Started | null = null;
+  let started: readonly AppliedChange[] = [];
+  const { hasOneProfile } = traitsOf(compose.project);
   // Later plans estimate from these figures how much memory the services need.
   const recordMemoryUsage = async () =>
     saveMemoryUsage(dependencies.env, project, dependencies.stackState()?.report.containers ?? []);
   const findSteps = (kind: string) => plan.steps.filter((step) => step.kind === kind);
-  // There is nothing to undo here. The journal entry and its lock keep other processes from changing the stack.
-  const release = await dependencies.journalUndo(`change of profile to ${plan.to}`, []);
+  const release = await toExecution(options).lock();
 
   try {
     for (const step of findSteps('start')) {
@@ -85,12 +91,9 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
 
     for (const step of findSteps('await')) {
       onStep(step);
-      if (compose.project.isShipped || hasCluster(dependencies.stackState(), plan))
-        await waitForProfileHealthy(options, compose.project.isShipped, systems);
-      if (started === null) continue;
-      const progress = { note: log, detail: onDetail, signal };
-      await waitForContainers(dependencies.platform, started.containers, progress);
-      await waitForMembers(started.change, options, progress);
+      if (hasOneProfile || hasCluster(dependencies.stackState(), plan))
+        await waitForProfileHealthy(options, hasOneProfile, systems);
+      for (const applied of started) await waitForChange(applied, toExecution(options));
     }
     await recordMemoryUsage();
   } finally {
@@ -101,14 +104,21 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
 const hasCluster = (state: StackState | null, { changesMembers }: ProfilePlan): boolean =>
   changesMembers && systemNames.some((system) => (state?.snapshot[system]?.length ?? 0) > 1);
 
-type Started = { readonly change: PreparedChange; readonly containers: readonly AwaitedContainer[] };
+const toExecution = ({ dependencies, plan, log, signal, onDetail = () => {} }: ProfileChangeOptions): Execution => ({
+  progress: { note: log, detail: onDetail, signal },
+  openDependencies: async () => ({ dependencies, close: () => {} }),
+  // There is nothing to undo. The journal's entry and its lock keep other processes from changing the stack.
+  lock: () => dependencies.journalUndo(`change of profile to ${plan.to}`, []),
+  // New members may become healthy only after the later steps.
+  wait: async () => {},
+});
 
 async function startServices(
   options: ProfileChangeOptions,
   compose: ComposeDependencies,
   names: readonly string[],
-): Promise<Started> {
-  const { dependencies, plan, log, signal, onDetail = () => {} } = options;
+): Promise<readonly AppliedChange[]> {
+  const { dependencies, plan, log } = options;
   const services = compose.project.file.services.filter(({ name }) => names.includes(name));
   const choices = await choosePortsOfNewServices(dependencies, compose.project, services);
   const project = await applyAddressChoices(
@@ -118,11 +128,8 @@ async function startServices(
     log,
   );
   const change = await prepareProfileStart(dependencies, { ...compose, project }, plan.profiles.after, names);
-  assertConfirmed(change.plan.changes, plan.starts);
-
-  const progress = { note: onDetail, detail: onDetail, signal };
-  await makeImages(change, progress);
-  return { change, containers: await changeContainers(change, progress) };
+  if (!isCovered(change.plan.changes, plan.starts)) throw createOutdatedError();
+  return executeChanges([change], toExecution(options));
 }
 
 const unplannedSwitchoverStep = (kind: string): ProfileChangeStep => ({

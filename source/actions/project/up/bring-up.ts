@@ -1,34 +1,39 @@
 /**
- * Starts a stack in exactly one profile, and waits until it is healthy. Beyond an ordinary change, it prepares the
- * included stack, starts the members that hold the newest data, and removes the containers of other profiles.
+ * Starts a stack in exactly one profile, and waits until it is healthy. Beyond an ordinary change, it
+ * starts the members that hold the newest data, and removes the containers of other profiles.
  */
+
 import { StackError } from '../../../base/errors.ts';
 import { plural } from '../../../base/format.ts';
 import { retryOnce } from '../../../base/wait.ts';
-import { createComposeRunner } from '../../../platform/compose/compose.ts';
 import { type ComposeService, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import { listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import { assertUnblocked, changeContainers, makeImages } from '../apply.ts';
+import { assertUnblocked } from '../apply.ts';
+import { type Execution, executeChanges } from '../execute.ts';
 import { assertChangeIsSafe, assertRemovalIsSafe, type GuardOptions } from '../guard.ts';
 import type { LeadershipMover } from '../leadership-mover.ts';
-import { describeInterruptions, moveLeadersAway } from '../members.ts';
+import { describeInterruptions } from '../members.ts';
+import type { PreparedChange } from '../prepare.ts';
 import { prepareChange } from '../prepare.ts';
-import { removeServiceContainers } from '../profile/remove-services.ts';
 import type { ProjectRequest } from '../types.ts';
-import type { UpContext } from './context.ts';
+import type { Preparation, UpContext } from './context.ts';
 import { createExtraServiceFinder } from './extra-services.ts';
-import { assertNameIsFree } from './included.ts';
 import { findContainersOutsideProfile, removeContainersOutsideProfile } from './remove.ts';
 import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
 export type BringUpContext = UpContext &
   Omit<GuardOptions, 'progress'> &
+  Pick<Execution, 'lock' | 'confirmAgain'> &
   Pick<HealthWaitOptions, 'ready' | 'timeoutMs'> & {
     readonly profile: string;
     readonly mover: LeadershipMover;
-    readonly request?: Pick<ProjectRequest, 'builds' | 'values' | 'files'>;
+    readonly request: Partial<ProjectRequest>;
+    readonly prepare: Preparation;
+    /** Has a plan confirmed, with the containers that are removed after it. By default, it is only announced. */
+    readonly review?: ((change: PreparedChange, leaving: readonly string[]) => Promise<PreparedChange>) | undefined;
   };
 
 export const toProjectEngine = ({ setup, env }: Pick<UpContext, 'setup' | 'env'>): ProjectEngine => ({
@@ -42,15 +47,7 @@ export const toProjectEngine = ({ setup, env }: Pick<UpContext, 'setup' | 'env'>
 export function requestProfile({ project, profile, request }: Pick<BringUpContext, 'project' | 'profile' | 'request'>) {
   const profiles = [...new Set([profile, ...listConfiguredProfiles(project)])];
   const services = servicesInAnyProfile(project.file, profiles).map(({ name }) => name);
-  return {
-    services,
-    profiles,
-    starts: 'all',
-    replaces: 'changed',
-    ...request,
-    // The included stack's settings are those of this shell and of `./.env`.
-    values: project.isShipped ? 'reset' : (request?.values ?? 'update'),
-  } as const satisfies ProjectRequest;
+  return { ...request, services, profiles, starts: 'all', replaces: 'changed' } as const satisfies ProjectRequest;
 }
 
 const listServices = (context: BringUpContext): readonly ComposeService[] =>
@@ -58,24 +55,15 @@ const listServices = (context: BringUpContext): readonly ComposeService[] =>
 
 /** Returns the project with its final addresses; null, after printing why, if it does not become healthy. @throws StackError */
 export async function bringUp(given: BringUpContext): Promise<UpContext['project'] | null> {
-  const { setup, profile, env } = given;
-  const { isShipped } = given.project;
-  if (isShipped) await assertNameIsFree(given.project, setup.cli, env);
-  const imageBuild = isShipped ? await setup.planImageBuild(given.project, listServices(given)) : null;
-  const project = await checkStart(given, listServices(given), imageBuild !== null);
-  // The runner refers to the secrets file, which the check has written.
-  await imageBuild?.run(
-    createComposeRunner(setup.run, { command: setup.compose.command, project, env, profiles: [profile] }),
-  );
-
+  const { setup, profile } = given;
+  const { project, cleanUp } = await given.prepare(given, listServices(given));
   const context = { ...given, project };
   const services = listServices(context);
-  if (isShipped) await removeOrphans(context);
   await startProfile(context, services).catch((error: unknown) => {
     // An engine that has just started, or the Compose of an interrupted run, may still be starting containers.
     const isRace =
       error instanceof StackError && ['precondition.plan-changed', 'rejected.plan-deviation'].includes(error.code);
-    if (!isShipped || !isRace) throw error;
+    if (!traitsOf(project).isRepeatable || !isRace) throw error;
     context.progress.note(error.message);
     return startProfile(context, services);
   });
@@ -89,11 +77,12 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
     const select = (all: readonly ContainerDetails[]) =>
       all.filter(({ container }) => leaving.some(({ name }) => name === container.name));
     await assertRemovalIsSafe({ platform: setup.platform, project: project.name, select }, context);
-    await removeContainersOutsideProfile({ ...context, leaving });
+    const release = await context.lock();
+    await removeContainersOutsideProfile({ ...context, leaving }).finally(release);
   }
   if (!(await waitForHealthyServices(waitOptions))) return null;
 
-  if (imageBuild !== null) await setup.pruneReplacedImages();
+  await cleanUp?.();
   context.stderr.write(
     `${project.name} (${profile}) is up: ${await countContainers(
       context,
@@ -101,34 +90,6 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
     )}\n`,
   );
   return project;
-}
-
-/** Returns the project with its final addresses. @throws StackError `precondition` if the machine cannot run these services */
-export async function checkStart(
-  { project, profile, progress, setup }: UpContext,
-  services: readonly ComposeService[],
-  willBuild: boolean,
-): Promise<UpContext['project']> {
-  progress.step('check');
-  // The plan checks the ports of the user's project, because it knows the values that are kept.
-  const checked = project.addresses === undefined ? services.map((service) => ({ ...service, ports: [] })) : services;
-  const { project: prepared, problems } = await setup.prepareStart({ project, profile }, checked, willBuild);
-  if (problems[0] !== undefined)
-    throw new StackError(problems[0].code, problems.map(({ message }) => message).join('\n'));
-  progress.done('no problems found');
-  return prepared;
-}
-
-/** A service of an earlier release may hold an address that the file now gives to another. */
-async function removeOrphans({ project, setup, progress, signal }: BringUpContext): Promise<void> {
-  const all = filterProjectContainers(await retryOnce(setup.platform.list), project.name);
-  const included = all
-    .filter(({ origin }) => origin.isShipped)
-    .map(({ container }) => ({ name: container.name, service: container.service ?? '' }));
-  const containers = included.filter(({ service }) => !project.file.services.some(({ name }) => name === service));
-  const onRemove = (service: string): void =>
-    progress.note(`removing ${service}, which is no longer part of the stack`);
-  await removeServiceContainers({ cli: setup.cli, containers, onRemove, signal });
 }
 
 /**
@@ -150,21 +111,35 @@ async function startProfile(context: BringUpContext, services: readonly ComposeS
 }
 
 async function startServices(context: BringUpContext, services: readonly string[]): Promise<void> {
-  const { project, progress, mover, signal } = context;
-  progress.step('start');
-  const change = await prepareChange(toProjectEngine(context), project, { ...requestProfile(context), services });
-  assertUnblocked(change.plan);
-  await assertChangeIsSafe(change, context);
-  // The list of containers that follows says all there is to say about a plain start of the included stack.
-  const isPlainStart =
-    project.isShipped && change.plan.changes.every(({ kind }) => kind === 'create' || kind === 'start');
-  const note = isPlainStart ? progress.detail : progress.note;
-  for (const sentence of [...change.plan.effects, ...(await describeInterruptions(change))]) note(sentence);
+  const { project, progress, signal, review } = context;
+  const containers = await retryOnce(context.setup.platform.list);
+  const leaving = findContainersOutsideProfile(project, listServices(context), containers).map(({ name }) => name);
+  const planned = await prepareChange(
+    toProjectEngine(context),
+    project,
+    { ...requestProfile(context), services },
+    containers,
+  );
+  const change = (await review?.(planned, leaving)) ?? planned;
 
-  const changeProgress = { note, detail: progress.detail, signal };
-  await makeImages(change, changeProgress);
-  await moveLeadersAway(change, mover, changeProgress);
-  await changeContainers(change, changeProgress);
+  progress.step('start');
+  // The list of containers that follows says all there is to say about a plain start of a cluster.
+  const isPlainStart =
+    traitsOf(project).hasOneProfile && change.plan.changes.every(({ kind }) => kind === 'create' || kind === 'start');
+  const note = isPlainStart ? progress.detail : progress.note;
+  if (review === undefined) {
+    assertUnblocked(change.plan);
+    await assertChangeIsSafe(change, context);
+    for (const sentence of [...change.plan.effects, ...(await describeInterruptions(change))]) note(sentence);
+  }
+
+  await executeChanges([change], {
+    ...context,
+    progress: { note, detail: progress.detail, signal },
+    isAccepted: () => context.allowDataLoss === true,
+    // The members may need those of a later start, so `bringUp` waits for them all.
+    wait: async () => {},
+  });
   progress.done(await countContainers(context, services));
 }
 

@@ -1,4 +1,5 @@
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import type { ComposeEngine } from '../../../platform/compose/engine.ts';
 import type { ProgressOutput, ProgressReporter } from '../progress.ts';
 
@@ -12,3 +13,9 @@ export type UpContext = {
   readonly progress: ProgressReporter;
   readonly setup: ComposeEngine;
 };
+
+/** Gets a project ready for these services, and returns it with its final addresses. `cleanUp` runs once it is healthy. */
+export type Preparation = (
+  context: UpContext,
+  services: readonly ComposeService[],
+) => Promise<{ readonly project: ComposeProject; cleanUp?(): Promise<void> }>;

@@ -31,7 +31,7 @@ export function findUnpreparedStack({ plan, launch, facts, engine }: PreparedCha
   const lacksPasswords =
     !existsSync(secretsFilePath(engine.env, name)) &&
     file.requiredVariables.some((variable) => variables[variable] === undefined);
-  if (lacksPasswords && plan.calls.some(({ step }) => step === 'create'))
+  if (lacksPasswords && plan.changes.some(({ kind }) => kind === 'create' || kind === 'replace'))
     blockers.push({
       code: 'precondition.missing-passwords',
       message: `the passwords of "${name}" are not stored on this machine; run ${command} to recover them`,

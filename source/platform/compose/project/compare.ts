@@ -3,7 +3,6 @@
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../container.ts';
 import type { ImageDetails } from '../../platform.ts';
-import { listComposePaths, readComposeFileLabels } from '../compose-files.ts';
 import { filterReplaced } from '../replaced-images.ts';
 import {
   type ComposeInput,
@@ -17,7 +16,6 @@ import {
 import { identifyFiles } from './definitions.ts';
 import { compareSettings, type Difference } from './differences.ts';
 import { dryRunTimeoutMs, parseComposeSteps } from './dry-run.ts';
-import { isModifiedSince } from './file-times.ts';
 import type { LaunchedService, ProjectLaunch } from './launch.ts';
 import { compareMounts } from './mounts.ts';
 
@@ -55,13 +53,36 @@ export async function resolveServices(
     const enabled = services.filter(({ declared }) => declared.name in config.services);
     return Promise.all(
       enabled.map(async (service) => {
-        const resolved = config.services[service.declared.name] ?? {};
+        const resolved = addInjectedVariables(service, config);
         const imageName = resolved.image ?? `${input.project.name}-${service.declared.name}`;
         return { ...service, input, config, resolved, imageName, image: await inspectImage(imageName) };
       }),
     );
   });
   return (await Promise.all(groups)).flat();
+}
+
+/**
+ * Only `up` adds the variables of models and providers (docker/compose, pkg/compose/model.go and plugins.go). Asking for
+ * them would run their programs, so the container's values stand in.
+ */
+function addInjectedVariables({ declared, containers }: LaunchedService, config: ResolvedConfig): ResolvedService {
+  const service = config.services[declared.name] ?? {};
+  const env = containers[0]?.env ?? {};
+  const providers = Object.keys(service.depends_on ?? {}).filter((name) => config.services[name]?.provider);
+  const provided = Object.entries(env).filter(([name]) =>
+    providers.some((provider) => name.startsWith(`${provider.toUpperCase()}_`)),
+  );
+  const injected = Object.fromEntries(provided.map(([name, value]) => [name, value.replaceAll('$', '$$$$')]));
+  for (const [model, names] of Object.entries(service.models ?? {})) {
+    const prefix = model.toUpperCase().replaceAll('-', '_');
+    const endpoint = names?.endpoint_var || `${prefix}_URL`;
+    injected[endpoint] = env[endpoint] ?? '';
+    injected[names?.model_var || `${prefix}_MODEL`] = config.models?.[model]?.model ?? '';
+  }
+  return Object.keys(injected).length === 0
+    ? service
+    : { ...service, environment: { ...injected, ...service.environment } };
 }
 
 function createImageInspector({ platform }: ProjectEngine): (nameOrId: string) => Promise<ImageDetails | null> {
@@ -72,7 +93,10 @@ function createImageInspector({ platform }: ProjectEngine): (nameOrId: string) =
   };
 }
 
-/** A service keeps its own values. For the variables that its container does not show, it takes its neighbours'. */
+/**
+ * A service keeps its own values. For the variables that its container does not show, it takes its neighbours', if
+ * these surely came from a shell. A value that it does not use does no harm, and lets one command serve both.
+ */
 function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env: NodeJS.ProcessEnv) {
   const isKept = (name: string): boolean =>
     valueChoice === 'keep' || (valueChoice === 'update' && (name === 'PWD' || env[name] === undefined));
@@ -80,12 +104,19 @@ function groupByInput({ services }: ProjectLaunch, valueChoice: ValueChoice, env
     (a, b) => (a.containers[0]?.createdAt ?? 0) - (b.containers[0]?.createdAt ?? 0),
   );
   const withValues = oldestFirst.filter(({ shellValues }) => Object.keys(shellValues).length > 0);
+  // Compose reads no file without these. A plan refuses to create a container with such a borrowed value.
+  const missing = services.flatMap(({ missingVariables }) => missingVariables);
   const groups = new Map<string, { input: ComposeInput; services: LaunchedService[] }>();
 
   for (const service of services) {
     const { project, shellValues, visibleVariables } = service;
     const neighbours = withValues.filter((other) => other.project.path === project.path);
-    const shared = neighbours.flatMap((other) => Object.entries(other.shellValues));
+    const used = [...service.usedVariables, ...service.buildVariables].filter((name) => !missing.includes(name));
+    const shared = neighbours.flatMap((other) =>
+      Object.entries(other.shellValues).filter(
+        ([name]) => !(other.unclearVariables.includes(name) && used.includes(name)),
+      ),
+    );
     const entries = [...shared.filter(([name]) => !visibleVariables.includes(name)), ...Object.entries(shellValues)];
     const values = Object.fromEntries(entries.filter(([name]) => isKept(name)));
 
@@ -130,9 +161,10 @@ export async function readDifferences(
   });
   const differencesByName = new Map(await Promise.all(entries));
 
-  // Only Compose can confirm a difference that shows in nothing but the hash.
-  const doubtful = started.filter(({ declared }) =>
-    differencesByName.get(declared.name)?.some(({ kind }) => kind === 'settings'),
+  // Only Compose can confirm a difference that shows in nothing but the hash. `config` omits what `use_api_socket` adds.
+  const doubtful = started.filter(
+    ({ declared, resolved }) =>
+      resolved.use_api_socket || differencesByName.get(declared.name)?.some(({ kind }) => kind === 'settings'),
   );
   for (const group of Map.groupBy(doubtful, ({ input }) => input).values())
     for (const name of await findUnchanged(engine, group)) differencesByName.set(name, []);
@@ -225,18 +257,6 @@ async function findOutdatedImages(
   return filterReplaced(cli, suspects, ids);
 }
 
-/** Whether the service's files are others than, or were modified after, those that its container was created from. */
-export function hasNewerFiles({ project, containers }: LaunchedService): boolean {
-  const oldest = containers.at(-1);
-  const recorded = oldest && readComposeFileLabels(oldest);
-  if (!recorded || identifyFiles(recorded) !== identifyFiles(project)) return true;
-  // The labels omit the files of `include` and `extends`, so their age is unknown.
-  if (project.hasHiddenFiles) return true;
-  return [...listComposePaths(project), ...project.envFiles].some((path) =>
-    isModifiedSince(path, oldest.createdAt ?? 0),
-  );
-}
-
 /**
  * Returns the services whose containers differ from their files. A hash that differs although no file was edited does
  * not count: it comes from another version of Compose, or from a value that cannot be read back. @throws StackError
@@ -245,16 +265,16 @@ export async function findChangedServices(engine: ProjectEngine, launch: Project
   const services = await resolveServices(engine, launch, launch.profiles, 'keep');
   const differences = await readDifferences(engine, services);
   const isChanged = (service: ResolvedLaunchService): boolean => {
-    const { declared, remembered, containers, isJob } = service;
-    // A finished job has nothing to apply. Its next run uses the current files.
-    if (isJob && containers.every(({ container }) => container.exitCode === 0)) return false;
-    const isScaleEdited =
-      containers.length > 0 &&
-      containers.length !== declared.scale &&
-      (remembered?.declaredScale ?? declared.scale) !== declared.scale;
+    const { declared, containers, isJob, appliedScale } = service;
+    const isAwaited = services.some((other) => declared.name in (other.resolved.depends_on ?? {}));
+    // A finished job that nothing waits for has nothing to apply. Its next run uses the current files.
+    if (isJob && !isAwaited && containers.every(({ container }) => container.exitCode === 0)) return false;
+    const isScaleEdited = containers.length > 0 && appliedScale !== declared.scale;
     const kinds = differences.get(declared.name)?.map(({ kind }) => kind) ?? [];
     return (
-      isScaleEdited || kinds.some((kind) => (kind === 'settings' ? hasNewerFiles(service) : kind !== 'newer-image'))
+      isScaleEdited ||
+      service.unclearVariables.length > 0 ||
+      kinds.some((kind) => (kind === 'settings' ? service.hasNewerFiles : kind !== 'newer-image'))
     );
   };
   return services.filter(isChanged).map(({ declared }) => declared.name);

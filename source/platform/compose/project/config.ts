@@ -1,4 +1,5 @@
 /** Asks Compose what a project's files mean. `config` changes nothing, and runs no program that the project names. */
+
 import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
@@ -11,6 +12,7 @@ import { type ComposeProject, createComposeRunner, findCompose, offlineEnv, type
 import { readComposeFiles } from '../compose-files.ts';
 import type { ComposeVariables } from '../compose-variables.ts';
 import { mergeComposeTexts } from '../parse-compose-file.ts';
+import { parseComposeWarnings } from './dry-run.ts';
 
 export type ProjectEngine = {
   readonly platform: Platform;
@@ -86,13 +88,23 @@ export type ResolvedService = Readonly<
     deploy: { replicas?: number };
     develop: { watch?: readonly { action: string }[] };
     provider: unknown;
-    models: unknown;
+    models: Readonly<Record<string, { endpoint_var?: string; model_var?: string } | null>>;
+    platform: string;
+    pre_start: unknown;
+    use_api_socket: boolean;
   }>
 >;
 
 export const unescapeDollars = (text: string): string => text.replaceAll('$$', '$');
 
+type FileSources = Readonly<Record<string, { readonly environment?: string }>>;
+
 export type ResolvedConfig = {
+  /** What Compose printed beside the configuration. */
+  readonly warnings?: readonly string[];
+  readonly secrets?: FileSources;
+  readonly configs?: FileSources;
+  readonly models?: Readonly<Record<string, { readonly model?: string }>>;
   readonly services: Readonly<Record<string, ResolvedService>>;
   readonly volumes?: Readonly<Record<string, { readonly name?: string }>>;
 };
@@ -109,9 +121,11 @@ export async function readResolvedConfig(
 ): Promise<ResolvedConfig> {
   const compose = createInputRunner(engine, input, profiles);
   const result = await compose([...configArgs, '--format', 'json'], { timeoutMs });
-  if (result.exitCode === 0) return { services: {}, ...JSON.parse(result.stdout) };
+  const redact = createInputRedactor(input);
+  const warnings = parseComposeWarnings(result.stderr).map(redact);
+  if (result.exitCode === 0) return { services: {}, ...JSON.parse(result.stdout), warnings };
 
-  const reason = createInputRedactor(input)(lastOutputLines(result, 1));
+  const reason = redact(lastOutputLines(result, 1));
   throw new StackError('precondition.invalid-compose-file', `Compose cannot read ${input.project.path}: ${reason}`);
 }
 
@@ -130,7 +144,7 @@ export function createInputRedactor({ project, values }: ComposeInput): (line: s
 export async function readServiceHashes(
   engine: ProjectEngine,
   { folder, name }: ComposeProject,
-  config: ResolvedConfig,
+  { warnings: _, ...config }: ResolvedConfig,
 ): Promise<ReadonlyMap<string, string>> {
   const { command } = await engine.compose();
   const location = ['--project-name', name, '--file', '-', '--env-file', '/dev/null', '--profile', '*'];

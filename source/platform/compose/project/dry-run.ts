@@ -10,6 +10,7 @@ export type ComposeSteps = {
   readonly stopped: readonly string[];
   /** The networks and volumes that it deletes, such as `network shop_default`. */
   readonly deletedResources: readonly string[];
+  readonly warnings: readonly string[];
 };
 
 /** Such as ` DRY-RUN MODE -  Container shop-web-1  Recreate` in 2.26, and ` Container shop-web-1 Recreate ` in 5. */
@@ -34,8 +35,21 @@ export function parseComposeSteps(output: string): ComposeSteps {
     replaced,
     removed,
     stopped: listNames('Container', ['Stopping']).filter((name) => !replaced.includes(name) && !removed.includes(name)),
+    warnings: parseComposeWarnings(output),
     deletedResources: ['Network', 'Volume'].flatMap((type) =>
       listNames(type, removal).map((name) => `${type.toLowerCase()} ${name}`),
     ),
   };
 }
+
+/** Without a terminal, Compose logs `level=warning msg="…"`. It also asks whether to empty a changed volume, and gets no answer. */
+const warningPattern = /level=warning msg="((?:[^"\\\n]|\\.)*)"|(Volume "\S+" exists but doesn't match [^.]*\.)/g;
+
+export function parseComposeWarnings(output: string): readonly string[] {
+  const texts = [...output.matchAll(warningPattern)].map(([, logged, asked]) => logged ?? asked ?? '');
+  return [...new Set(texts.map((text) => text.replaceAll('\\"', '"').replaceAll('\\n', ' ').trim()))].sort();
+}
+
+/** Returns the variable that a warning calls unset (compose-go, template/template.go), or null. */
+export const findUnsetVariable = (warning: string): string | null =>
+  /^The "(\w+)" variable is not set/.exec(warning)?.[1] ?? null;

@@ -17,6 +17,8 @@ export type RememberedService = {
   readonly createdAt: number | null;
   /** The variables whose values in that container came from the shell. */
   readonly shellVariables: readonly string[];
+  /** Those among them that an edit of the files explains equally well. */
+  readonly unclearVariables?: readonly string[];
   readonly volumes: readonly string[];
   /** How the container ended, because the engine soon forgets its events. */
   readonly exit: { readonly at: number; readonly cause: ExitCause } | null;
@@ -29,11 +31,14 @@ export type LastStart = {
   readonly profiles: readonly string[];
   /** The profiles of COMPOSE_PROFILES that the user has switched off. */
   readonly profilesOff: readonly string[];
+  /** The profiles that only COMPOSE_PROFILES has switched on, and that end with that setting. */
+  readonly configuredProfiles?: readonly string[];
   readonly services: readonly RememberedService[];
 };
 
 const version = 1;
 const isTextList = listOf(validate.text);
+const isOptionalTextList: Validator = (value) => value === undefined || isTextList(value);
 const orNull =
   (check: Validator): Validator =>
   (value) =>
@@ -49,6 +54,7 @@ const isLastStart = objectWith({
   }),
   profiles: isTextList,
   profilesOff: isTextList,
+  configuredProfiles: isOptionalTextList,
   services: listOf(
     objectWith({
       name: validate.text,
@@ -56,6 +62,7 @@ const isLastStart = objectWith({
       declaredScale: validate.number,
       createdAt: validate.numberOrNull,
       shellVariables: isTextList,
+      unclearVariables: isOptionalTextList,
       volumes: isTextList,
       exit: orNull(objectWith({ at: validate.number, cause: validate.text })),
     }),

@@ -5,20 +5,19 @@ import { fallbackOnStackError } from '../../../base/errors.ts';
 import type { ContainerDetails, ContainerEvent } from '../../container.ts';
 import { inferActiveProfile } from '../active-profile.ts';
 import type { ComposeProject } from '../compose.ts';
-import type { ComposeService } from '../compose-file.ts';
+import { type ComposeService, listComposeProfiles } from '../compose-file.ts';
 import { readComposeFileLabels } from '../compose-files.ts';
-import { listVariableNames } from '../compose-variables.ts';
-import { toEnvironmentMap } from '../parse-compose-file.ts';
 import type { ProjectEngine } from './config.ts';
-import { createDefinitionLoader, type Definition, type FileChoice } from './definitions.ts';
-import { isModifiedSince } from './file-times.ts';
+import { createDefinitionLoader, type Definition, type FileChoice, identifyFiles } from './definitions.ts';
+import { isModifiedSince, readFileTimes } from './file-times.ts';
 import { listServiceContainers } from './find.ts';
 import { findExitCause, isJob } from './jobs.ts';
 import { type LastStart, type RememberedService, readLastStart } from './last-start.ts';
 import { findActiveProfiles } from './profiles.ts';
-import { type DeviatingVariable, observeVariables } from './shell-values.ts';
+import { traitsOf } from './traits.ts';
+import { describeVariables, type ServiceVariables, type ValueOrigins } from './value-origins.ts';
 
-export type LaunchedService = {
+export type LaunchedService = ServiceVariables & {
   /** The project as the files of this service's containers define it. Worktrees and `-f` can make these differ. */
   readonly project: ComposeProject;
   readonly declared: ComposeService;
@@ -27,14 +26,10 @@ export type LaunchedService = {
   readonly remembered: RememberedService | undefined;
   readonly exit: RememberedService['exit'];
   readonly isJob: boolean;
-  /** The values that the shell gave its container. They may be secrets. */
-  readonly shellValues: Readonly<Record<string, string>>;
-  /** The variables that its definition refers to, and those among them that its build does. */
-  readonly usedVariables: readonly string[];
-  readonly buildVariables: readonly string[];
-  /** The variables whose values show in its container, and those that do not and that no file sets. */
-  readonly visibleVariables: readonly string[];
-  readonly hiddenVariables: readonly string[];
+  /** Its files are others than, or were changed after, those that its container was created from. */
+  readonly hasNewerFiles: boolean;
+  /** The file's number of containers when the existing ones were started. Any other number was set by hand. */
+  readonly appliedScale: number;
 };
 
 export type ProjectLaunch = {
@@ -43,6 +38,8 @@ export type ProjectLaunch = {
   /** The containers whose service is in no file any more. */
   readonly orphans: readonly ContainerDetails[];
   readonly profiles: readonly string[];
+  /** The profiles that were taken out of COMPOSE_PROFILES, and still have containers. */
+  readonly droppedProfiles: readonly string[];
   readonly lastStart: LastStart | null;
 };
 
@@ -52,15 +49,21 @@ export async function readLaunch(
   found: ComposeProject,
   all: readonly ContainerDetails[],
   fileChoice: FileChoice = 'labels',
+  origins: ValueOrigins = {},
 ): Promise<ProjectLaunch> {
   const containers = listServiceContainers(all, found.name).toSorted((a, b) => createdAtOf(b) - createdAtOf(a));
   const byService = Map.groupBy(containers, ({ container }) => container.service ?? '');
-  const stored = found.isShipped ? null : readLastStart(engine.env, found.name);
+  const { hasUserFiles } = traitsOf(found);
+  const stored = hasUserFiles ? readLastStart(engine.env, found.name) : null;
   const lastStart = stored?.files.path === found.path ? stored : null;
-  const loadDefinition = createDefinitionLoader(engine, found, found.isShipped ? 'given' : fileChoice);
+  const loadDefinition = createDefinitionLoader(engine, found, hasUserFiles ? fileChoice : 'given');
   const startedAt = Math.max(0, ...(containers.length > 0 ? containers : (lastStart?.services ?? [])).map(createdAtOf));
-  const [main, events] = await Promise.all([loadDefinition(found, startedAt), readExitEvents(engine, containers)]);
+  const [main, events] = await Promise.all([
+    loadDefinition(found, startedAt),
+    hasUserFiles ? readExitEvents(engine, containers) : [],
+  ]);
 
+  const changeTimes = new Map<Definition, number>();
   const services: LaunchedService[] = [];
   const orphans: ContainerDetails[] = [];
   for (const name of new Set([...main.project.file.services.map((service) => service.name), ...byService.keys()])) {
@@ -70,35 +73,64 @@ export async function readLaunch(
     const definition = files && existsSync(files.path) ? await loadDefinition(files, createdAtOf(newest)) : main;
     const declared = definition.project.file.services.find((service) => service.name === name);
     const remembered = lastStart?.services.find((service) => service.name === name);
+    const changedAt = changeTimes.get(definition) ?? Math.max(...(await readFileTimes(definition.project)).values());
+    changeTimes.set(definition, changedAt);
+    const evidence = { events, origins, changedAt, env: engine.env };
     if (declared === undefined) orphans.push(...replicas);
-    else services.push(describeService(definition, { declared, containers: replicas, remembered }, events));
+    else services.push(describeService(definition, { declared, containers: replicas, remembered }, evidence));
   }
   return {
     project: main.project,
     services,
     orphans,
-    profiles: listProfiles(main.project, services, lastStart),
+    ...findProfiles(main.project, services, lastStart),
     lastStart,
   };
 }
 
 const createdAtOf = ({ createdAt }: { readonly createdAt?: number | null | undefined }): number => createdAt ?? 0;
 
-function listProfiles(
+function findProfiles(
   project: ComposeProject,
   services: readonly LaunchedService[],
   lastStart: LastStart | null,
-): readonly string[] {
+): Pick<ProjectLaunch, 'profiles' | 'droppedProfiles'> {
   const started = services.filter(({ containers }) => containers.length > 0);
   const existing = started.map((service) => ({ name: service.declared.name, isJob: service.isJob }));
-  if (!project.isShipped) return findActiveProfiles(project, existing, lastStart);
+  if (traitsOf(project).hasOneProfile) {
+    const { profile } = inferActiveProfile(
+      project.file,
+      existing.map(({ name }) => name),
+    );
+    return { profiles: profile === null ? [] : [profile], droppedProfiles: [] };
+  }
 
-  // The included stack's profiles are sizes, of which one is active.
-  const { profile } = inferActiveProfile(
-    project.file,
-    existing.map(({ name }) => name),
+  const listUsers = (profile: string) => started.filter(({ declared }) => declared.profiles.includes(profile));
+  function wasConfigured(profile: string): boolean {
+    const isRemembered = lastStart?.configuredProfiles?.includes(profile) === true;
+    const isByHand = !isRemembered && lastStart?.profiles.includes(profile) === true;
+    const unseen = listUsers(profile).filter(
+      ({ containers, remembered }) => remembered?.createdAt !== containers[0]?.createdAt,
+    );
+    if (isByHand || unseen.length === 0) return isRemembered;
+
+    // Compose has started these. If the setting is newer than they are, it may well have named their profile.
+    const startedAt = Math.max(...unseen.flatMap(({ containers }) => containers.map(createdAtOf)));
+    const hasSetting = isRemembered || project.variables.COMPOSE_PROFILES !== undefined;
+    return hasSetting && project.envFiles.some((path) => isModifiedSince(path, startedAt));
+  }
+
+  const configuredProfiles = listComposeProfiles(project.file).filter(wasConfigured);
+  const profiles = findActiveProfiles(project, existing, {
+    profiles: [],
+    profilesOff: [],
+    ...lastStart,
+    configuredProfiles,
+  });
+  const droppedProfiles = configuredProfiles.filter(
+    (profile) => !profiles.includes(profile) && listUsers(profile).length > 0,
   );
-  return profile === null ? [] : [profile];
+  return { profiles, droppedProfiles };
 }
 
 /** The longest time between a stop's signal and its exit that is searched. */
@@ -108,7 +140,7 @@ async function readExitEvents(
   { platform }: ProjectEngine,
   containers: readonly ContainerDetails[],
 ): Promise<readonly ContainerEvent[]> {
-  const exited = containers.filter(({ container, origin }) => container.state === 'exited' && !origin.isShipped);
+  const exited = containers.filter(({ container }) => container.state === 'exited');
   if (exited.length === 0) return [];
 
   const firstExitAt = Math.min(...exited.map(({ container }) => container.finishedAt ?? 0));
@@ -118,50 +150,49 @@ async function readExitEvents(
     .catch(fallbackOnStackError([]));
 }
 
-function describeService(
-  { project, services, defaults }: Definition,
-  known: Pick<LaunchedService, 'declared' | 'containers' | 'remembered'>,
-  events: readonly ContainerEvent[],
-): LaunchedService {
+type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'remembered'>;
+type Evidence = {
+  readonly events: readonly ContainerEvent[];
+  readonly origins: ValueOrigins;
+  readonly env: NodeJS.ProcessEnv;
+  /** When one of the service's files last changed, in epoch ms. */
+  readonly changedAt: number;
+};
+
+function describeService(definition: Definition, known: KnownService, evidence: Evidence): LaunchedService {
+  const { project } = definition;
   const { declared, containers, remembered } = known;
   const [newest] = containers;
-  const template = services[declared.name] ?? {};
-  const { visible = [], deviating = [] } = newest === undefined ? {} : observeVariables(template, newest, defaults);
-
-  // The included stack's passwords come from its secrets file.
-  const stored = project.isShipped ? project.file.requiredVariables : [];
-
-  /** A value also deviates after its file was edited. If that cannot be told apart, the value is kept. */
-  function isFromShell({ name, fallbacks }: DeviatingVariable): boolean {
-    if (stored.includes(name)) return false;
-    if (remembered !== undefined && remembered.createdAt === newest?.createdAt)
-      return remembered.shellVariables.includes(name);
-    const isInEnvFile = [name, ...fallbacks].some((variable) => defaults[variable] !== undefined);
-    return !isInEnvFile || !project.envFiles.some((path) => isModifiedSince(path, newest?.createdAt ?? 0));
-  }
-
-  const exit = newest === undefined ? null : findExit(newest, events, remembered);
-  // Another env file would show in the variables that differ.
-  const usedVariables = listVariableNames(
-    JSON.stringify([{ ...template, env_file: undefined }, toEnvironmentMap(template.environment)]),
-  );
-  const unset = usedVariables.filter((name) => project.variables[name] === undefined && !project.isShipped);
+  const recorded = newest && readComposeFileLabels(newest);
+  const hasOtherFiles = !recorded || identifyFiles(recorded) !== identifyFiles(project);
+  const hasOtherEnvFiles =
+    identifyFiles({ ...project, envFiles: recorded?.envFiles ?? null }) !== identifyFiles(project);
+  const hasNewerFiles = hasOtherFiles || evidence.changedAt > (containers.at(-1)?.createdAt ?? 0);
+  const exit = newest === undefined ? null : findExit(newest, evidence.events, remembered);
+  const liveliest = containers.find(({ container }) => container.state !== 'exited') ?? newest;
   return {
     ...known,
+    ...describeVariables(definition, declared.name, {
+      ...evidence,
+      newest,
+      remembered,
+      hasOtherFiles,
+      hasOtherEnvFiles,
+    }),
     project,
     exit,
-    isJob: isJob(
-      project.file,
-      declared,
-      containers.find(({ container }) => container.state !== 'exited') ?? newest,
-      exit?.cause,
-    ),
-    shellValues: Object.fromEntries(deviating.filter(isFromShell).map(({ name, value }) => [name, value])),
-    usedVariables,
-    buildVariables: listVariableNames(JSON.stringify(template.build ?? '')),
-    visibleVariables: visible,
-    hiddenVariables: unset.filter((name) => !visible.includes(name)),
+    isJob: isJob(project.file, declared, liveliest, exit?.cause),
+    hasNewerFiles,
+    appliedScale: findAppliedScale(known, evidence.changedAt),
   };
+}
+
+function findAppliedScale({ declared, containers, remembered }: KnownService, changedAt: number): number {
+  const count = listReplicaNumbers(containers).length;
+  if (count === declared.scale) return count;
+  if (count === 0 || remembered?.scale === count) return remembered?.declaredScale ?? declared.scale;
+  const isEdited = declared.scale !== (remembered?.declaredScale ?? 1) && changedAt > (containers[0]?.createdAt ?? 0);
+  return isEdited ? count : declared.scale;
 }
 
 function findExit(

@@ -1,24 +1,27 @@
 import type { ComposeProject } from '../compose.ts';
 import { listComposeProfiles } from '../compose-file.ts';
 import type { LastStart } from './last-start.ts';
+import { traitsOf } from './traits.ts';
 
 type Project = Pick<ComposeProject, 'file' | 'variables' | 'isShipped'>;
 
 /** Returns the profiles that COMPOSE_PROFILES enables. That variable belongs to the user's project, not to ours. */
-export function listConfiguredProfiles({ file, variables, isShipped }: Project): readonly string[] {
-  if (isShipped) return [];
+export function listConfiguredProfiles(project: Project): readonly string[] {
+  const { file, variables } = project;
+  if (traitsOf(project).hasOneProfile) return [];
   const names = (variables.COMPOSE_PROFILES ?? '').split(',').map((name) => name.trim());
   return listComposeProfiles(file).filter((profile) => names.includes(profile) || names.includes('*'));
 }
 
 /**
  * Returns the active profiles, which Compose does not record: the configured ones, those of the last start that still
- * have a container, and the fewest complete ones that explain the other containers. Jobs activate no profile. Pure.
+ * have a container, and the fewest complete ones that explain the other containers. Jobs activate no profile, and
+ * one that was taken out of COMPOSE_PROFILES is off. Pure.
  */
 export function findActiveProfiles(
   project: Project,
   existing: readonly { readonly name: string; readonly isJob: boolean }[],
-  lastStart: Pick<LastStart, 'profiles' | 'profilesOff'> | null,
+  lastStart: Pick<LastStart, 'profiles' | 'profilesOff' | 'configuredProfiles'> | null,
 ): readonly string[] {
   const all = listComposeProfiles(project.file);
   const listServices = (profile: string): readonly string[] =>
@@ -36,5 +39,6 @@ export function findActiveProfiles(
     const explained = [...active].flatMap(listServices);
     if (listServices(profile).some((name) => servers.has(name) && !explained.includes(name))) active.add(profile);
   }
-  return all.filter((profile) => active.has(profile));
+  const dropped = lastStart?.configuredProfiles?.filter((profile) => !configured.includes(profile)) ?? [];
+  return all.filter((profile) => active.has(profile) && !dropped.includes(profile));
 }

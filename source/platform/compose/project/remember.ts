@@ -1,6 +1,8 @@
 import { type LastStart, type RememberedService, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
 import { isAnonymousVolume } from './mounts.ts';
+import { listConfiguredProfiles } from './profiles.ts';
+import { traitsOf } from './traits.ts';
 
 export type ProfileChoice = Pick<LastStart, 'profiles'> & Partial<Pick<LastStart, 'profilesOff'>>;
 
@@ -12,7 +14,7 @@ export async function rememberLaunch(
 ): Promise<void> {
   const { project, services, profiles, lastStart } = launch;
   const isDown = services.every(({ containers }) => containers.length === 0);
-  if (project.isShipped || (isDown && choice === undefined)) return;
+  if (!traitsOf(project).hasUserFiles || (isDown && choice === undefined)) return;
 
   // A service that was added to the file stays unknown until it is started, so that it counts as a change.
   const known = services.filter(
@@ -23,10 +25,13 @@ export async function rememberLaunch(
       ({ declared, isJob, exit }) =>
         declared.profiles.includes(profile) && !(isJob && exit?.cause === 'ended-by-itself'),
     );
+  const active = choice?.profiles ?? profiles;
+  const dropped = launch.droppedProfiles.filter((profile) => !active.includes(profile));
   const { path, overrides, folder, envFiles } = project;
   await saveLastStart(env, project.name, {
     files: { path, overrides, folder, envFiles },
-    profiles: (choice?.profiles ?? profiles).filter(hasServer),
+    profiles: active.filter(hasServer),
+    configuredProfiles: [...listConfiguredProfiles(project), ...dropped],
     profilesOff: choice?.profilesOff ?? lastStart?.profilesOff.filter((profile) => !profiles.includes(profile)) ?? [],
     services: known.map(toRememberedService),
   });
@@ -41,7 +46,11 @@ export async function rememberWatchedLaunch(env: NodeJS.ProcessEnv, launch: Proj
   );
   if (hasShrunk && !hasNewContainer) return;
   // Stopping a container switches no profile on or off.
-  await rememberLaunch(env, launch, hasNewContainer ? undefined : (launch.lastStart ?? undefined));
+  const { lastStart } = launch;
+  const isStillOn = (profile: string): boolean =>
+    launch.profiles.includes(profile) || !lastStart?.configuredProfiles?.includes(profile);
+  const choice = lastStart && { ...lastStart, profiles: lastStart.profiles.filter(isStillOn) };
+  await rememberLaunch(env, launch, hasNewContainer ? undefined : (choice ?? undefined));
 }
 
 function toRememberedService({
@@ -49,21 +58,22 @@ function toRememberedService({
   containers,
   remembered,
   shellValues,
+  unclearVariables,
+  appliedScale,
   exit,
 }: LaunchedService): RememberedService {
   const [newest] = containers;
   const scale = listReplicaNumbers(containers).length;
-  // An edit of the scale is a change until it has been applied.
-  const isScaleAsBefore = remembered?.scale === scale && scale !== declared.scale;
   const volumes = newest?.mounts
     ?.map(({ name }) => name ?? '')
     .filter((name) => name !== '' && !isAnonymousVolume(name));
   return {
     name: declared.name,
     scale,
-    declaredScale: isScaleAsBefore ? remembered.declaredScale : declared.scale,
+    declaredScale: appliedScale,
     createdAt: newest?.createdAt ?? null,
     shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(shellValues),
+    unclearVariables,
     volumes: volumes ?? remembered?.volumes ?? [],
     exit,
   };

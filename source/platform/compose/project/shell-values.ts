@@ -25,6 +25,8 @@ export type DeviatingVariable = {
   readonly value: string;
   /** The variables in its default, which may be the real source of the value. */
   readonly fallbacks: readonly string[];
+  /** It shares a setting with other variables, which can be split in another way too. */
+  readonly isGuess: boolean;
 };
 
 export type ObservedVariables = {
@@ -50,7 +52,7 @@ export function observeVariables(
   const deviating: DeviatingVariable[] = [];
 
   for (const setting of settings) {
-    const solution = isExplained(setting, values) ? [] : solve(setting, values, visible);
+    const solution = isExplained(setting, values) ? [] : findSmallestSolution(setting, values, visible);
     if (solution === null) continue;
     for (const { name, value } of solution) values[name] = value;
     for (const name of listVariableNames(setting.template)) visible.add(name);
@@ -66,6 +68,20 @@ export function observeVariables(
 const isExplained = ({ template, actual }: Setting, values: ComposeVariables): boolean =>
   interpolateVariables(template, values) === actual;
 
+/** One variable from the shell is likelier than several, if the files' values explain the rest. */
+function findSmallestSolution(
+  setting: Setting,
+  values: ComposeVariables,
+  known: ReadonlySet<string>,
+): readonly DeviatingVariable[] | null {
+  const names = listVariableNames(setting.template);
+  for (const name of names.filter((candidate) => !known.has(candidate))) {
+    const solution = solve(setting, values, new Set(names.filter((other) => other !== name)));
+    if (solution !== null) return solution;
+  }
+  return solve(setting, values, known);
+}
+
 /** Finds the values of the unknown variables that yield the setting. Each ends where the next known text begins. */
 function solve(
   setting: Setting,
@@ -79,6 +95,7 @@ function solve(
   const positions = unknowns.map((part) => parts.indexOf(part));
   const solution: DeviatingVariable[] = [];
 
+  let isGuess = false;
   let rest = setting.actual.slice(fillTemplate(parts.slice(0, positions[0]), values).length);
   for (const [index, unknown] of unknowns.entries()) {
     const following = fillTemplate(parts.slice(parts.indexOf(unknown) + 1, positions[index + 1]), values);
@@ -87,8 +104,9 @@ function solve(
 
     const value = rest.slice(0, end);
     rest = rest.slice(end + following.length);
+    isGuess ||= rest !== '' && rest.includes(following);
     if (value !== fillTemplate([unknown], values))
-      solution.push({ name: unknown.name, value, fallbacks: listVariableNames(unknown.operand) });
+      solution.push({ name: unknown.name, value, fallbacks: listVariableNames(unknown.operand), isGuess });
   }
 
   const solved = Object.fromEntries(solution.map(({ name, value }) => [name, value]));

@@ -1,0 +1,155 @@
+/** The one way in which a confirmed plan is carried out: lock, images, recheck, guard, switchover, apply and wait. */
+
+import { StackError } from '../../base/errors.ts';
+import { retryOnce } from '../../base/wait.ts';
+import type { Danger } from '../../model/guard.ts';
+import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
+import { readFileTimes } from '../../platform/compose/project/file-times.ts';
+import { listServiceContainers } from '../../platform/compose/project/find.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
+import { isImageCall } from './calls.ts';
+import { assertNoDangers, guardChange } from './guard.ts';
+import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
+import { listStartedMembers, moveLeadersAway, waitForMembers } from './members.ts';
+import { isSameChange } from './plan.ts';
+import { type PreparedChange, prepareChange } from './prepare.ts';
+import type { ChangeProgress } from './progress.ts';
+import { type AwaitedContainer, waitForContainers } from './readiness.ts';
+import type { PlannedChange } from './types.ts';
+
+export type AppliedChange = PreparedChange & { readonly started: readonly AwaitedContainer[] };
+
+export type Execution = {
+  readonly progress: ChangeProgress;
+  readonly openDependencies: ActionDependenciesOpener;
+  /** Keeps drills and other changes away. Returns the function that releases the lock. */
+  lock(): Promise<() => Promise<void>>;
+  /** Whether the user has accepted this harm. By default, none is. */
+  isAccepted?(danger: Danger): boolean;
+  /** Has a plan confirmed that differs from the confirmed one, and returns it, or throws. By default, it is refused. */
+  readonly confirmAgain?: ((change: PreparedChange) => Promise<PreparedChange>) | undefined;
+  /** Moves leaders away from the members that go down, if it can. */
+  readonly mover?: Pick<LeadershipMover, 'move'>;
+  /** Instead of `mover`: runs the change of this index within a switchover that the user has chosen or declined. */
+  readonly handover?: {
+    readonly isChosen: boolean;
+    around(index: number, apply: () => Promise<void>): Promise<unknown>;
+  };
+  /** Replaces `waitForChange`, for a caller that promises more or waits later. */
+  wait?(applied: AppliedChange): Promise<void>;
+};
+
+/** Applies the changes one after the other, once all their images exist. @throws StackError */
+export async function executeChanges(
+  confirmed: readonly PreparedChange[],
+  execution: Execution,
+): Promise<readonly AppliedChange[]> {
+  const { progress, openDependencies, mover, handover } = execution;
+  const hasWork = confirmed.some(({ plan }) => plan.calls.length > 0);
+  const release = hasWork ? await execution.lock() : null;
+  const results: AppliedChange[] = [];
+  try {
+    for (const change of confirmed) await makeImages(change, progress);
+    for (const [index, planned] of confirmed.entries()) {
+      const change = hasWork ? await recheck(planned, execution) : planned;
+      const { dangers } = await guardChange(change, openDependencies, {
+        switchesOverFirst: handover?.isChosen === true,
+      });
+      assertNoDangers(dangers.filter((danger) => !execution.isAccepted?.(danger)));
+      if (mover !== undefined) await moveLeadersAway(change, mover, progress);
+
+      const apply = async (): Promise<void> => {
+        // A switchover takes seconds, and Compose reads the files anew.
+        if (await haveFilesChanged(change)) throw createOutdatedError();
+        const applied = { ...change, started: await changeContainers(change, progress) };
+        results.push(applied);
+        await (execution.wait?.(applied) ?? waitForChange(applied, execution));
+      };
+      await (handover?.around(index, apply) ?? apply());
+    }
+    return results;
+  } finally {
+    await release?.();
+  }
+}
+
+export const createOutdatedError = (): StackError =>
+  new StackError(
+    'precondition.plan-changed',
+    'the plan is out of date and was not applied; try again to get a new plan',
+  );
+
+/** Plans again if there are new images, or if the user has edited a file or run Compose in the meantime. */
+async function recheck(confirmed: PreparedChange, execution: Execution): Promise<PreparedChange> {
+  const { engine, launch, request, plan } = confirmed;
+  const containers = await retryOnce(engine.platform.list);
+  const isEdited = await haveFilesChanged(confirmed);
+  if (!isEdited && !plan.calls.some(isImageCall) && isFresh(confirmed, containers)) return confirmed;
+
+  const project = isEdited ? await reloadProject(confirmed) : launch.project;
+  const current = await prepareChange(engine, project, { ...request, hasImages: true }, containers);
+  const isAsConfirmed =
+    isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
+    hasSameDefinitions(current, confirmed);
+  if (isAsConfirmed) {
+    assertUnblocked(current.plan);
+    return current;
+  }
+  if (execution.confirmAgain === undefined) throw createOutdatedError();
+
+  // An edit may need further images.
+  const proposed = isEdited ? await prepareChange(engine, project, { ...request, hasImages: false }) : current;
+  const next = await execution.confirmAgain(proposed);
+  await makeImages(next, execution.progress);
+  return recheck(next, execution);
+}
+
+export const isCovered = (changes: readonly PlannedChange[], confirmed: readonly PlannedChange[]): boolean =>
+  changes.every((change) => confirmed.some((other) => isSameChange(change, other)));
+
+function hasSameDefinitions(current: PreparedChange, confirmed: PreparedChange): boolean {
+  function identify({ services }: PreparedChange, name: string): string {
+    const service = services.find(({ declared }) => declared.name === name);
+    return JSON.stringify([service?.resolved, service?.config.volumes]);
+  }
+  return current.plan.changes.every(({ service }) => identify(current, service) === identify(confirmed, service));
+}
+
+async function reloadProject({ launch: { project }, engine }: PreparedChange): Promise<ComposeProject> {
+  const { file, variables } = await loadComposeProject({ ...engine, project: project.name, composeFile: project });
+  return { ...project, file, variables };
+}
+
+async function haveFilesChanged({ inputs, plannedAt }: PreparedChange): Promise<boolean> {
+  const times = await Promise.all(inputs.map(({ project }) => readFileTimes(project)));
+  // A file server's clock may be ahead of ours.
+  return times.some((byPath) => [...byPath.values()].some((time) => time > plannedAt + 1 && time < Date.now() + 1));
+}
+
+/** An image, or a file whose path has a variable, can change unnoticed. */
+const trustedAgeMs = 10_000;
+
+function isFresh({ launch, plannedAt }: PreparedChange, all: readonly ContainerDetails[]): boolean {
+  const identify = (containers: readonly ContainerDetails[]): string =>
+    containers
+      .map(({ container }) => `${container.id} ${container.state}`)
+      .sort()
+      .join();
+  const planned = [...launch.services.flatMap(({ containers }) => containers), ...launch.orphans];
+  const current = listServiceContainers(all, launch.project.name);
+  return Date.now() - plannedAt < trustedAgeMs && identify(planned) === identify(current);
+}
+
+/** Waits until the started containers are healthy, their jobs have completed, and their servers answer. @throws StackError */
+export async function waitForChange(
+  applied: AppliedChange,
+  { progress, openDependencies }: Pick<Execution, 'progress' | 'openDependencies'>,
+): Promise<void> {
+  await waitForContainers(applied.engine.platform, applied.started, progress);
+  if (listStartedMembers(applied).length === 0) return;
+
+  const { dependencies, close } = await openDependencies(applied.plan.project);
+  const signal = progress.signal ?? new AbortController().signal;
+  await waitForMembers(applied, { dependencies, signal }, progress).finally(close);
+}

@@ -1,0 +1,31 @@
+import { retryOnce } from '../../../base/wait.ts';
+import { createComposeRunner } from '../../../platform/compose/compose.ts';
+import { removeServiceContainers } from '../profile/remove-services.ts';
+import { checkStart } from '../up/check.ts';
+import type { Preparation, UpContext } from '../up/context.ts';
+import { assertNameIsFree } from '../up/included.ts';
+import { filterProjectContainers } from '../up/wait.ts';
+
+export const prepareIncludedStack: Preparation = async (context, services) => {
+  const { setup, profile, env } = context;
+  await assertNameIsFree(context.project, setup.cli, env);
+  const imageBuild = await setup.planImageBuild(context.project, services);
+  const project = await checkStart(context, services, imageBuild !== null);
+  // The runner refers to the secrets file, which the check has written.
+  const profiles = profile === null ? [] : [profile];
+  await imageBuild?.run(createComposeRunner(setup.run, { command: setup.compose.command, project, env, profiles }));
+  await removeOrphans(context);
+  return { project, cleanUp: async () => (imageBuild === null ? undefined : setup.pruneReplacedImages()) };
+};
+
+/** A service of an earlier release may hold an address that the file now gives to another. */
+async function removeOrphans({ project, setup, progress, signal }: UpContext): Promise<void> {
+  const all = filterProjectContainers(await retryOnce(setup.platform.list), project.name);
+  const included = all
+    .filter(({ origin }) => origin.isShipped)
+    .map(({ container }) => ({ name: container.name, service: container.service ?? '' }));
+  const containers = included.filter(({ service }) => !project.file.services.some(({ name }) => name === service));
+  const onRemove = (service: string): void =>
+    progress.note(`removing ${service}, which is no longer part of the stack`);
+  await removeServiceContainers({ cli: setup.cli, containers, onRemove, signal });
+}

@@ -1,0 +1,143 @@
+/** Finds the plainest commands that keep the exceptions, by asking Compose's dry run what they would do. */
+import { formatList } from '../../base/format.ts';
+import { type ComposeSteps, parseComposeSteps } from '../../platform/compose/project/dry-run.ts';
+import {
+  createUpCall,
+  type Draft,
+  getsContainer,
+  isIsolated,
+  isolate,
+  listLoaded,
+  writeExplicitCalls,
+  writePlainCall,
+} from './calls.ts';
+import { exists, isUp } from './select.ts';
+import type { Blocker, ComposeCall, ProjectFacts, ServiceFacts } from './types.ts';
+
+export type DryRunAnswer = { readonly hasSucceeded: boolean; readonly output: string };
+export type DryRun = (call: ComposeCall) => Promise<DryRunAnswer>;
+
+/** `steps` is null if Compose cannot say. */
+export type Preview = {
+  readonly call: ComposeCall;
+  readonly steps: ComposeSteps | null;
+  readonly blocker: Blocker | null;
+};
+
+/** Before 2.18, there is no dry run. Until 2.37.3, it fails to copy a secret or a config (pkg/api/dryrunclient.go). */
+const defectPattern = /unknown flag: --dry-run|Could not find the file \/ in container/;
+/** Since 2.35.1, it may need the new image, so it answers only after the pull. */
+const missingImagePattern = /no such image/i;
+
+/** Even a dry run starts the programs of providers and models (docker/compose, pkg/compose/plugins.go and model.go). */
+const runsProgram = ({ isProvider, usesModels }: ServiceFacts): boolean => isProvider || usesModels;
+
+async function previewCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Promise<Preview> {
+  if (listLoaded(draft, call).some(runsProgram)) return { call, steps: null, blocker: null };
+
+  const { hasSucceeded, output } = await dryRun(call);
+  const steps = parseComposeSteps(output);
+  const problem = findSideEffect(draft, steps);
+  const cannotSay = defectPattern.test(output) || (!draft.request.hasImages && missingImagePattern.test(output));
+  if (!hasSucceeded && cannotSay) return { call, steps: null, blocker: null };
+  if (problem !== null) return { call, steps, blocker: { code: 'precondition.side-effect', message: problem } };
+  if (hasSucceeded) return { call, steps, blocker: null };
+
+  const message = `Compose's dry run failed: ${output.trim().split('\n').at(-1)}`;
+  return { call, steps, blocker: { code: 'rejected.command-failed', message } };
+}
+
+export async function previewCreations(draft: Draft, dryRun: DryRun): Promise<readonly Preview[]> {
+  const { facts, request, selection } = draft;
+  const plainCall = writePlainCall(draft);
+  let plain = plainCall && (await previewCall(draft, plainCall, dryRun));
+  // Compose moves only the containers of its call to a network that it replaces, so that must have them all.
+  if (plain?.steps?.deletedResources.length && request.services === null && request.replaces === 'changed') {
+    const all = facts.services.filter((service) => exists(service) || selection.open.has(service));
+    plain = await previewCall(draft, createUpCall(draft, [], all), dryRun);
+  }
+  if (plain?.blocker === null && isComplete(draft, plain)) return [plain];
+
+  const previews = writeExplicitCalls(draft).map(async (call) => {
+    const preview = await previewCall(draft, call, dryRun);
+    const others = listLoaded(draft, call).filter(({ name }) => !call.services.includes(name));
+    const isSafe = preview.blocker === null && !others.some((service) => mayChange(draft, service, preview));
+    return isSafe || isIsolated(call) ? preview : previewCall(draft, isolate(call), dryRun);
+  });
+  // Any `up` would meet a changed network or an invalid project.
+  const isHopeless =
+    plain?.blocker && (plain.blocker.code !== 'precondition.side-effect' || plain.steps?.deletedResources.length);
+  return plain && isHopeless && previews.length === 0 ? [plain] : Promise.all(previews);
+}
+
+/** Without an answer, only a call that will be previewed again after its pull may leave the choice to Compose. */
+function isComplete(draft: Draft, { call, steps }: Preview): boolean {
+  const loaded = listLoaded(draft, call);
+  if (steps === null)
+    return !draft.request.hasImages && loaded.some(({ image, isProvider }) => !image.exists && !isProvider);
+
+  // Compose has the last word on a hash. But `--no-recreate` misses a job, and before 2.32 it misses a renamed volume.
+  const isRequired = ({ differences }: ServiceFacts): boolean =>
+    draft.request.replaces === 'none' || differences.some(({ kind }) => kind === 'mount');
+  const required = [...draft.selection.replaced].filter(isRequired);
+  return required.every(({ containers }) => containers.some(({ name }) => steps.replaced.includes(name)));
+}
+
+/** Whether a call changes a dependency that it does not name. */
+function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, { call, steps }: Preview): boolean {
+  if (steps !== null) {
+    const changed = [...steps.created, ...steps.replaced, ...steps.removed];
+    return changed.some((container) => belongsTo(facts, service, container));
+  }
+
+  // A plain start has not compared its servers.
+  const mayDiffer = request.replaces === 'none' || service.differences.length > 0 || service.hasUnexplainedSetting;
+  const mayFollow = selection.dependenciesOf([service]).some((other) => selection.replaced.has(other));
+  // The hash of an older version also depends on how the container was created.
+  const isUncertain = !service.image.exists || (facts.replacesDependents && service.dependsOn.length > 0);
+  const mayBeReplaced = !call.args.includes('--no-recreate') && (mayDiffer || mayFollow || isUncertain);
+  return mayBeReplaced || service.containers.length !== selection.scaleOf(service);
+}
+
+/** If the `up` that fetches images would touch anything else, such as a changed network, `pull` stands in for it. */
+export async function checkImageCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Promise<ComposeCall> {
+  if (call.step !== 'pull') return call;
+  const { steps, blocker } = await previewCall(draft, call, dryRun);
+  const isPaused = listLoaded(draft, call).some(({ containers }) => containers.some(({ state }) => state === 'paused'));
+  const isHarmless = blocker === null && steps?.deletedResources.length === 0 && !isPaused;
+  return isHarmless ? call : { ...call, args: ['pull', '--ignore-buildable'] };
+}
+
+/** Says what Compose would do to a service that an exception protects; null if nothing. */
+function findSideEffect(draft: Draft, steps: ComposeSteps): string | null {
+  const { facts, request, selection } = draft;
+  const replacesResource = steps.deletedResources.length > 0;
+  const appliesAll = request.services === null && request.replaces === 'changed';
+  if (replacesResource && !appliesAll && facts.services.some(exists)) {
+    const problem = `the ${formatList(steps.deletedResources)} has changed, and Compose would stop its containers to replace it`;
+    return `${problem}; apply all changes of the files first, or undo that edit`;
+  }
+
+  const listStrangers = (containers: readonly string[], isAllowed: (service: ServiceFacts) => boolean) =>
+    containers.filter(
+      (container) => !facts.services.some((service) => isAllowed(service) && belongsTo(facts, service, container)),
+    );
+  const strangers = [
+    ...listStrangers([...steps.created, ...steps.removed], (service) => getsContainer(draft, service)),
+    ...listStrangers(steps.replaced, (service) => selection.open.has(service)),
+    ...listStrangers(
+      steps.stopped,
+      (service) =>
+        replacesResource || !isUp(service) || selection.open.has(service) || selection.restarted.has(service),
+    ),
+  ];
+  if (strangers.length === 0) return null;
+  return `Compose would also change ${formatList(strangers)}; apply all changes of the files, or run docker compose yourself`;
+}
+
+/** With COMPOSE_COMPATIBILITY, the parts of a name are joined by underscores. */
+export function belongsTo(facts: ProjectFacts, service: ServiceFacts, container: string): boolean {
+  if (container === service.containerName || service.containers.some(({ name }) => name === container)) return true;
+  const stem = container.replace(/[-_]\d+$/, '');
+  return stem === `${facts.name}-${service.name}` || stem === `${facts.name}_${service.name}`;
+}

@@ -1,0 +1,19 @@
+import { StackError } from '../../../base/errors.ts';
+import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import type { UpContext } from './context.ts';
+
+/** Returns the project with its final addresses. @throws StackError `precondition` if the machine cannot run these services */
+export async function checkStart(
+  { project, profile, progress, setup }: UpContext,
+  services: readonly ComposeService[],
+  willBuild: boolean,
+): Promise<UpContext['project']> {
+  progress.step('check');
+  // The plan checks the ports of the user's project, because it knows the values that are kept.
+  const checked = project.addresses === undefined ? services.map((service) => ({ ...service, ports: [] })) : services;
+  const { project: prepared, problems } = await setup.prepareStart({ project, profile }, checked, willBuild);
+  if (problems[0] !== undefined)
+    throw new StackError(problems[0].code, problems.map(({ message }) => message).join('\n'));
+  progress.done('no problems found');
+  return prepared;
+}

@@ -1,0 +1,64 @@
+/** The choices of a dialog that lead to another plan. They are what the flags and the questions of `up` are. Pure. */
+
+import { formatList } from '../../base/format.ts';
+import { isAnonymousVolume } from '../../platform/compose/project/mounts.ts';
+import { traitsOf } from '../../platform/compose/project/traits.ts';
+import { createActionPreview } from '../../systems/kit/preview.ts';
+import type { ActionChoice, ActionPreview } from '../../systems/kit/types.ts';
+import { describeUnclearValue } from './describe.ts';
+import type { PreparedChange } from './prepare.ts';
+import type { ProjectRequest } from './types.ts';
+
+type Variant = Pick<ProjectRequest, 'runsJobs' | 'skipsCache' | 'pull' | 'renewsVolumes' | 'origins'>;
+
+/** A dialog's input holds what has been chosen so far. */
+export const parseVariant = (input: string): Variant => JSON.parse(input || '{}');
+
+const createChoice = (id: string, label: string, variant: Variant): ActionChoice => ({
+  id,
+  label,
+  input: JSON.stringify(variant),
+});
+
+export function listVariants(changes: readonly PreparedChange[], input: string): readonly ActionChoice[] {
+  const [first] = changes;
+  if (first === undefined || !traitsOf(first.launch.project).hasUserFiles) return [];
+
+  const { builds, replaces, skipsCache, pull, renewsVolumes } = first.request;
+  const jobs = [...new Set(changes.flatMap(({ plan }) => plan.offeredJobs))];
+  const targets = changes.flatMap(({ services, request }) =>
+    services.filter(({ declared }) => request.services?.includes(declared.name) ?? true),
+  );
+  const hasRegistryImage = targets.some(({ resolved }) => resolved.build === undefined);
+  const mounts = targets.flatMap(({ containers }) => containers[0]?.mounts ?? []);
+  const hasAnonymousVolume = mounts.some(({ name }) => isAnonymousVolume(name ?? ''));
+
+  const choices: ActionChoice[] = [];
+  const offer = (id: string, label: string, added: Variant) =>
+    choices.push(createChoice(id, label, { ...parseVariant(input), ...added }));
+  if (jobs.length > 0) offer('run-jobs', `also run ${formatList(jobs)} (J) …`, { runsJobs: true });
+  if (builds && !skipsCache) offer('no-cache', 'build without the cache …', { skipsCache: true });
+  if (replaces !== 'none' && hasRegistryImage && !pull) offer('pull', 'pull newer images …', { pull: 'always' });
+  if (replaces === 'all' && hasAnonymousVolume && !renewsVolumes)
+    offer('renew-anon-volumes', 'renew the anonymous volumes …', { renewsVolumes: true });
+  return choices;
+}
+
+/** Returns the question that must be answered before there is a plan; null if there is none. */
+export function findQuestion(changes: readonly PreparedChange[], input: string): ActionPreview | null {
+  const change = changes.find(({ plan }) => plan.unclearVariables.length > 0);
+  const name = change?.plan.unclearVariables[0];
+  if (change === undefined || name === undefined) return null;
+
+  const chosen = parseVariant(input);
+  const answer = (origin: 'shell' | 'file', label: string): ActionChoice =>
+    createChoice(`from-${origin}`, label, { ...chosen, origins: { ...chosen.origins, [name]: origin } });
+  return createActionPreview({
+    effects: [describeUnclearValue(change.facts, name)],
+    commands: [],
+    choices: [
+      answer('shell', `keep the container's value of ${name} …`),
+      answer('file', `use the files' value of ${name} …`),
+    ],
+  });
+}

@@ -1,0 +1,164 @@
+/** Where a change differs from Compose's, and where it must not. */
+
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { lockStack } from '../../../source/commands/action-journal.ts';
+import { openTerminal } from '../../helpers/pty.ts';
+import { runsLongScenarios } from '../../setup/long-scenarios.ts';
+import { expectChange, projectOf } from './expect-change.ts';
+import { after, created, job, type OwnProject, replaced, server, variable } from './own-project.ts';
+import { dockerfile } from './shop.ts';
+
+const timeoutMs = 60_000;
+const repeated = 'create destroy start';
+
+function open(project: OwnProject, ...args: string[]) {
+  const terminal = openTerminal({ args, cwd: project.folder, env: { PAWS_PROJECT: undefined } });
+  onTestFinished(async () => void (await terminal.quit()));
+  return async (keys: readonly string[], expected: RegExp): Promise<void> => {
+    for (const key of keys) terminal.press(key);
+    await terminal.waitFor(expected, timeoutMs);
+  };
+}
+
+async function startEditedProject(): Promise<OwnProject> {
+  const environment = { API: variable('API:-sandbox'), TAG: variable('TAG:-v1'), FLAG: variable('FLAG:-off') };
+  const project = projectOf({ 'compose.yaml': { services: { web: { ...server, environment } } }, '.env': 'API=live' });
+  await project.compose('up -d', { FLAG: 'on' });
+  project.write('.env', '');
+  project.edit('compose.yaml', 'v1', 'v2');
+  return project;
+}
+
+test('a job that a service waits for runs when its image has changed, or on request', async () => {
+  const services = {
+    migrate: { build: '.', command: 'cat /version' },
+    web: { build: '.', ...after('migrate') },
+    seed: { build: '.', command: 'cat /version' },
+  };
+  const project = projectOf({ 'compose.yaml': { services }, Dockerfile: dockerfile, version: 'v1' });
+  await project.compose('up -d');
+  await project.waitForExit('seed');
+
+  project.write('version', 'v2\n');
+  await expectChange(project, 'up . --build --yes', { 'migrate-1': repeated, 'web-1': replaced });
+  expect((await project.compose('logs migrate')).stdout).toContain('v2');
+  expect(await expectChange(project, 'up . --build --yes', {})).toContain('--run-jobs');
+  await expectChange(project, 'up . --run-jobs --yes', { 'migrate-1': 'start' });
+});
+
+test('up asks about each value that an edit or a shell may explain, and remembers the answers', async () => {
+  const project = await startEditedProject();
+  expect(await expectChange(project, 'up .', {})).toMatch(/Warning: .*API, FLAG and TAG.*--reset-variables/);
+
+  const press = open(project, 'up', '.');
+  await press([], /value of API\?/);
+  await press(['y', 'Enter'], /value of FLAG\?/);
+  await press(['n', 'Enter'], /value of TAG\?/);
+  await press(['y', 'Enter'], /Apply this plan/);
+  await press(['y', 'Enter'], /is up/);
+  expect(await project.variablesOf('web')).toEqual(expect.arrayContaining(['API=sandbox', 'FLAG=on', 'TAG=v2']));
+  expect(await expectChange(project, 'up .', {})).not.toContain('Warning');
+});
+
+test('an unclear value stays in its own container, also after a replacement', async () => {
+  const web = { ...server, environment: { URL: variable('STAGING') } };
+  const project = projectOf({ 'compose.yaml': { services: { web } }, '.env': 'STAGING=staging\nLOCAL=local' });
+  await project.compose('up -d');
+
+  const environment = { URL: variable('LOCAL'), MODE: 'new' };
+  project.write('compose.yaml', { services: { web: { ...web, environment } } });
+  await expectChange(project, 'up . --yes', { 'web-1': replaced });
+  project.write('compose.override.yaml', { services: { migrate: { ...job, environment } } });
+  await expectChange(project, 'up . --yes', { 'migrate-1': created });
+  expect(await project.variablesOf('web')).toContain('URL=staging');
+  expect(await project.variablesOf('migrate')).toContain('URL=local');
+});
+
+if (runsLongScenarios()) {
+  test('the screen asks about unclear values, and J adds the job to the plan', async () => {
+    const web = { ...server, ...after('migrate'), environment: { API: variable('API:-sandbox') } };
+    const project = projectOf({ 'compose.yaml': { services: { migrate: job, web } }, '.env': 'API=live' });
+    await project.compose('up -d');
+    rmSync(join(project.folder, '.env'));
+
+    const press = open(project, '--project', project.name);
+    await press([], /web .*running/);
+    await press(['U'], /› keep the container's value of API/);
+    await press(['\x1b[B'], /› use the files' value/);
+    await press(['Enter'], /› apply/);
+    await press(['J'], /Runs the job \S+ again/);
+    const { events } = await project.watch(() => press(['Enter'], /Done after/));
+    expect(events).toEqual({ 'migrate-1': 'start', 'web-1': replaced });
+    expect(await project.variablesOf('web')).toContain('API=sandbox');
+  });
+
+  test.each(['down', 'stop'])(
+    'a profile that left COMPOSE_PROFILES stays off after %s, unlike one that is on by hand',
+    async (command) => {
+      const services = Object.fromEntries(['a', 'b', 'tools'].map((name) => [name, { ...server, profiles: [name] }]));
+      const project = projectOf({ 'compose.yaml': { services }, '.env': 'COMPOSE_PROFILES=a' });
+      await expectChange(project, 'up .', { 'a-1': created });
+      await expectChange(project, 'profile --add tools --yes', { 'tools-1': created });
+      await project.compose(`--profile a --profile tools ${command}`);
+
+      project.write('.env', 'COMPOSE_PROFILES=b');
+      await expectChange(project, 'up .', { 'b-1': created, 'tools-1': command === 'down' ? created : 'start' });
+      await expectChange(project, 'up .', {});
+    },
+  );
+
+  test('an edited number of replicas is no manual scale', async () => {
+    const project = projectOf({ 'compose.yaml': { services: { web: { ...server, deploy: { replicas: 1 } } } } });
+    await project.compose('up -d');
+    project.edit('compose.yaml', 'replicas: 1', 'replicas: 2');
+    await expectChange(project, 'up .', { 'web-2': created });
+  });
+
+  test('an unset build argument is named if something is built, and only then', async () => {
+    const web = { build: { context: '.', args: { GID: variable('APP_GID') } }, environment: { MODE: 'old' } };
+    const project = projectOf({ 'compose.yaml': { services: { web } }, Dockerfile: dockerfile, version: 'v1' });
+    expect(await expectChange(project, 'up . --build', { 'web-1': created })).toMatch(/APP_GID.*\.env/);
+    project.edit('compose.yaml', 'old', 'new');
+    expect(await expectChange(project, 'up . --yes', { 'web-1': replaced })).not.toContain('APP_GID');
+  });
+
+  test('a secret from an earlier shell is missed before its container is removed', async () => {
+    const web = { ...server, secrets: ['token'], environment: { MODE: 'old' } };
+    const project = projectOf({ 'compose.yaml': { services: { web }, secrets: { token: { environment: 'TOKEN' } } } });
+    await project.compose('up -d', { TOKEN: 'abc' });
+    project.edit('compose.yaml', 'old', 'new');
+    expect(await expectChange(project, 'up . --yes', {}, 1)).toContain('TOKEN');
+    expect((await project.paws('up . --yes', { TOKEN: 'def' })).code).toBe(0);
+    expect(await project.exec('web', 'cat', '/run/secrets/token')).toBe('def');
+  });
+
+  test('up with a profile respects the lock, and asks again after an edit', async () => {
+    const web = { ...server, profiles: ['app'], environment: { MODE: 'old' } };
+    const project = projectOf({ 'compose.yaml': { services: { web, mail: server } } });
+    await project.compose('--profile app up -d');
+    project.edit('compose.yaml', 'old', 'new');
+    const lock = await lockStack(process.env, project.name);
+    await expectChange(project, `up app --project ${project.name} --yes`, {}, 1).finally(lock.release);
+
+    const press = open(project, 'up', 'app', '--project', project.name);
+    await press([], /Apply this plan/);
+    project.write('compose.yaml', { services: { web, mail: { ...server, environment: { A: 'b' } } } });
+    const unconfirmed = await project.watch(() => press(['y', 'Enter'], /Replaces \S+mail-1[\s\S]*Apply this plan/));
+    expect(unconfirmed.events).toEqual({});
+    const confirmed = await project.watch(() => press(['y', 'Enter'], /✓ start +2 containers/));
+    expect(confirmed.events).toEqual({ 'mail-1': replaced });
+  });
+
+  test('an edited network is applied as Compose applies it', async () => {
+    const project = projectOf({
+      'compose.yaml': { services: { migrate: job, seed: job, web: { ...server, ...after('migrate') } } },
+    });
+    await project.compose('up -d');
+    project.write('compose.override.yaml', { networks: { default: { labels: { team: 'shop' } } } });
+    const { stderr } = await project.compose('--dry-run up --no-start');
+    await expectChange(project, 'up . --yes', /Network \S+ +Remov/.test(stderr) ? { 'web-1': 'kill start' } : {});
+    await expectChange(project, 'up . --service seed --yes', { 'seed-1': 'start' });
+  });
+}
