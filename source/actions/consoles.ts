@@ -25,7 +25,10 @@ export type ConsoleDependencies = {
 };
 
 /** Opens consoles in containers through the platform's own terminal, or else through the docker or podman CLI. A member without a container gets a client on this machine. */
-export function createConsoleFinder(open: () => Promise<ConsoleDependencies>): ConsoleFinder {
+export function createConsoleFinder(
+  open: () => Promise<ConsoleDependencies>,
+  findOneOffShell?: (service: string) => Promise<FoundConsole | null>,
+): ConsoleFinder {
   return {
     async find(kind, subject) {
       if (subject.container === null) {
@@ -42,6 +45,11 @@ export function createConsoleFinder(open: () => Promise<ConsoleDependencies>): C
       }
 
       const details = containers.find(({ container }) => container.name === subject.container);
+      if (kind === 'shell' && needsOneOffContainer(details)) {
+        const shell = await findOneOffShell?.(details?.container.service ?? subject.name);
+        if (shell) return shell;
+      }
+
       const running = requireRunning(subject.name, details);
       if (dependencies.platform.terminal === undefined) await checkCli(dependencies.toolsFor(running.container.id).cli);
       const lookup = { details: running, access, command: requireCapability(dependencies.platform, 'control').command };
@@ -50,6 +58,19 @@ export function createConsoleFinder(open: () => Promise<ConsoleDependencies>): C
       return createConsole(dependencies, subject.name, running, command);
     },
   };
+}
+
+/** Docker takes a restart for successful after this time (moby, restartmanager/restartmanager.go). */
+const successfulRestartMs = 10_000;
+
+/** A service that keeps restarting also runs for moments, and its next crash would end the shell. */
+function needsOneOffContainer(details: ContainerDetails | undefined): boolean {
+  if (details === undefined) return true;
+  if (details.origin.folder === undefined || details.origin.isOneOff) return false;
+
+  const { state, restarts, startedAt } = details.container;
+  if (state === 'running') return restarts > 1 && Date.now() - (startedAt ?? 0) < successfulRestartMs;
+  return state !== 'paused';
 }
 
 const toConsoleCommand = ({ name, run }: ProjectCommand): ConsoleCommand => ({

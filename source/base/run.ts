@@ -77,7 +77,7 @@ export function createSubprocessRunner(env: NodeJS.ProcessEnv): RunSubprocess {
  */
 export type RunInteractive = (
   argv: readonly string[],
-  options: { readonly env: Readonly<Record<string, string>>; readonly signal: AbortSignal },
+  options: { readonly env: Readonly<Record<string, string>>; readonly cwd?: string; readonly signal: AbortSignal },
 ) => Promise<{ readonly exitCode: number }>;
 
 /** As with `createSubprocessRunner`, the program gets only `env` and the per-call variables. */
@@ -90,6 +90,7 @@ export function createInteractiveRunner(env: NodeJS.ProcessEnv): RunInteractive 
       env: { ...env, ...options.env },
       extendEnv: false,
       reject: false,
+      ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
       stdio: 'inherit',
       buffer: false,
       forceKillAfterDelay: forceKillMs,

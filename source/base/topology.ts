@@ -51,6 +51,8 @@ export type ProjectFacts = Pick<ProjectStatus, 'profiles'> & {
   readonly inactiveServices: readonly string[];
   /** Why the files cannot be read as they are now. */
   readonly fileProblem?: string;
+  /** Set for the included stack. */
+  readonly isShipped?: true;
 };
 
 /** A container as the engine describes it. A missing one has an empty id. */

@@ -298,7 +298,15 @@ async function createScreenConsoles(
 
   const findConsole: ConsoleFinder['find'] = async (...args) => {
     const { createConsoleFinder } = await import('../actions/consoles.ts');
-    return createConsoleFinder(open).find(...args);
+    return createConsoleFinder(open, async (service) => {
+      const { findOneOffShell } = await import('../actions/one-off-shell.ts');
+      const { platform } = await open();
+      return findOneOffShell(
+        platform,
+        { env, project: projectNameOf(options), composeFile: flags.composeFile ?? null },
+        service,
+      );
+    }).find(...args);
   };
 
   async function refreshConnections(): Promise<void> {

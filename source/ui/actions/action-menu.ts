@@ -5,7 +5,7 @@ import { systemTitle } from '../../systems/systems.ts';
 import { searchByWords } from '../../text/filter.ts';
 import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, wrapText } from '../../text/text.ts';
-import { listProjectCommands } from '../connections/project-commands.ts';
+import { listOneOffShell, listProjectCommands } from '../connections/project-commands.ts';
 import { drawMenu } from '../frame/menu.ts';
 import type { Menu, ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
@@ -51,7 +51,10 @@ function listEntries(layer: MenuLayer, model: ScreenModel): readonly MenuEntry[]
   const { subjects, filter, of } = layer;
   const { view, state } = model;
   const row = of === 'selection' && subjects.length === 1 ? subjects[0] : undefined;
-  const projectCommands = row === undefined ? [] : filterEntries(listProjectCommands(model, row), filter);
+  const projectCommands =
+    row === undefined
+      ? []
+      : filterEntries([...listOneOffShell(model, row), ...listProjectCommands(model, row)], filter);
   const commands = filterEntries(layer.commands ?? listSelectionCommands(subjects, model), filter);
   const items = visibleActionMenuItems(layer, model);
   const drills = visibleMemberDrills(layer, model);

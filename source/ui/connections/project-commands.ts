@@ -32,6 +32,16 @@ export function listProjectCommands(
   return entries;
 }
 
+/** A service that does not run cannot take its commands, but can have a shell in a one-off container. */
+export function listOneOffShell({ view }: ScreenModel, row: RowTarget): readonly MenuCommand[] {
+  if (!view?.snapshot.project || view.snapshot.project.isShipped) return [];
+  const container = view.report.containers.find(({ name }) => name === row.container);
+  if (!container?.service || ['running', 'paused'].includes(container.state)) return [];
+
+  const description = "Opens a shell in a one-off container with the service's image, variables and volumes.";
+  return [{ group: 'container', name: 'Shell', description, intent: { ui: 'console', of: 'shell' } }];
+}
+
 function chooseTarget({ service }: ProjectCommand, { snapshot }: StackView, row?: RowTarget): RowTarget | null {
   const containers = snapshot.containers.filter((container) => [container.service, container.name].includes(service));
   if (row !== undefined) return containers.some(({ name }) => name === row.container) ? row : null;

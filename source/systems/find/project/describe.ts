@@ -32,7 +32,11 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
   if (project.isShipped) {
     // Its profiles are sizes, each of which needs all of its services.
     const expected = absent.filter(({ declared }) => inferred.includes(declared)).map(toExpected);
-    return { profile, expected, facts: { profiles: profile === null ? [] : [profile], inactiveServices: [] } };
+    return {
+      profile,
+      expected,
+      facts: { profiles: profile === null ? [] : [profile], inactiveServices: [], isShipped: true },
+    };
   }
 
   const started = existing.map(({ declared, containers }) => ({

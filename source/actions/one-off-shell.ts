@@ -1,0 +1,107 @@
+/** A shell for a service that does not run, in a container of `docker compose run`. */
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { ignoreError } from '../base/debug.ts';
+import { toProblem } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { createInteractiveRunner, type RunSubprocess } from '../base/run.ts';
+import { resolveServices } from '../platform/compose/project/compare.ts';
+import {
+  type ComposeInput,
+  createInputRunner,
+  openProjectEngine,
+  type ProjectEngine,
+} from '../platform/compose/project/config.ts';
+import { findComposeProject, type ProjectQuery } from '../platform/compose/project/find.ts';
+import { readLaunch } from '../platform/compose/project/launch.ts';
+import { createEngineCliRunners } from '../platform/engine-cli.ts';
+import type { Platform } from '../platform/platform.ts';
+import { appendSystemDirsToPath } from '../platform/programs.ts';
+import { shellCommand } from '../systems/kit/actions/console.ts';
+import type { ConsoleExit, FoundConsole } from '../systems/kit/console-types.ts';
+
+/** The image may not exist yet, so it chooses its own shell. Any status but 0 then means that the shell did not end normally. */
+const shellScript = 'for p in bash zsh ash sh; do command -v "$p" >/dev/null && break; done; "$p"; exit 0';
+
+/** Returns null unless the service belongs to a user's Compose project. @throws StackError if its files are invalid */
+export async function findOneOffShell(
+  platform: Platform,
+  query: Omit<ProjectQuery, 'containers' | 'mayFetch'>,
+  service: string,
+): Promise<FoundConsole | null> {
+  if (platform.deployer !== undefined || platform.hosts !== undefined) return null;
+  const containers = await platform.list();
+  const members = containers.filter(({ container }) => container.project === query.project);
+  if (members.some(({ origin }) => origin.isReplaceable)) return null;
+  const project = await findComposeProject({ ...query, containers, mayFetch: true });
+  // Its services have fixed addresses, which a one-off container would occupy.
+  if (project.isShipped) return null;
+
+  const engine = openProjectEngine(platform, { env: query.env, mayFetch: true });
+  const launch = await readLaunch(engine, project, containers, query.composeFile ? 'given' : 'labels');
+  const ownProfiles = launch.services.find(({ declared }) => declared.name === service)?.declared.profiles ?? [];
+  const profiles = [...launch.profiles, ...ownProfiles];
+  const services = await resolveServices(engine, launch, profiles, 'keep');
+  const input = services.find(({ declared }) => declared.name === service)?.input;
+  if (input === undefined) return null;
+
+  const title = `shell in a one-off container of ${sanitizeLine(service)}`;
+  return {
+    title,
+    exitHint: shellCommand(['sh']).exitHint,
+    async run(signal): Promise<ConsoleExit> {
+      try {
+        const exitCode = await runShell(engine, { input, profiles, service }, signal);
+        if (exitCode === 0 || signal.aborted) return { message: null, hasUnreadOutput: false };
+        return { message: `${title} exited with status ${exitCode}`, hasUnreadOutput: true };
+      } catch (error) {
+        return { message: `${title} ended: ${toProblem(error).message}`, hasUnreadOutput: true };
+      }
+    },
+  };
+}
+
+type ShellTarget = { readonly input: ComposeInput; readonly profiles: readonly string[]; readonly service: string };
+
+async function runShell(
+  engine: ProjectEngine,
+  { input, profiles, service }: ShellTarget,
+  signal: AbortSignal,
+): Promise<number> {
+  const runInteractive = createInteractiveRunner(appendSystemDirsToPath(engine.env));
+  const runInTerminal: RunSubprocess = async (argv, options) => {
+    const env = { ...(await engine.platform.clientEnvironment?.()), ...options?.env };
+    const { exitCode } = await runInteractive(argv, { env, cwd: input.project.folder, signal });
+    return { exitCode, stdout: '', stderr: '' };
+  };
+  const compose = createInputRunner({ ...engine, run: runInTerminal }, input, profiles);
+  const name = `${input.project.name}-${service}-run-${randomBytes(6).toString('hex')}`;
+
+  // `--rm` waits for the shell to exit, which it does not do when Compose is killed or detached from it.
+  const args = ['run', '--rm', '--no-deps', '--name', name, '--entrypoint', 'sh', '--', service, '-c', shellScript];
+  const shell = compose(args);
+  const { cli } = createEngineCliRunners(engine.platform, {
+    env: engine.env,
+    run: createDeferredRunner(engine.env, shell),
+  });
+  const [{ exitCode }] = await Promise.all([shell, cli(['rm', '--force', '--volumes', name])]);
+  return exitCode;
+}
+
+/**
+ * Its programs start when `work` has settled or this process has ended, since both close the pipe that they wait for.
+ * They have a session of their own, so that a closing terminal does not kill them. Their result is not awaited.
+ */
+function createDeferredRunner(env: NodeJS.ProcessEnv, work: Promise<unknown>): RunSubprocess {
+  return async (argv, options) => {
+    const child = spawn('sh', ['-c', 'read -r _; exec "$@"', 'sh', ...argv], {
+      env: { ...appendSystemDirsToPath(env), ...options?.env },
+      detached: true,
+      stdio: ['pipe', 'ignore', 'ignore'],
+    });
+    child.on('error', ignoreError('remove a one-off container', null));
+    await Promise.allSettled([work]);
+    child.stdin.destroy();
+    return { exitCode: 0, stdout: '', stderr: '' };
+  };
+}
