@@ -95,6 +95,8 @@ const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts'];
 export const filesOutsideGate = [
   'actions/lifecycle.e2e.test.ts',
   'actions/project/commands.integration.test.ts',
+  'actions/project/migration.integration.test.ts',
+  'actions/project/pulls.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',
   'alerts/alerts.e2e.test.ts',
   'commands/advice/commands.integration.test.ts',

@@ -48,18 +48,23 @@ export async function startRegistry() {
     if (!response.ok) throw new Error(`cannot tag ${repository}:${to}: ${await response.text()}`);
   }
 
+  /** Leaves the image in the registry alone, and returns its full name. */
+  async function upload(repository: string, tag: string, make: (name: string) => Promise<unknown>): Promise<string> {
+    const name = `${address}/${repository}:upload`;
+    await make(name);
+    await execa('docker', ['push', name]);
+    await docker.getImage(name).remove();
+    await copyTag(repository, 'upload', tag);
+    return `${address}/${repository}:${tag}`;
+  }
+
   return {
     address,
-    /** Builds an image that only the registry has afterwards, and returns its full name. */
-    async publish(repository: string, tag: string, dockerfile: string, ...buildArgs: string[]): Promise<string> {
-      const upload = `${address}/${repository}:upload`;
+    upload,
+    publish(repository: string, tag: string, dockerfile: string): Promise<string> {
       // The label keeps repositories from sharing an image, so that each has to pull its own.
       const input = `${dockerfile}\nLABEL repository=${repository}`;
-      await execa('docker', ['build', ...buildArgs, '--tag', upload, '-'], { input });
-      await execa('docker', ['push', upload]);
-      await docker.getImage(upload).remove();
-      await copyTag(repository, 'upload', tag);
-      return `${address}/${repository}:${tag}`;
+      return upload(repository, tag, (name) => execa('docker', ['build', '--tag', name, '-'], { input }));
     },
     /** Also removes what was pulled. */
     async stop(): Promise<void> {

@@ -66,7 +66,7 @@ export function generateDesign({ chance, pick }: Random): Design {
       source: 0,
       needs: pick([['migrate'], ['migrate', 'store']]),
       volumes: ['/modules'],
-      environment: { ...shared, FLAG: variable('FLAG:-off'), MODE: variable('MODE:-default') },
+      environment: { ...shared, FLAG: variable('FLAG:-off'), THEME: variable('THEME:-default') },
     }),
     createService('worker', {
       source: pick([0, undefined]),
@@ -82,7 +82,7 @@ export function generateDesign({ chance, pick }: Random): Design {
   if (chance(0.6))
     services.push(createService('seed', { isJob: true, source: pick([0, undefined]), needs: pick([['store'], []]) }));
   if (chance(0.3)) services.push(createService('sidecar', { needs: ['store'], follows: 'network' }));
-  return { services, override: {}, dotEnv: { TAG: 'v0', LEVEL: '0', MODE: 'file' }, envFile: { SETTING: '0' } };
+  return { services, override: {}, dotEnv: { TAG: 'v0', LEVEL: '0', THEME: 'file' }, envFile: { SETTING: '0' } };
 }
 
 /** Returns these services and all that they need, directly or not. */

@@ -150,16 +150,18 @@ test.each(days)(
           ? [runPawsTop(ours, command, log), reference.perform(request, shell)]
           : twins.map((twin) => runCompose(twin, command)),
       );
+      const story = [...diary, '', ...output, ''].join('\n');
+      const failures = results.filter((result) => result.status === 'rejected').map(({ reason }) => String(reason));
+      expect(failures, story).toEqual([]);
+
       const after = await observe();
       const exempt = listNeedlesslyReplaced(design, request ? [before.theirs] : [before.ours, before.theirs]);
       const actual = describeStep(before.ours, after.ours, exempt);
       const expected = describeStep(before.theirs, after.theirs, exempt);
       const differences = [
-        ...results.filter((result) => result.status === 'rejected').map(({ reason }) => String(reason)),
         ...subtract(actual, expected).map((line) => `only with paws-top: ${line}`),
         ...subtract(expected, actual).map((line) => `only with Compose: ${line}`),
       ];
-      const story = [...diary, '', ...output, ''].join('\n');
       expect(differences, story).toEqual([]);
       expect(await readBystander(), story).toEqual(untouched);
       before = after;

@@ -99,9 +99,9 @@ const edits: readonly Edit[] = [
   },
   ({ design, number, isSeen }) => {
     if (!isSeen) return null;
-    design.dotEnv.MODE = undefined;
-    serviceNamed(design, 'web').environment.MODE = variable(`MODE:-default${number}`);
-    return "the default of web's MODE, which .env no longer sets";
+    design.dotEnv.THEME = undefined;
+    serviceNamed(design, 'web').environment.THEME = variable(`THEME:-default${number}`);
+    return "the default of web's THEME, which .env no longer sets";
   },
 ];
 

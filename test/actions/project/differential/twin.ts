@@ -36,7 +36,7 @@ export function createTwin(design: Design, registry: string) {
   async function readContent({ Id, Image }: ContainerInspectInfo): Promise<void> {
     if (contents.has(Image)) return;
     const archive = await text(await docker.getContainer(Id).getArchive({ path: '/version' }));
-    contents.set(Image, archive.slice(tarHeaderBytes).replaceAll('\0', ''));
+    contents.set(Image, archive.slice(tarHeaderBytes).replaceAll('\0', '').trim());
   }
 
   async function readImages(): Promise<Map<string, string>> {
