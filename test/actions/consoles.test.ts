@@ -70,7 +70,7 @@ function setUp({
     const found = await consoles.find(kind, subject);
     return { found, end: await found.run(new AbortController().signal) };
   };
-  return { consoles, opened, ran };
+  return { consoles, opened, ran, dependencies };
 }
 
 describe('the best available shell is chosen', () => {
@@ -157,3 +157,26 @@ describe('the exit of a console is reported', () => {
     expect(await found.run(AbortSignal.abort())).toEqual({ message: null, hasUnreadOutput: false });
   });
 });
+
+test.each([
+  { state: 'exited', restarts: 0, uptimeMs: 0, isOneOff: true },
+  { state: 'restarting', restarts: 5, uptimeMs: 0, isOneOff: true },
+  { state: 'running', restarts: 5, uptimeMs: 0, isOneOff: true },
+  { state: 'running', restarts: 5, uptimeMs: 60_000, isOneOff: false },
+  { state: 'running', restarts: 0, uptimeMs: 0, isOneOff: false },
+] as const)(
+  'a service that is $state, $uptimeMs ms after $restarts restarts, gets a one-off shell: $isOneOff',
+  async (row) => {
+    const { state, restarts, uptimeMs, isOneOff } = row;
+    const details = containerWith({
+      container: { name: 'paws-redis1-1', state, restarts, startedAt: Date.now() - uptimeMs },
+    });
+    const discover = async () => ({ access: [], containers: [{ ...details, origin: { folder: '/shop' } }] });
+    const oneOff = { title: 'one-off', exitHint: '', run: async () => ({ message: null, hasUnreadOutput: false }) };
+    const finder = createConsoleFinder(
+      async () => ({ ...setUp().dependencies, discover }),
+      async () => oneOff,
+    );
+    expect((await finder.find('shell', redis)).title).toBe(isOneOff ? 'one-off' : 'bash on redis1');
+  },
+);
