@@ -40,14 +40,14 @@ const isRunning = (target: ActionTarget, state: StackState): boolean =>
 async function previewRemove(context: ActionContext): Promise<ActionPreview> {
   const preview = await previewContainerOperation(remove, context);
   const note =
-    'The container and its files are deleted, but its volumes are kept. Use Start service to create it again.';
+    'The container and its files are deleted, but named volumes are kept. Use Start service to create it again.';
   return { ...preview, effects: [...preview.effects, note] };
 }
 
 export const removeAction: Action = {
   id: 'container.remove',
   label: 'Remove',
-  description: 'Stops and removes the container. Its volumes are kept.',
+  description: 'Stops and removes the container. Named volumes are kept.',
   scope: 'container',
   system: null,
   acceptsMultiple: true,

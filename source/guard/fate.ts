@@ -10,6 +10,7 @@ import {
   type StorageArea,
 } from '../platform/storage.ts';
 import type { DataLocation } from '../systems/kit/data-rules.ts';
+import { isCustomaryDataPath } from './directories.ts';
 
 /** `location` has absolute directories. `storage` is null if the platform does not report it. */
 export function findDataFate(
@@ -61,18 +62,9 @@ function guessFate(areas: readonly StorageArea[], disruption: Disruption): DataF
   return isCertain ? { outcome: 'kept' } : { outcome: 'unknown', why: 'its data directory is unknown' };
 }
 
-/** The images' own variables for the data directory. A server that is pointed at an empty one creates a new database. */
-const dataDirectoryVariable = /^(PGDATA|(PATRONI_POSTGRESQL|POSTGRESQL|ETCD|REDIS)_DATA_DIR)$/;
-/** Where databases that paws-top does not monitor keep their files, such as /var/lib/mysql and /data/db. */
-const customaryDataPath = /^\/(var\/lib|var\/opt|bitnami)\/|data\b|\/(db|storage)(\/|$)/i;
-
-const fileExtension = /\.\w{1,5}$/;
-
-export const isCustomaryDataPath = (path: string): boolean => customaryDataPath.test(path) && !fileExtension.test(path);
-
 /** Says why a container's replacement would not find its data; null if it would. `data` is absent for an unknown program. */
 export function findDetachedData(
-  { remounts = [], changedVariables = [] }: ContainerChange,
+  { remounts = [], move }: Pick<ContainerChange, 'remounts' | 'move'>,
   data: MemberData | undefined,
 ): string | null {
   function hidesData({ path, from }: Remount): boolean {
@@ -87,6 +79,10 @@ export function findDetachedData(
       `its replacement would mount ${to ?? 'nothing'} at ${path}, instead of ${from ?? 'the files that are there now'}`,
     );
   }
-  const variable = changedVariables.find((name) => dataDirectoryVariable.test(name));
-  return variable === undefined || data === undefined ? null : `${variable} would name another directory`;
+  // A new setting may only spell out the directory that the server already uses.
+  if (move === undefined || data?.places?.[0]?.directory === move.to) return null;
+  const unknown = 'its default directory';
+  return sanitizeLine(
+    `its replacement would look for the data in ${move.to ?? unknown}, instead of ${move.from ?? unknown}`,
+  );
 }

@@ -72,7 +72,7 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
       dataLoss(`${storage[container]?.name} would be removed for good, because it was started with --rm`),
     );
 
-  remarks.push(...assessOtherPrograms(changes, storage));
+  remarks.push(...changes.flatMap((change) => assessStores(change, storage[change.container])));
 
   const removed = changes.filter(({ disruption }) => disruption === 'remove').map(({ container }) => container);
   const endsStack = Object.keys(storage).every((container) => removed.includes(container));
@@ -80,7 +80,7 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
   for (const [name, rules] of dataRulesBySystem) {
     // Nobody expects a cache to outlast its stack.
     const guarded = changes.filter(({ container }) => !(endsStack && storage[container]?.data[name]?.isCache));
-    const toMember = (row: Row): Member => describeMember(row, name, guarded, storage);
+    const toMember = (row: Row): Member => describeMember(row, name, { ...stackChange, containers: guarded }, storage);
     const watched = new Set<string>();
     const clusters = state === null ? [] : clustersIn(state.report, name);
     for (const { report } of clusters) {
@@ -100,15 +100,30 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
   return remarks;
 }
 
-/** A database that paws-top does not monitor can lose its volume just as well. */
-function assessOtherPrograms(changes: readonly ContainerChange[], storage: StackStorage): Remark[] {
-  const remarks: Remark[] = [];
-  for (const change of changes) {
-    const { name = change.container, data = {} } = storage[change.container] ?? {};
-    const why = Object.keys(data).length === 0 ? findDetachedData(change, undefined) : null;
-    if (why !== null) remarks.push(dataLoss(`${name} may lose its data: ${why}`));
+/**
+ * Judges a program that paws-top does not monitor. Nothing shows whether its files matter, so a loss that the project's
+ * own design implies is a warning. Only a replacement that would miss files that were meant to last needs consent.
+ */
+function assessStores(change: ContainerChange, container: ContainerData | undefined): Remark[] {
+  const { disruption, move, remounts = [] } = change;
+  if (container?.stores === undefined || disruption === 'suspend' || disruption === 'wipe') return [];
+
+  // A data directory and the mount around it are one loss.
+  const remarksByMount = new Map<string | undefined, Remark>();
+  for (const data of container.stores) {
+    const [place] = data.places ?? [];
+    if (remarksByMount.has(place?.mount)) continue;
+
+    const fate = data.fates[disruption];
+    const why = findDetachedData(move?.from === place?.directory ? change : { remounts }, data);
+    if (fate.outcome === 'lost')
+      remarksByMount.set(
+        place?.mount,
+        warning(`${container.name} will start without its data next time: ${fate.why}; a named volume would keep it`),
+      );
+    else if (why !== null) remarksByMount.set(place?.mount, dataLoss(`${container.name} may lose its data: ${why}`));
   }
-  return remarks;
+  return [...remarksByMount.values()];
 }
 
 /** Adds the containers that are replaced together with the changed ones. */
@@ -129,14 +144,15 @@ const losesNothing: DataFate = { outcome: 'kept' };
 function describeMember(
   row: Row,
   system: SystemName,
-  changes: readonly ContainerChange[],
+  { containers: changes, followsWrites }: StackChange,
   storage: StackStorage,
 ): Member {
   const container: ContainerData | undefined = storage[row.container];
   const data = container?.data[system];
   const isResponding = row.reading === 'ok';
   const hasDurableData = container !== undefined && data?.fates.stop.outcome !== 'lost';
-  const hasDataToLose = isResponding || hasDurableData || container?.isRunning === true;
+  const isEmpty = data?.isEmpty === true && !followsWrites;
+  const hasDataToLose = !isEmpty && (isResponding || hasDurableData || container?.isRunning === true);
 
   function fateAfter(change: ContainerChange): DataFate {
     const { disruption } = change;

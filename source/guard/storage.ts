@@ -10,7 +10,8 @@ import type { Platform } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
 import { type ContainerStorage, type Disruption, findStorageArea } from '../platform/storage.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
-import type { DataLocation } from '../systems/kit/data-rules.ts';
+import type { DataLocation, DataRules, LocatedMember } from '../systems/kit/data-rules.ts';
+import { listStoreDirectories } from './directories.ts';
 import { findDataFate } from './fate.ts';
 import { dataRulesBySystem } from './rules.ts';
 
@@ -75,19 +76,50 @@ async function readContainerData(
     const runsSystem = members.length > 0 ? access !== null : role === system;
     if (!runsSystem) continue;
 
-    const located = await rules
-      .locate({ platform, details, access: container.state === 'running' ? access : null })
-      .catch(fallbackOnStackError<DataLocation>({ directories: null }));
-    const directories = located.directories && (await resolveDirectories(platform, details, located.directories));
-    data[system] = toMemberData({ ...located, directories }, storage);
+    const member = { platform, details, access: container.state === 'running' ? access : null };
+    data[system] = await readMemberData(rules, member, storage);
   }
+  // A proxy or a Sentinel keeps nothing that it cannot learn again.
+  const isOtherProgram = members.length === 0 && (role === null || role === 'backend');
   return {
     name: displayName(container),
     isRunning: container.state === 'running' || container.state === 'paused',
     isRemovedOnStop: storage?.isRemovedOnStop ?? details.isAutoRemoved === true,
     unit: storage?.unit ?? container.id,
     data,
+    stores: isOtherProgram ? await readStores(platform, details, storage) : [],
   };
+}
+
+async function readMemberData(
+  rules: DataRules,
+  member: LocatedMember,
+  storage: ContainerStorage | null,
+): Promise<MemberData> {
+  const { platform, details, access } = member;
+  const [located, isEmpty = false] = await Promise.all([
+    rules.locate(member).catch(fallbackOnStackError<DataLocation>({ directories: null })),
+    access !== null && rules.isEmpty?.(access).catch(fallbackOnStackError(false)),
+  ]);
+  const directories = located.directories && (await resolveDirectories(platform, details, located.directories));
+  return { ...toMemberData({ ...located, directories }, storage), isEmpty };
+}
+
+async function readStores(
+  platform: Platform,
+  details: ContainerDetails,
+  storage: ContainerStorage | null,
+): Promise<readonly MemberData[]> {
+  const stores: MemberData[] = [];
+  for (const directory of listStoreDirectories(details)) {
+    const data = toMemberData({ directories: [directory] }, storage);
+    // A client that runs in a server's image gets that image's volume too, and leaves it empty.
+    const isUnused =
+      data.fates.remove.outcome === 'lost' &&
+      (await platform.isFolderEmpty?.(details.container.id, directory).catch(fallbackOnStackError(false)));
+    if (!isUnused) stores.push(data);
+  }
+  return stores;
 }
 
 export function toMemberData(location: DataLocation, storage: ContainerStorage | null): MemberData {

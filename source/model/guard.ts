@@ -16,6 +16,8 @@ export type MemberData = {
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
   readonly isCache: boolean;
+  /** The member has just said that it holds no data. */
+  readonly isEmpty?: boolean;
 };
 
 export type ContainerData = {
@@ -27,6 +29,8 @@ export type ContainerData = {
   readonly unit: string;
   /** The data of each system that runs in the container and stores any. */
   readonly data: Readonly<Partial<Record<SystemName, MemberData>>>;
+  /** If no such system runs in it: each directory in which another program seems to keep data. */
+  readonly stores?: readonly MemberData[];
 };
 
 /** By `storageKeyOf`, which is a container's name. */
@@ -38,8 +42,8 @@ export type ContainerChange = {
   readonly disruption: Disruption | 'suspend' | 'wipe';
   /** Where its replacement mounts something else. */
   readonly remounts?: readonly Remount[];
-  /** The variables that its replacement gets with other values. */
-  readonly changedVariables?: readonly string[];
+  /** Its replacement has another data directory. Null stands for a default that is not known. */
+  readonly move?: { readonly from: string | null; readonly to: string | null };
   /** It gets no chance to shut down. */
   readonly isCrash?: boolean;
   /** It keeps running, but cannot reach its peers. */
@@ -53,6 +57,8 @@ export type StackChange = {
   readonly switchesOverFirst?: boolean;
   /** A system is also asked to change its leader, so any member may have that role by the time it is hit. */
   readonly movesLeader?: boolean;
+  /** Clients write first, as in a drill, so a member that is empty now will not be. */
+  readonly followsWrites?: boolean;
 };
 
 /** What only the user can allow, each by an option of that name. */

@@ -46,6 +46,9 @@ export type ImageDetails = {
   readonly id: string;
   readonly volumes: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  readonly entrypoint?: readonly string[];
+  readonly command?: readonly string[];
+  readonly workingDirectory?: string;
 };
 
 export type ContainerRef = { readonly id: string; readonly pid: number | null };
@@ -225,6 +228,8 @@ export type Capabilities = {
   readFile(id: string, path: string): Promise<string>;
   /** Lists a folder of a running or stopped container. @throws StackError `rejected` if it is missing or too large */
   listFolder(id: string, path: string): Promise<readonly string[]>;
+  /** Whether a folder of a running or stopped container is missing or has no entries. @throws StackError */
+  isFolderEmpty?(id: string, path: string): Promise<boolean>;
   processes(container: ContainerRef): Promise<readonly ContainerProcess[]>;
   /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
   listeningPorts(container: ContainerRef): Promise<readonly number[]>;

@@ -77,6 +77,13 @@ test('taking the stack down warns of data loss without a volume and defaults to 
   expect(await down.run(fake.runContext([stack], { choice: 'leave' }))).toBe(cancelledMessage);
 });
 
+test('taking the stack down needs the lock of drills', async () => {
+  const running = fakeActionDependencies(healthySnapshot()).runContext([stack]);
+  const busy = new Error('a drill is running');
+  const dependencies = { ...running.dependencies, journalUndo: () => Promise.reject(busy) };
+  await expect(findAction('stack.down').run({ ...running, dependencies })).rejects.toBe(busy);
+});
+
 test.each<[string, Snapshot, unknown]>([
   ['healthy', healthySnapshot(), null],
   ['with a member down', withChanges(healthySnapshot(), stopped('patroni3')), expect.stringMatching(/^patroni3 /)],

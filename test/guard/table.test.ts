@@ -217,7 +217,7 @@ describe('actions', async () => {
     const guarded = catalogue.filter(({ changes }) => changes !== undefined).map(({ id }) => id);
     const withoutData = ['sentinel', 'haproxy', 'pgbouncer'].map((system) => `${system}.rolling-restart`);
     const wiping = ['etcd.rejoin', 'patroni.reinitialise'];
-    // These describe their plan to the guard as Recreate does, and are tested with real projects in actions/project/.
+    // What these lose depends on their plan. project.integration.test.ts tries each of them on real data.
     const planned = [
       'container.up',
       'container.rebuild',

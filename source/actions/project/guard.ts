@@ -9,10 +9,12 @@ import type { ContainerChange, GuardAnswer, StackChange } from '../../model/guar
 import type { StackState } from '../../model/view.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { labelConfiguredMembers, loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
-import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import { attachProcessLists, runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
+import { describeReplacement } from './next-container.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ProfilePlan } from './profile/plan.ts';
 import { findDeparting } from './profile/remove-services.ts';
@@ -28,13 +30,14 @@ export type Removal = {
 const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' } as const;
 
 /** Tells the guard what a plan does. All of it may happen at once. */
-export function describeToGuard({ plan }: PreparedChange): StackChange {
+export function describeToGuard({ plan, services, request }: PreparedChange): StackChange {
   const containers: ContainerChange[] = [];
-  for (const { container, kind, differences } of plan.changes) {
+  for (const { container, kind, service: name } of plan.changes) {
     if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
-    const remounts = differences.filter((difference) => difference.kind === 'mount');
-    const changedVariables = differences.filter((difference) => difference.kind === 'variable').map(({ name }) => name);
-    containers.push({ container, disruption: disruptions[kind], remounts, changedVariables });
+    const service = services.find(({ declared }) => declared.name === name);
+    const current = service?.containers.find((details) => details.container.name === container);
+    const replacement = kind === 'replace' && service && current ? describeReplacement(service, current, request) : {};
+    containers.push({ container, disruption: disruptions[kind], ...replacement });
   }
   return { containers };
 }
@@ -61,19 +64,34 @@ async function askGuard(
   );
   if (changed.length === 0) return { dangers: [], warnings: [] };
 
+  if (!(await includesMember(platform, all, changed)))
+    return guardChanges([change], null, await readStackStorage(platform, changed, []));
+
   // An invalid project file must not keep a stack from being changed; the containers' own settings then decide.
   const { access } = await runStackDiscovery(platform, all, { project }).catch(fallbackOnStackError({ access: [] }));
-  const isMember = (details: ContainerDetails): boolean =>
-    recogniseContainerRole(details) !== null ||
-    access.some(({ member }) => member.container === details.container.name);
-  const storage = await readStackStorage(platform, changed.some(isMember) ? containers : changed, access);
+  const storage = await readStackStorage(platform, containers, access);
   const isAnyLost = change.containers.some((planned) =>
     Object.values(storage[planned.container]?.data ?? {}).some(
-      (data) => data.fates.remove.outcome === 'lost' || findDetachedData(planned, data) !== null,
+      (data) => !data.isEmpty && (data.fates.remove.outcome === 'lost' || findDetachedData(planned, data) !== null),
     ),
   );
   const state = isAnyLost ? await readState().catch(fallbackOnStackError(null)) : null;
   return guardChanges([change], state, storage);
+}
+
+/** Unlike a discovery, this neither runs Compose nor logs in to the servers, which a rebuild should not wait for. */
+async function includesMember(
+  platform: Platform,
+  all: readonly ContainerDetails[],
+  changed: readonly ContainerDetails[],
+): Promise<boolean> {
+  const ids = changed.map(({ container }) => container.id);
+  const inspected = await attachProcessLists(platform, all, changed[0]?.container.project ?? null);
+  const projectFile = await loadStackProjectFile(changed, inspected).catch(fallbackOnStackError(null));
+  const labelled = projectFile === null ? inspected : labelConfiguredMembers(projectFile, inspected);
+  return [...changed, ...labelled].some(
+    (details) => ids.includes(details.container.id) && recogniseContainerRole(details) !== null,
+  );
 }
 
 const pollStack = ({ refresh, stackState }: ActionDependencies): Promise<StackState | null> =>

@@ -4,7 +4,7 @@ import { createActionPreview, refusedPreview } from '../../systems/kit/preview.t
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
 import { createActionProgress } from './progress.ts';
 import { createActionMover, createPlanStore } from './run-action.ts';
-import { describeTakeDown, downArgs, planTakeDown, takeDown } from './take-down.ts';
+import { formatCommands, planTakeDown, takeDown } from './take-down.ts';
 
 const takeDownPlans = createPlanStore(async ({ dependencies }, _: null) => {
   const plan = await planTakeDown(dependencies.engine, { project: dependencies.project });
@@ -15,19 +15,10 @@ const takeDownPlans = createPlanStore(async ({ dependencies }, _: null) => {
 
 export async function previewTakeDown(context: ActionContext): Promise<ActionPreview> {
   const plan = await takeDownPlans.renew(context, null);
-  const { launch, containers } = plan;
-  if (containers.length === 0) return refusedPreview('no container of this stack belongs to a Compose project');
-  const names = containers.map(({ container }) => container.name).sort();
-  const commands =
-    launch === null
-      ? [
-          ['stop', ...names],
-          ['rm', ...names],
-        ]
-      : [['compose', ...downArgs]];
+  if (plan.containers.length === 0) return refusedPreview('no container of this stack belongs to a Compose project');
   return createActionPreview({
-    effects: describeTakeDown(plan, null),
-    commands: commands.map((args) => `docker ${args.join(' ')}`),
+    effects: plan.effects,
+    commands: formatCommands(plan),
     choices: [{ id: 'go', label: 'take it down' }],
   });
 }
@@ -40,5 +31,7 @@ export async function runTakeDown(running: ActionRunContext): Promise<string> {
     mover: createActionMover(running),
     signal: running.signal,
   };
-  return (await takeDown(plan, options)) ?? 'nothing was left to remove';
+  // The journal's lock keeps drills away. There is nothing to undo.
+  const release = await running.dependencies.journalUndo(`removal of ${plan.name}`, []);
+  return (await takeDown(plan, options).finally(release)) ?? 'nothing was left to remove';
 }

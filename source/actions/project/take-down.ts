@@ -1,4 +1,4 @@
-/** Removes a project's containers and networks. It works from their labels, so the files may be broken or gone. */
+/** Takes a project down with Compose. If its files are broken or gone, the engine removes what the plan has named. */
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
@@ -6,96 +6,176 @@ import { lastOutputLines } from '../../base/run.ts';
 import { type ComposeProject, parseComposeProgressLine } from '../../platform/compose/compose.ts';
 import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
 import type { ProjectResources, RemovalOptions, ResourceRemover } from '../../platform/compose/engine.ts';
-import { createInputRedactor, createInputRunner, type ProjectEngine } from '../../platform/compose/project/config.ts';
+import {
+  type ComposeInput,
+  createInputRedactor,
+  createInputRunner,
+  type ProjectEngine,
+  type ResolvedConfig,
+  readResolvedConfig,
+} from '../../platform/compose/project/config.ts';
+import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { findComposeProject, type ProjectQuery } from '../../platform/compose/project/find.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
-import { ensureSecrets } from '../../platform/compose/secrets.ts';
-import { isObservabilityContainer, observabilityLabel } from '../../platform/compose/shipped.ts';
+import { isAnonymousVolume } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
-import { observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { listMovableSystems } from '../operable-systems.ts';
 import { remember } from './apply.ts';
 import { nonCoreContainers, servicesInEveryProfile } from './core-services.ts';
-import { splitForSentences } from './describe.ts';
+import {
+  describeObservers,
+  forgetStack,
+  isStandIn,
+  ownsAllLabelled,
+  removeObservers,
+  savePasswords,
+} from './included/take-down.ts';
 import type { LeadershipMover } from './leadership-mover.ts';
+import { describeContainers, describeFolders, formatNames, listNames, summariseRemoval } from './take-down-text.ts';
 
-export const downArgs = ['down', '--remove-orphans'] as const;
-
-export type TakeDownPlan = {
-  readonly engine: ProjectEngine;
-  readonly name: string;
-  /** Null if there are no containers, or the files that created them can no longer be read. */
-  readonly launch: ProjectLaunch | null;
-  readonly containers: readonly ContainerDetails[];
-  /** The members that run in every profile, and that take over from the others first. */
-  readonly successors: readonly string[];
-  /** Only some services are removed, and the networks stay. */
-  readonly isPartial: boolean;
-  readonly effects: readonly string[];
+type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
+  /** Only these services are removed, and the networks stay. */
+  readonly services?: readonly string[] | undefined;
+  readonly volumes?: boolean;
 };
 
-/** The engine's order varies, and a changed preview needs another confirmation. */
-const formatNames = (containers: readonly ContainerDetails[]): string =>
-  formatFullList(containers.map(({ container }) => container.name).sort());
+/** How Compose is run, and what it then makes of the files. */
+type Model = { readonly input: ComposeInput; readonly profiles: readonly string[]; readonly config: ResolvedConfig };
 
-export async function planTakeDown(
-  engine: ProjectEngine,
-  query: Pick<ProjectQuery, 'project' | 'composeFile' | 'folder'>,
-  only: readonly string[] = [],
-): Promise<TakeDownPlan> {
-  const { env, mayFetch, platform } = engine;
-  const all = await platform.list();
-  const containers = all.filter(({ container }) => container.project === query.project);
+type Subject = {
+  readonly engine: ProjectEngine;
+  readonly remover: ResourceRemover;
+  readonly name: string;
+  readonly containers: readonly ContainerDetails[];
+  /** These two are null if the files cannot be used. */
+  readonly launch: ProjectLaunch | null;
+  readonly model: Model | null;
+  /** Whatever has the project's label is removed, whether or not Compose would. */
+  readonly ownsLabel: boolean;
+};
+
+export type TakeDownPlan = Subject & {
+  readonly args: readonly string[];
+  /** The named volumes that are deleted. */
+  readonly volumes: readonly string[];
+  /** The members that stay or run in every profile, and that take over from the others first. */
+  readonly successors: readonly string[];
+  readonly isPartial: boolean;
+  readonly effects: readonly string[];
+  /** What must be said even if the plan is not shown. */
+  readonly warnings: readonly string[];
+};
+
+/** @throws StackError */
+export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery): Promise<TakeDownPlan> {
+  const all = await engine.platform.list();
+  const subject = await readSubject(engine, query, all);
+  const { containers, launch, name, ownsLabel } = subject;
   const services = containers.filter(({ origin }) => !origin.isOneOff);
-  const oneOffs = containers.filter(({ origin }) => origin.isOneOff);
-  const observers = all.filter(
-    (details) =>
-      details.container.project === observabilityProjectName(query.project) && isObservabilityContainer(details),
-  );
+  if (query.services?.length) return planRemoval(subject, services, query.services);
 
-  const read = async () =>
-    readLaunch(engine, await findComposeProject({ ...query, containers, env, mayFetch }), containers);
-  const launch = services.length === 0 ? null : await read().catch(fallbackOnStackError(null));
-  if (only.length > 0) return planRemoval({ engine, name: query.project, launch }, services, only);
+  // Leadership does not matter if the data is being deleted.
+  const successors = launch === null || query.volumes ? [] : await findSuccessors(launch.project, services);
+  const lostVariables = Object.keys(subject.model?.input.values ?? {}).filter((key) => engine.env[key] === undefined);
 
-  const successors = launch === null ? [] : await findSuccessors(launch.project, services);
-  const variables = new Set(launch?.services.flatMap(({ shellValues }) => Object.keys(shellValues)));
-  const lostVariables = [...variables].filter((name) => env[name] === undefined);
-  const byFolder = Map.groupBy(services, ({ origin }) => origin.folder);
-
-  const effects: string[] = [];
-  for (const names of splitForSentences(containers.map(({ container }) => container.name).sort()))
-    effects.push(`Stops and removes ${plural(names.length, 'container')}: ${formatFullList(names)}.`);
-  if (oneOffs.length > 0) effects.push(`That includes ${formatNames(oneOffs)}, which docker compose run has started.`);
-  const [folder] = byFolder.keys();
-  // A worktree's project may have the same name.
-  if (byFolder.size === 1 && folder !== undefined && !services[0]?.origin.isShipped)
-    effects.push(`The project was started from ${folder}.`);
-  if (byFolder.size > 1)
-    effects.push(...[...byFolder].map(([path, group]) => `${formatNames(group)} came from ${path}.`).sort());
+  const effects = [
+    ...describeContainers(containers, launch?.orphans ?? []),
+    ...describeFolders(ownsLabel ? [] : services),
+  ];
   if (successors.length > 0)
     effects.push(`Leadership first moves to ${formatFullList(successors)}, so that any profile can be started later.`);
-  if (observers.length > 0) effects.push(`Also removes ${formatNames(observers)}, which --observe has started.`);
+  effects.push(...describeObservers(all, name));
   if (lostVariables.length > 0)
     effects.push(
       `Cannot keep the value of ${formatFullList(lostVariables)}, which came from the shell. Set it again for the next start.`,
     );
+
+  const data = query.volumes ? await planDeletion(subject, query) : null;
+  if (data !== null) effects.push(...data.effects);
+  else if (effects.length > 0) effects.push(volumesAreKept);
   return {
-    engine,
-    name: query.project,
-    launch,
-    containers,
+    ...subject,
+    args: ['down', '--remove-orphans', ...(query.volumes ? ['--volumes'] : [])],
+    volumes: data?.volumes ?? [],
     successors,
     isPartial: false,
     effects: effects.map(sanitizeLine),
+    warnings: data?.warnings ?? [],
   };
+}
+
+const volumesAreKept = 'Named volumes are kept.';
+const isOnlyNamed = ({ folder, composeFile }: TakeDownQuery): boolean => !folder && !composeFile;
+
+async function readSubject(
+  engine: ProjectEngine,
+  query: TakeDownQuery,
+  all: readonly ContainerDetails[],
+): Promise<Subject> {
+  const { env, mayFetch, platform, cli } = engine;
+  const containers = all.filter(({ container }) => container.project === query.project);
+  const stack = { engine, name: query.project, containers };
+
+  async function read(): Promise<ProjectLaunch | null> {
+    const project = await findComposeProject({ ...query, containers, env, mayFetch });
+    return isOnlyNamed(query) && isStandIn(stack, project) ? null : readLaunch(engine, project, containers);
+  }
+  const launch = await read().catch(fallbackOnStackError(null));
+  return {
+    ...stack,
+    remover: await openResourceRemover(platform, cli),
+    launch,
+    model: launch && (await readModel(engine, launch)),
+    ownsLabel: ownsAllLabelled(stack, launch?.project),
+  };
+}
+
+/** Compose leaves the containers of a profile that is not enabled. An unused profile may lack its env file, though. */
+async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<Model | null> {
+  const { project, services } = launch;
+  const input = { project, values: Object.assign({}, ...services.map(({ shellValues }) => shellValues)) };
+  for (const profiles of [listComposeProfiles(project.file), launch.profiles]) {
+    const config = await readResolvedConfig(engine, input, profiles).catch(fallbackOnStackError(null));
+    if (config !== null) return { input, profiles, config };
+  }
+  return null;
+}
+
+/** A label proves little: projects in equally named folders share it, and a volume that became external keeps it. */
+async function planDeletion(
+  { remover, name, containers, model, ownsLabel }: Subject,
+  query: TakeDownQuery,
+): Promise<Pick<TakeDownPlan, 'volumes' | 'effects' | 'warnings'>> {
+  const labelled = (await remover.list(name)).volumes.toSorted();
+  const mounted = containers.flatMap(({ mounts = [] }) => mounts.map((mount) => mount.name ?? ''));
+
+  async function select(): Promise<readonly string[]> {
+    if (ownsLabel) return labelled;
+    const declared = Object.values(model?.config.volumes ?? {}).filter(({ external }) => !external);
+    if (model !== null) return remover.findVolumes(declared.map((volume) => volume.name ?? ''));
+    // Compose goes by the label if it is given only a name (pkg/compose/down.go), and fails on files that it cannot read.
+    if (!isOnlyNamed(query)) return [];
+    return labelled.filter((volume) => containers.length === 0 || mounted.includes(volume));
+  }
+  const volumes = await select();
+  const effects = volumes.length === 0 ? [] : [`Deletes the data in ${formatFullList(volumes)}.`];
+  if (model !== null && mounted.some(isAnonymousVolume)) effects.push("Deletes the services' anonymous volumes.");
+  if (effects.length === 0 && containers.length > 0) effects.push('Deletes the data inside the containers.');
+
+  const kept = labelled.filter((volume) => !volumes.includes(volume));
+  const why =
+    model === null
+      ? "because Compose cannot read the project's files"
+      : 'which the files either mark as external or do not use';
+  const warning = `Keeps ${formatFullList(kept)}, ${why}.`;
+  return { volumes, effects, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
 }
 
 /** @throws StackError `usage` for an unknown service */
 async function planRemoval(
-  project: Pick<TakeDownPlan, 'engine' | 'name' | 'launch'>,
+  project: Subject,
   all: readonly ContainerDetails[],
   names: readonly string[],
 ): Promise<TakeDownPlan> {
@@ -120,7 +200,19 @@ async function planRemoval(
   if (hasPeers) effects.push('Leadership first moves to the members that stay.');
   if (containers.length > 0 && dependents.length > 0)
     effects.push(`Leaves the dependent ${formatFullList(dependents.map(({ name }) => name))} in place.`);
-  return { ...project, containers, successors, isPartial: true, effects: effects.map(sanitizeLine) };
+  if (containers.length > 0) effects.push(volumesAreKept);
+  return {
+    ...project,
+    containers,
+    model: names.every((name) => project.model?.config.services[name] !== undefined) ? project.model : null,
+    // Compose's `down SERVICE` would also remove the dependents.
+    args: ['rm', '--stop', '--force', ...names],
+    volumes: [],
+    successors,
+    isPartial: true,
+    effects: effects.map(sanitizeLine),
+    warnings: [],
+  };
 }
 
 async function findSuccessors(
@@ -135,123 +227,103 @@ async function findSuccessors(
   return [...core].filter((service) => members.some(({ container }) => container.service === service));
 }
 
-/** Adds what becomes of the data. `deletedVolumes` is null if the volumes are kept. */
-export function describeTakeDown(
-  { effects }: TakeDownPlan,
-  deletedVolumes: readonly string[] | null,
-): readonly string[] {
-  if (deletedVolumes?.length) return [...effects, `Deletes the data in ${formatFullList(deletedVolumes)}.`];
-  if (effects.length === 0) return [];
-  return [...effects, deletedVolumes === null ? 'Named volumes are kept.' : 'Deletes their data.'];
+export function formatCommands({ model, args, containers, volumes }: TakeDownPlan): readonly string[] {
+  const format = (...words: readonly string[]): string => sanitizeLine(['docker', ...words].join(' '));
+  if (model !== null) return [format('compose', ...model.profiles.map((profile) => `--profile ${profile}`), ...args)];
+
+  const names = listNames(containers);
+  const commands = names.length === 0 ? [] : [format('stop', ...names), format('rm', ...names)];
+  return volumes.length === 0 ? commands : [...commands, format('volume rm', ...volumes)];
 }
 
 type TakeDownOptions = RemovalOptions & { readonly mover: LeadershipMover };
 
-/** With `volumes`, also deletes the data. Returns what was removed, or null if nothing existed. @throws StackError */
+/** Returns what was removed, or null if nothing was. @throws StackError */
 export async function takeDown(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
-  const { engine, name, launch, containers } = plan;
-  const { volumes, progress } = options;
-  const remover = await openResourceRemover(engine.platform, engine.cli);
-  if (plan.isPartial) return removeServices(plan, remover, options);
-  await removeObservability(remover, name, options);
-  await remover.assertComposeProject(name, volumes);
+  const { remover, name } = plan;
+  if (plan.isPartial) return removeServices(plan, options);
+  await removeObservers(remover, name, options);
+  await remover.assertComposeProject(name, options.volumes);
 
-  const before = await remover.list(name);
-  if (countResources(before, volumes) === 0) return null;
-  if (launch !== null) await remember(engine, launch, containers);
-  // Leadership and passwords do not matter if the data is being deleted.
-  if (launch !== null && !volumes) {
-    if (launch.project.isShipped) await saveSecrets(plan, launch.project, before.volumes);
+  const before = await listResources(plan);
+  const hasWork = before.containers.length + before.networks.length + plan.volumes.length > 0;
+  if (hasWork) await removeProject(plan, before, options);
+  const after = hasWork ? await listResources(plan) : before;
+  if (options.volumes && after.volumes.length === 0) await forgetStack(plan);
+  return summariseRemoval(before, after);
+}
+
+/** A `docker run` container inherits the label from an image that Compose has built, so only planned containers count. */
+async function listResources(plan: TakeDownPlan): Promise<ProjectResources> {
+  const labelled = await plan.remover.list(plan.name);
+  if (plan.ownsLabel) return labelled;
+  const volumes = new Set([...labelled.volumes, ...(await plan.remover.findVolumes(plan.volumes))]);
+  return { containers: await listRemainingIds(plan), networks: labelled.networks, volumes: [...volumes] };
+}
+
+async function listRemainingIds({ engine, containers }: TakeDownPlan): Promise<readonly string[]> {
+  const existing = (await engine.platform.list()).map(({ container }) => container.id);
+  return containers.map(({ container }) => container.id).filter((id) => existing.includes(id));
+}
+
+async function removeProject(plan: TakeDownPlan, before: ProjectResources, options: TakeDownOptions): Promise<void> {
+  const { engine, remover, name, launch, containers, ownsLabel } = plan;
+  if (launch !== null && containers.length > 0) {
+    await remember(engine, launch, containers);
+    if (!options.volumes) await savePasswords(plan, launch.project, before.volumes);
     if (plan.successors.length > 0) await moveLeadersToCore(plan, launch.project, options);
   }
 
   options.signal?.throwIfAborted();
-  progress.step('down');
-  if (launch !== null) await removeWithCompose(engine, launch, options);
-  // Whatever Compose could not remove is removed directly through the engine.
-  await remover.remove(await remover.list(name), options);
+  options.progress.step('down');
+  const hasComposeDecided = (await runCompose(plan, options)) && !ownsLabel;
+  const left = await listResources(plan);
+  const networks = hasComposeDecided ? [] : left.networks;
+  const volumes = hasComposeDecided ? [] : left.volumes.filter((volume) => plan.volumes.includes(volume));
+  await remover.remove({ containers: left.containers, networks, volumes }, { ...options, sparesUsed: !ownsLabel });
 
   const remaining = (await engine.platform.list()).filter(({ container }) => container.project === name);
   if (remaining.length > 0)
     throw new StackError('rejected.containers-remain', `could not remove ${formatNames(remaining)}`);
-  return formatSummary(before, volumes);
 }
 
-async function removeServices(
-  { engine, name, launch, containers, successors }: TakeDownPlan,
-  remover: ResourceRemover,
-  options: TakeDownOptions,
-): Promise<string | null> {
+async function removeServices(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
+  const { engine, remover, name, launch, containers, successors } = plan;
   await remover.assertComposeProject(name, false);
   if (containers.length === 0) return null;
   options.progress.step('down');
   if (successors.length > 0) await options.mover.move(name, new Set(successors));
-  await remover.remove(
-    { containers: containers.map(({ container }) => container.id), networks: [], volumes: [] },
-    options,
-  );
+  await runCompose(plan, options);
+  await remover.remove({ containers: await listRemainingIds(plan), networks: [], volumes: [] }, options);
   if (launch !== null) await remember(engine, launch, await engine.platform.list());
   return `removed ${formatNames(containers)}`;
 }
 
-/** This must run first, because these containers are attached to the stack's network. */
-async function removeObservability(remover: ResourceRemover, stack: string, options: RemovalOptions): Promise<void> {
-  const resources = await remover.list(observabilityProjectName(stack), observabilityLabel);
-  if (countResources(resources, options.volumes) === 0) return;
+/** Compose stops dependents first, and runs the services' stop hooks. Returns whether it has succeeded. */
+async function runCompose(
+  { engine, name, model, args }: TakeDownPlan,
+  { progress, signal }: RemovalOptions,
+): Promise<boolean> {
+  if (model === null) return false;
+  const redact = createInputRedactor(model.input);
+  const shown = new Set<string>();
 
-  options.progress.step('observe');
-  await remover.remove(resources, options);
-  options.progress.done(formatSummary(resources, options.volumes));
-}
+  function onLine(line: string): void {
+    progress.detail(parseComposeProgressLine(line, name) ?? '');
+    // Compose reports what it spares as progress (pkg/compose/down.go).
+    const [warning] = line.includes('still in use')
+      ? [line.trim().replace(/\s+Resource/, '')]
+      : parseComposeWarnings(line);
+    if (warning === undefined || shown.has(warning)) return;
+    shown.add(warning);
+    progress.note(`warning: ${redact(warning)}`);
+  }
 
-/** Saves the passwords that the kept volumes need. If another user started the stack, only the containers may have them. */
-async function saveSecrets(
-  { engine, name, containers }: TakeDownPlan,
-  { file, variables }: ComposeProject,
-  volumes: readonly string[],
-): Promise<void> {
-  const { env, platform } = engine;
-  const options = {
-    file,
-    project: name,
-    env,
-    platform,
-    userVariables: variables,
-    containers,
-    volumes: async () => volumes,
-  };
-  // After a failure, the passwords were already lost, which `up` reports.
-  await ensureSecrets(options).catch(fallbackOnStackError(null));
-}
-
-function countResources({ containers, networks, volumes }: ProjectResources, withVolumes: boolean): number {
-  return containers.length + networks.length + (withVolumes ? volumes.length : 0);
-}
-
-function formatSummary({ containers, networks, volumes }: ProjectResources, withVolumes: boolean): string {
-  const removed = `removed ${plural(containers.length, 'container')}, ${plural(networks.length, 'network')}`;
-  if (volumes.length === 0) return removed;
-
-  const volumeCount = plural(volumes.length, 'volume');
-  return withVolumes ? `${removed}, ${volumeCount}` : `${removed}; kept ${volumeCount}`;
-}
-
-/** Compose stops dependents first, and runs the services' stop hooks. */
-async function removeWithCompose(
-  engine: ProjectEngine,
-  { project, services }: ProjectLaunch,
-  { volumes, progress, signal }: RemovalOptions,
-): Promise<void> {
-  const isInstalled = await engine.compose().then(Boolean, fallbackOnStackError(false));
-  if (!isInstalled) return;
-
-  const input = { project, values: Object.assign({}, ...services.map(({ shellValues }) => shellValues)) };
-  const compose = createInputRunner(engine, input, listComposeProfiles(project.file));
-  const onLine = (line: string): void => progress.detail(parseComposeProgressLine(line, project.name) ?? '');
-  const result = await compose([...downArgs, ...(volumes ? ['--volumes'] : [])], { signal, onLine });
-  if (result.exitCode === 0) return;
-  const reason = createInputRedactor(input)(lastOutputLines(result, 1));
-  progress.note(`Compose failed (${reason}); removing the containers directly`);
+  const compose = createInputRunner(engine, model.input, model.profiles);
+  const result = await compose(args, { signal, onLine });
+  if (result.exitCode !== 0)
+    progress.note(`Compose failed (${redact(lastOutputLines(result, 1))}); removing the containers directly`);
+  return result.exitCode === 0;
 }
 
 /**

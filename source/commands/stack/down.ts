@@ -1,17 +1,15 @@
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import { createLeadershipMover, type LeadershipMover } from '../../actions/project/leadership-mover.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
-import { describeTakeDown, planTakeDown, takeDown } from '../../actions/project/take-down.ts';
+import { formatCommands, planTakeDown, type TakeDownPlan, takeDown } from '../../actions/project/take-down.ts';
 import { assertNameIsFree } from '../../actions/project/up/included.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
-import { removeSavedAddresses } from '../../platform/compose/saved-addresses.ts';
-import { removeSecrets } from '../../platform/compose/secrets.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { openResourceRemover } from '../../platform/providers.ts';
+import { lockStack } from '../action-journal.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
@@ -63,36 +61,42 @@ async function remove(context: Context, platform: Platform): Promise<void> {
   if (volumes && meansIncludedStack(context))
     await assertNameIsFree(await loadComposeProject(context), engine.cli, env);
 
-  const makePlan = () => planTakeDown(engine, { ...context, project: name }, services);
+  const makePlan = () => planTakeDown(engine, { ...context, project: name });
   const plan = await makePlan();
-  const remover = await openResourceRemover(platform, engine.cli);
-  const { volumes: volumeNames } = await remover.list(name);
-  const effects = describeTakeDown(plan, volumes ? volumeNames : null);
+  const removal = { platform, project: name, select: () => plan.containers };
 
-  // Scripts run the other forms of the command without `--yes`, so those never ask.
-  const isReviewed = (Boolean(context.folder) || services.length > 0) && effects.length > 0;
-  if (context.dryRun)
-    printPlan(context.stdout, effects.length > 0 ? effects : ['Changes nothing: the project has no containers.']);
-  else if (isReviewed) printPlan(stderr, effects);
-  if (!volumes) await assertRemovalIsSafe({ platform, project: name, select: () => plan.containers }, context);
+  // Scripts clean up with the other forms of the command, so those never ask, and do not give way to a drill.
+  const isReviewed = (Boolean(context.folder) || services.length > 0) && plan.effects.length > 0;
+  if (context.dryRun) printPlan(context.stdout, describePlan(plan));
+  else if (isReviewed) printPlan(stderr, describePlan(plan));
+  else for (const warning of plan.warnings) progress.note(warning);
+  if (!volumes) await assertRemovalIsSafe(removal, context);
   if (context.dryRun) return;
   if (isReviewed && !context.yes && !context.yesRemote) {
     await requireConsent('Apply this plan?', context.signal);
-    assertSamePlan(plan.effects, (await makePlan()).effects);
+    assertSamePlan(describePlan(plan), describePlan(await makePlan()));
+    // A cache that was empty may have been filled meanwhile.
+    if (!volumes) await assertRemovalIsSafe(removal, { ...context, progress: { note: () => {} } });
   }
 
-  if (services.length === 0) await stopMetricsProcess(env, name);
-  const summary = await takeDown(plan, context);
-  if (volumes) await forgetStack(env, name, platform);
-  const kept = volumeNames.length === 0 ? '' : `; kept ${plural(volumeNames.length, 'volume')}`;
-  if (summary === null) stderr.write(`nothing to remove for "${name}"${kept}\n`);
-  else progress.done(summary);
+  const lock = isReviewed ? await lockStack(env, name) : null;
+  await applyPlan(plan, context).finally(() => lock?.release());
 }
 
-/** Removes the state that belongs to a stack's data. */
-async function forgetStack(env: NodeJS.ProcessEnv, stack: string, platform: Platform): Promise<void> {
-  await removeSecrets(env, stack, platform);
-  await removeSavedAddresses({ env, stack, engine: platform.address });
+function describePlan(plan: TakeDownPlan): readonly string[] {
+  const { effects, warnings } = plan;
+  if (effects.length === 0) return ['Changes nothing: the project has no containers.', ...warnings];
+  return [...effects, ...warnings, ...formatCommands(plan).map((command) => `Runs \`${command}\`.`)];
+}
+
+async function applyPlan(plan: TakeDownPlan, context: Context): Promise<void> {
+  if (!plan.isPartial) await stopMetricsProcess(context.env, plan.name);
+  const summary = await takeDown(plan, context);
+  if (summary !== null) return context.progress.done(summary);
+
+  const { volumes } = await plan.remover.list(plan.name);
+  const kept = volumes.length === 0 ? '' : `; kept ${plural(volumes.length, 'volume')}`;
+  context.stderr.write(`nothing to remove for "${plan.name}"${kept}\n`);
 }
 
 function assertSamePlan(confirmed: readonly string[], current: readonly string[]): void {

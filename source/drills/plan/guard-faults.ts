@@ -33,7 +33,7 @@ export function guardFaults(
   }
 
   const movesLeader = breaks.some(({ fault }) => findRequestFault(fault.kind)?.request.movesLeader);
-  const { dangers, warnings } = guardChanges([{ containers, movesLeader }], state, storage);
+  const { dangers, warnings } = guardChanges([{ containers, movesLeader, followsWrites: true }], state, storage);
   const refused = dangers.filter(({ harm }) => !allowed.includes(harm));
   const accepted = dangers.filter(({ harm }) => allowed.includes(harm));
   return {

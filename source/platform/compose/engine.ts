@@ -59,6 +59,8 @@ export type ProjectResources = Readonly<Record<'containers' | 'networks' | 'volu
 export type ResourceRemover = {
   /** Lists the project's resources; with `label`, only those that have it. */
   list(project: string, label?: string): Promise<ProjectResources>;
+  /** Returns those of these volumes that exist, whatever their labels. */
+  findVolumes(names: readonly string[]): Promise<readonly string[]>;
   remove(resources: ProjectResources, options: RemovalOptions): Promise<void>;
   /** Refuses a stack of this name that Compose did not deploy: `list` would find nothing, although its data exists. */
   assertComposeProject(project: string, withVolumes: boolean): Promise<void>;
@@ -66,6 +68,8 @@ export type ResourceRemover = {
 
 export type RemovalOptions = {
   readonly volumes: boolean;
+  /** A network or a volume that something else uses is only a warning, as it is for Compose. */
+  readonly sparesUsed?: boolean;
   readonly progress: StepProgress;
   readonly signal?: AbortSignal | undefined;
 };

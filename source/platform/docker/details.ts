@@ -37,6 +37,8 @@ export type ContainerInspectResponse = Partial<{
     Env: readonly string[] | null;
     Labels: Readonly<Record<string, string>> | null;
     StopTimeout: number | null;
+    Entrypoint: readonly string[] | null;
+    Cmd: readonly string[] | null;
     Tty: boolean;
     WorkingDir: string;
     Healthcheck: { Interval?: number } | null;

@@ -128,7 +128,14 @@ async function inspectImage(docker: Docker, nameOrId: string): Promise<ImageDeta
   const call = { operation: 'inspect image', path: `/images/${encodeURI(nameOrId)}/json`, timeoutMs };
   try {
     const { Id = '', Config } = (await getJson(docker, call)) as Pick<ContainerInspectResponse, 'Id' | 'Config'>;
-    return { id: Id, volumes: Object.keys(Config?.Volumes ?? {}), env: toEnv(Config?.Env ?? []) };
+    return {
+      id: Id,
+      volumes: Object.keys(Config?.Volumes ?? {}),
+      env: toEnv(Config?.Env ?? []),
+      entrypoint: Config?.Entrypoint ?? [],
+      command: Config?.Cmd ?? [],
+      workingDirectory: Config?.WorkingDir || '/',
+    };
   } catch (error) {
     // The engine also rejects an invalid name, such as one with an unset variable. Only a pull of it should fail.
     if (error instanceof StackError && error.kind === 'rejected') return null;
@@ -273,6 +280,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       return volumes.length > 0;
     },
     configuration: (id) => readConfiguration(docker, id),
+    isFolderEmpty: async (id, path) => (await import('./volumes.ts')).isFolderEmpty(docker, id, path),
     async storage(details) {
       const { describeEngineStorage } = await import('./storage.ts');
       const { isVolumeInMemory } = await import('./volumes.ts');

@@ -22,7 +22,8 @@ export async function describeEngineStorage(
     if (type !== 'volume' || name === null) return { path, description: 'a folder of the host', lostOn: [] };
     if (await isInMemory(name)) return { path, description: 'a volume that is a tmpfs', lostOn: allDisruptions };
     // Compose attaches an anonymous volume to the container that it recreates, but to none that it creates later.
-    if (/^[0-9a-f]{64}$/.test(name)) return { path, description: 'an anonymous volume', lostOn: anonymousVolumeLostOn };
+    if (/^[0-9a-f]{64}$/.test(name))
+      return { path, description: `an anonymous volume (${name})`, lostOn: anonymousVolumeLostOn };
     // The included stack pins its tasks to their nodes.
     if (!origin.isReplaceable || origin.isShipped) return { path, description: 'a volume', lostOn: [] };
     return { path, description: 'a volume that only its node may have', lostOn: [], uncertainOn: allDisruptions };

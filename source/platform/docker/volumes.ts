@@ -19,20 +19,28 @@ export async function isVolumeInMemory(docker: Docker, name: string): Promise<bo
   return Options?.type === 'tmpfs' || Options?.type === 'ramfs';
 }
 
+/** Returns the path's own entry and the first of those below it; none if it is missing. */
+async function readFirstEntries(docker: Docker, id: string, path: string): Promise<ReturnType<typeof readTarHeaders>> {
+  const call = { operation: 'list folder', path: `/containers/${encodeURIComponent(id)}/archive`, timeoutMs };
+  try {
+    return readTarHeaders(await getBytes(docker, { ...call, query: { path } }, headBytes));
+  } catch (error) {
+    if (isNotFoundError(error)) return [];
+    throw error;
+  }
+}
+
+export async function isFolderEmpty(docker: Docker, id: string, path: string): Promise<boolean> {
+  const entries = await readFirstEntries(docker, id, path);
+  return entries.length <= 1 && entries.every(({ kind }) => kind === 'folder');
+}
+
 /**
  * The API has no request to delete files, but an extracted file replaces a folder of the same name with all its contents
  * (moby pkg/archive, Unpack). A folder with the old owner and mode then replaces that file.
  */
 export async function emptyFolder(docker: Docker, id: string, path: string): Promise<void> {
-  async function readEntries() {
-    const call = { operation: 'list folder', path: `/containers/${encodeURIComponent(id)}/archive`, timeoutMs };
-    return readTarHeaders(await getBytes(docker, { ...call, query: { path } }, headBytes));
-  }
-
-  const [folder] = await readEntries().catch((error: unknown) => {
-    if (isNotFoundError(error)) return [];
-    throw error;
-  });
+  const [folder] = await readFirstEntries(docker, id, path);
   if (folder === undefined) return;
   if (folder.kind === 'link')
     throw new StackError('precondition.not-emptied', `cannot empty ${path}: it is a symbolic link; empty it yourself`);
@@ -44,7 +52,7 @@ export async function emptyFolder(docker: Docker, id: string, path: string): Pro
     );
   }
 
-  const left = await readEntries();
+  const left = await readFirstEntries(docker, id, path);
   if (left.length !== 1 || left[0]?.kind !== 'folder')
     throw new StackError('rejected.not-emptied', `the engine did not empty ${path}; empty it yourself`);
 }

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { extractCommands } from '../find/command.ts';
+import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
 import type { DataRules } from '../kit/data-rules.ts';
@@ -22,6 +22,7 @@ export const etcdDataRules: DataRules<EtcdReport> = {
     const isKnown = isStartedDirectly || etcdSetting(config, 'data-dir') !== null;
     return { directories: isKnown ? etcdDataDirectories(config) : null };
   },
+  findDeclaredDirectory: ({ argv, env }) => optionValue(argv, 'data-dir') ?? env.ETCD_DATA_DIR ?? null,
   // An empty member must be removed and added again (etcd.io, "Runtime reconfiguration").
   refills: () => 'no',
   quorum: ({ members, quorum }) => ({

@@ -8,6 +8,12 @@ import type { ExaminedMember } from './connection.ts';
 export type DataRules<Report = never> = {
   /** Asks the running server if it can, and else reads the configuration. @throws StackError */
   locate(member: LocatedMember): Promise<DataLocation>;
+  /** The data directory that these settings select, unless a configuration file overrides it; null if they select none. */
+  findDeclaredDirectory(settings: ServerSettings): string | null;
+  /** Whether a second server with the same declared directory may be harmless. */
+  mayShareDirectory?(settings: ServerSettings): boolean;
+  /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
+  isEmpty?(access: MemberAccess): Promise<boolean>;
   /** For a system that may keep its data only in memory: asks a member without a container. Null if it does not tell. */
   ask?(access: MemberAccess): Promise<DataLocation | null>;
   /** Whether a member that starts without its data copies it from its peers. */
@@ -25,6 +31,8 @@ export type DataRules<Report = never> = {
   /** Whether a standby takes over while the leader is away, and the leader then returns as a second one; null if unknown. */
   leavesTwoLeaders?(report: Report, snapshot: Snapshot): boolean | null;
 };
+
+export type ServerSettings = Pick<ContainerDetails, 'argv' | 'env'>;
 
 /** `access` is null if the member cannot be queried. */
 export type LocatedMember = {

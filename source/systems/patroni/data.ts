@@ -17,6 +17,7 @@ export const patroniDataRules: DataRules<PatroniReport> = {
     const { locatePostgresData } = await loadPostgresData();
     return locatePostgresData(member, () => readPatroniDataDirectory(member.platform, member.details));
   },
+  findDeclaredDirectory: ({ env }) => env.PATRONI_POSTGRESQL_DATA_DIR ?? env.PGDATA ?? null,
   // In maintenance mode it does neither.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),
   findCopyObstacle: async (member, leader) => (await import('./copy-check.ts')).findCopyObstacle(member, leader),

@@ -1,7 +1,6 @@
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
-import type { DataLocation, DataRules, LocatedMember } from '../kit/data-rules.ts';
+import type { DataLocation, DataRules, LocatedMember, ServerSettings } from '../kit/data-rules.ts';
 import { queryPostgresOnce } from './query-once.ts';
 import type { PostgresReport } from './types.ts';
 
@@ -28,7 +27,7 @@ export async function locatePostgresData(
 }
 
 /** An option overrides the variables, which are those of the official and Bitnami images. */
-export function findConfiguredDataDirectory({ argv, env }: ContainerDetails): string | null {
+export function findConfiguredDataDirectory({ argv, env }: ServerSettings): string | null {
   const command = argv.join(' ');
   // Such as `-c data_directory=/data`, and `-D /data` or `--pgdata=/data`.
   const setting = /[ -]data[_-]directory=(\/[^\s'"]+)/.exec(command)?.[1];
@@ -40,6 +39,7 @@ export function findConfiguredDataDirectory({ argv, env }: ContainerDetails): st
 /** Tells the guard against data loss where a server's data is, and which members have a copy. */
 export const postgresDataRules: DataRules<PostgresReport> = {
   locate: (member) => locatePostgresData(member, async () => findConfiguredDataDirectory(member.details)),
+  findDeclaredDirectory: findConfiguredDataDirectory,
   // Whether an empty server gets its data back is up to its entry point, which may clone the primary or run initdb.
   refills: () => 'unknown',
   // A server that has never answered is listed in the first cluster, but may be an unrelated database.

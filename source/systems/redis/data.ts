@@ -45,6 +45,19 @@ async function askServer(access: MemberAccess): Promise<DataLocation | null> {
 }
 
 /**
+ * INFO lists only the databases that have keys (redis.io, "INFO"). A replica or a server that is loading may be about to
+ * get some, and a node of Redis Cluster has its identity to lose.
+ */
+async function isEmpty(access: MemberAccess): Promise<boolean> {
+  const [reply] = await withRedisSession(access, (session) => session.send(['info']));
+  const lines = String(reply).split(/\r?\n/);
+  const isConclusive = ['# Keyspace', 'role:master', 'loading:0', 'cluster_enabled:0'].every((line) =>
+    lines.includes(line),
+  );
+  return isConclusive && !lines.some((line) => /^(db\d+:|number_of_libraries:[1-9])/.test(line));
+}
+
+/**
  * Tells the guard against data loss where a server's data is, whether an empty server gets it back from its peers
  * (`refills`), which members are copied from (`sources`), and which copy from them (`copies`).
  */
@@ -64,6 +77,12 @@ export const redisDataRules: DataRules<RedisReport> = {
     const isKnown = directory !== '.' || isStartedDirectly || details.origin.isShipped;
     return toLocation(isKnown ? directory : null, setting('appendonly'), setting('save'));
   },
+  findDeclaredDirectory: ({ argv, env }) => optionValue(argv, 'dir') ?? env.REDIS_DATA_DIR ?? '.',
+  // Its files may have other names, a configuration file or a script may move them, and a cache writes none.
+  mayShareDirectory: ({ argv }) =>
+    argv.some((arg) => /^--dbfilename|\.conf$|(?<!docker-entrypoint)\.sh$/.test(arg)) ||
+    toLocation(null, optionValue(argv, 'appendonly'), optionValue(argv, 'save')).saves === 'never',
+  isEmpty,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").
   // Only the report of a Redis Cluster has `masters`.

@@ -76,11 +76,12 @@ function fakeDocker(
     const known = argv[1] === 'compose' ? answerComposeQuestion(argv, { name: 'theirs', file }, before) : null;
     if (known !== null)
       return { exitCode: 0, stdout: argv.includes('--hash') ? String(answers.hashes ?? known) : known, stderr: '' };
-    if (/^docker (compose.* down |rm --force)/.test(line) && answers.stuck === undefined)
+    const isDown = /^docker compose.* down /.test(line) && answers['docker compose --profile'] === undefined;
+    if ((isDown || line.startsWith('docker rm --force')) && answers.stuck === undefined)
       for (const { container } of before) engine.remove(container.id);
     if (/ up --detach db/.test(line)) engine.remove('id-db');
     if (/^docker compose.* (up|unpause) /.test(line)) for (const each of after) engine.put(each);
-    if (/^docker rm /.test(line))
+    if (/^docker rm /.test(line) && answers.stuck === undefined)
       for (const name of argv.slice(2)) engine.remove(name.replace(/^theirs-(.*)-1$/, 'id-$1'));
     const answer = Object.entries(answers).find(([start]) => line.startsWith(start))?.[1] ?? '';
     if (line.endsWith('version --short')) return { exitCode: 0, stdout: '2.26.1', stderr: '' };
@@ -343,7 +344,7 @@ test('down runs compose down with all profiles enabled', async () => {
   expect(fake.changed()[0]).toBe('docker compose --profile small --profile large down --remove-orphans');
 });
 
-test('if Compose fails, down removes resources by their labels', async () => {
+test('if Compose fails, down removes the planned containers and the networks, but no undeclared volume', async () => {
   const answers = {
     'docker ps': 'a b',
     'docker network ls': 'n',
@@ -352,13 +353,8 @@ test('if Compose fails, down removes resources by their labels', async () => {
   };
   const fake = fakeDocker([member('db')], [], answers);
   expect(await downWith(fake, { volumes: true })).toBe(0);
-  expect(fake.changed().slice(1)).toEqual([
-    'docker stop a b',
-    'docker rm --force a b',
-    'docker network rm n',
-    'docker volume rm v',
-  ]);
-  expect(stderr).toContain('2 containers, 1 network, 1 volume ');
+  expect(fake.changed().slice(1)).toEqual(['docker stop id-db', 'docker rm --force id-db', 'docker network rm n']);
+  expect(stderr).toContain('kept 1 volume');
 });
 
 test('down fails if a container remains', async () => {

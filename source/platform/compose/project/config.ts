@@ -77,6 +77,8 @@ export type ResolvedService = Readonly<
     ports: readonly { host_ip?: string; target: number; published?: string; protocol?: string }[];
     volumes: readonly { type: string; source?: string; target: string; volume?: { subpath?: string } }[];
     tmpfs: readonly string[];
+    entrypoint: readonly string[] | null;
+    working_dir: string;
     secrets: readonly { source: string; target?: string }[];
     configs: readonly { source: string; target?: string }[];
     depends_on: Readonly<Record<string, unknown>>;
@@ -106,7 +108,7 @@ export type ResolvedConfig = {
   readonly configs?: FileSources;
   readonly models?: Readonly<Record<string, { readonly model?: string }>>;
   readonly services: Readonly<Record<string, ResolvedService>>;
-  readonly volumes?: Readonly<Record<string, { readonly name?: string }>>;
+  readonly volumes?: Readonly<Record<string, { readonly name?: string; readonly external?: unknown }>>;
 };
 
 const timeoutMs = 60_000;

@@ -1,4 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
 import { requireZeroExitCode } from '../../compose/compose.ts';
 import type { EngineInventory, ProjectResources, RemovalOptions, ResourceRemover } from '../../compose/engine.ts';
@@ -15,7 +16,11 @@ export function createEngineInventory(cli: RunSubprocess): EngineInventory {
 export function createResourceRemover(engine: Platform, cli: RunSubprocess): ResourceRemover {
   return {
     list: (project, label) => listResources(cli, project, label),
-    remove: (resources, options) => removeByLabels(cli, resources, options),
+    async findVolumes(names) {
+      const existing = names.length === 0 ? [] : await listIds(cli, ['volume', 'ls', '--quiet']);
+      return existing.filter((name) => names.includes(name)).sort();
+    },
+    remove: (resources, options) => removeResources(cli, resources, options),
     async assertComposeProject(project, withVolumes) {
       if (swarmNodeOf(engine) !== undefined) await rejectSwarmStack(cli, project, withVolumes);
     },
@@ -24,28 +29,35 @@ export function createResourceRemover(engine: Platform, cli: RunSubprocess): Res
 
 const listTimeoutMs = 30_000;
 
+async function listIds(
+  cli: RunSubprocess,
+  argv: readonly string[],
+  filterArgs: readonly string[] = [],
+): Promise<readonly string[]> {
+  const result = await cli([...argv, ...filterArgs], { timeoutMs: listTimeoutMs });
+  // Mistaking a failed listing for an empty one would delete the secrets of volumes that still exist.
+  return requireZeroExitCode(result, argv.join(' ')).stdout.split(/\s+/).filter(Boolean);
+}
+
 async function listResources(cli: RunSubprocess, project: string, label?: string): Promise<ProjectResources> {
   const filterArgs = ['--filter', projectLabelFilter(project)];
   if (label !== undefined) filterArgs.push('--filter', `label=${label}`);
 
-  const listIds = async (argv: readonly string[]) => {
-    const result = await cli([...argv, ...filterArgs], { timeoutMs: listTimeoutMs });
-    // Mistaking a failed listing for an empty one would delete the secrets of volumes that still exist.
-    return requireZeroExitCode(result, argv.join(' ')).stdout.split(/\s+/).filter(Boolean);
-  };
-
   const [containers, networks, volumes] = await Promise.all([
-    listIds(['ps', '--all', '--quiet']),
-    listIds(['network', 'ls', '--quiet']),
-    listIds(['volume', 'ls', '--quiet']),
+    listIds(cli, ['ps', '--all', '--quiet'], filterArgs),
+    listIds(cli, ['network', 'ls', '--quiet'], filterArgs),
+    listIds(cli, ['volume', 'ls', '--quiet'], filterArgs),
   ]);
   return { containers, networks, volumes };
 }
 
-async function removeByLabels(
+/** The words of Docker and Podman. */
+const inUseError = /has active endpoints|is in use|is being used/;
+
+async function removeResources(
   cli: RunSubprocess,
   remaining: ProjectResources,
-  { volumes, signal, progress }: RemovalOptions,
+  { volumes, sparesUsed, signal, progress }: RemovalOptions,
 ): Promise<void> {
   const removals = [
     { argv: ['stop'], ids: remaining.containers },
@@ -57,8 +69,11 @@ async function removeByLabels(
     if (ids.length === 0) continue;
     progress.detail(`${argv.join(' ')} (${ids.length})`);
     const result = await cli([...argv, ...ids], { signal });
-    if (result.exitCode !== 0)
-      throw new StackError('rejected.command-failed', `${argv.join(' ')} failed: ${lastOutputLines(result, 5)}`);
+    if (result.exitCode === 0) continue;
+
+    const message = `${argv.join(' ')} failed: ${lastOutputLines(result, 5)}`;
+    if (!sparesUsed || !inUseError.test(result.stderr)) throw new StackError('rejected.command-failed', message);
+    progress.note(sanitizeLine(`warning: ${message}`));
   }
 }
 

@@ -1,0 +1,75 @@
+/** What only the included stack needs when it is taken down. For any other project, these functions find nothing to do. */
+import { existsSync } from 'node:fs';
+import { fallbackOnStackError } from '../../../base/errors.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import type { RemovalOptions, ResourceRemover } from '../../../platform/compose/engine.ts';
+import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
+import { removeSavedAddresses } from '../../../platform/compose/saved-addresses.ts';
+import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../platform/compose/secrets.ts';
+import { isObservabilityContainer, observabilityLabel } from '../../../platform/compose/shipped.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { observabilityProjectName } from '../../../systems/find/dashboards.ts';
+import { formatNames, summariseRemoval } from '../take-down-text.ts';
+
+type Stack = {
+  readonly engine: ProjectEngine;
+  readonly name: string;
+  readonly containers: readonly ContainerDetails[];
+};
+
+/** The included files also stand in for a name that nothing knows, and then say nothing about that project. */
+export const isStandIn = ({ engine, name, containers }: Stack, project: ComposeProject): boolean =>
+  project.isShipped && containers.length === 0 && !existsSync(secretsFilePath(engine.env, name));
+
+/** All that has the included stack's label is its own, also what only an earlier release declared. */
+export const ownsAllLabelled = ({ containers }: Stack, project: ComposeProject | undefined): boolean =>
+  project?.isShipped ?? containers.some(({ origin }) => origin.isShipped);
+
+export function describeObservers(all: readonly ContainerDetails[], stack: string): readonly string[] {
+  const observers = all.filter(
+    (details) => details.container.project === observabilityProjectName(stack) && isObservabilityContainer(details),
+  );
+  return observers.length === 0 ? [] : [`Also removes ${formatNames(observers)}, which --observe has started.`];
+}
+
+/** This must run first, because these containers are attached to the stack's network. */
+export async function removeObservers(remover: ResourceRemover, stack: string, options: RemovalOptions): Promise<void> {
+  const resources = await remover.list(observabilityProjectName(stack), observabilityLabel);
+  const summary = summariseRemoval(resources, {
+    containers: [],
+    networks: [],
+    volumes: options.volumes ? [] : resources.volumes,
+  });
+  if (summary === null) return;
+
+  options.progress.step('observe');
+  await remover.remove(resources, options);
+  options.progress.done(summary);
+}
+
+/** Saves the passwords that the kept volumes need. If another user started the stack, only the containers may have them. */
+export async function savePasswords(
+  { engine, name, containers }: Stack,
+  { file, variables, isShipped }: ComposeProject,
+  volumes: readonly string[],
+): Promise<void> {
+  if (!isShipped) return;
+  const { env, platform } = engine;
+  const options = {
+    file,
+    project: name,
+    env,
+    platform,
+    userVariables: variables,
+    containers,
+    volumes: async () => volumes,
+  };
+  // After a failure, the passwords were already lost, which `up` reports.
+  await ensureSecrets(options).catch(fallbackOnStackError(null));
+}
+
+/** Removes the state that belongs to a stack's data. */
+export async function forgetStack({ engine: { env, platform }, name }: Stack): Promise<void> {
+  await removeSecrets(env, name, platform);
+  await removeSavedAddresses({ env, stack: name, engine: platform.address });
+}

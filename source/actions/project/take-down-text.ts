@@ -1,0 +1,46 @@
+/** Says what taking a project down will remove, and what it has removed. Pure. */
+import { formatFullList, plural } from '../../base/format.ts';
+import type { ProjectResources } from '../../platform/compose/engine.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { splitForSentences } from './describe.ts';
+
+/** The engine's order varies, and a changed preview needs another confirmation. */
+export const listNames = (containers: readonly ContainerDetails[]): readonly string[] =>
+  containers.map(({ container }) => container.name).sort();
+
+export const formatNames = (containers: readonly ContainerDetails[]): string => formatFullList(listNames(containers));
+
+export function describeContainers(
+  containers: readonly ContainerDetails[],
+  orphans: readonly ContainerDetails[],
+): readonly string[] {
+  const effects = splitForSentences(listNames(containers)).map(
+    (names) => `Stops and removes ${plural(names.length, 'container')}: ${formatFullList(names)}.`,
+  );
+  const oneOffs = containers.filter(({ origin }) => origin.isOneOff);
+  if (oneOffs.length > 0) effects.push(`That includes ${formatNames(oneOffs)}, which docker compose run has started.`);
+  if (orphans.length > 0) effects.push(`That includes ${formatNames(orphans)}, which the files no longer define.`);
+  return effects;
+}
+
+/** A worktree's project may have the same name. */
+export function describeFolders(containers: readonly ContainerDetails[]): readonly string[] {
+  const byFolder = Map.groupBy(containers, ({ origin }) => origin.folder);
+  if (byFolder.size > 1) return [...byFolder].map(([path, group]) => `${formatNames(group)} came from ${path}.`).sort();
+  const [folder] = byFolder.keys();
+  return folder === undefined ? [] : [`The project was started from ${folder}.`];
+}
+
+/** Returns null if nothing has gone. */
+export function summariseRemoval(before: ProjectResources, after: ProjectResources): string | null {
+  const countRemoved = (kind: keyof ProjectResources): number =>
+    before[kind].filter((id) => !after[kind].includes(id)).length;
+  const containers = countRemoved('containers');
+  const networks = countRemoved('networks');
+  const volumes = countRemoved('volumes');
+  if (containers + networks + volumes === 0) return null;
+
+  const deleted = volumes === 0 ? '' : `, ${plural(volumes, 'volume')}`;
+  const kept = after.volumes.length === 0 ? '' : `; kept ${plural(after.volumes.length, 'volume')}`;
+  return `removed ${plural(containers, 'container')}, ${plural(networks, 'network')}${deleted}${kept}`;
+}

@@ -1,0 +1,147 @@
+/** Where does a container keep data, judging only by how it is started? That can also be asked of a future one. Pure. */
+import { posix } from 'node:path';
+import type { ContainerDetails } from '../platform/container.ts';
+import { isWithinFolder } from '../platform/storage.ts';
+import { extractCommands, optionValue } from '../systems/find/command.ts';
+import { recogniseContainerRole } from '../systems/find/recognise.ts';
+import type { DataRules, ServerSettings } from '../systems/kit/data-rules.ts';
+import { dataRulesBySystem } from './rules.ts';
+
+export type Startup = Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory' | 'origin' | 'ports'> & {
+  readonly container: Pick<ContainerDetails['container'], 'image'>;
+};
+
+type Store = Pick<DataRules, 'findDeclaredDirectory'> & { readonly program: RegExp; readonly image: RegExp };
+
+/** Servers that paws-top does not monitor. The defaults are those of their makers' images. */
+const stores: readonly Store[] = [
+  {
+    program: /^(mysqld|mariadbd)(.safe)?$/,
+    image: /^(mysql|mariadb|percona)(-server)?$/,
+    findDeclaredDirectory: ({ argv }) => optionValue(argv, 'datadir') ?? '/var/lib/mysql',
+  },
+  {
+    program: /^mongod$/,
+    image: /^mongo(db(-community-server)?)?$/,
+    findDeclaredDirectory: ({ argv }) => optionValue(argv, 'dbpath') ?? '/data/db',
+  },
+  {
+    program: /^minio$/,
+    image: /^minio$/,
+    findDeclaredDirectory: ({ argv, env }) => findMinioDrive(argv) ?? env.MINIO_VOLUMES ?? null,
+  },
+  {
+    program: /^rabbitmq-server$/,
+    image: /^rabbitmq$/,
+    findDeclaredDirectory: ({ env }) =>
+      env.RABBITMQ_MNESIA_DIR ?? env.RABBITMQ_MNESIA_BASE ?? '/var/lib/rabbitmq/mnesia',
+  },
+  {
+    program: /^(elasticsearch|eswrapper)$/,
+    image: /^elasticsearch$/,
+    findDeclaredDirectory: ({ env }) => env['path.data'] ?? '/usr/share/elasticsearch/data',
+  },
+  {
+    program: /^opensearch$/,
+    image: /^opensearch$/,
+    findDeclaredDirectory: ({ env }) => env['path.data'] ?? '/usr/share/opensearch/data',
+  },
+  {
+    program: /^sqlservr$/,
+    image: /^mssql/,
+    findDeclaredDirectory: ({ env }) => env.MSSQL_DATA_DIR ?? '/var/opt/mssql/data',
+  },
+];
+
+/** Such as `server --certs-dir /certs /export`. */
+function findMinioDrive(argv: readonly string[]): string | undefined {
+  if (!argv.includes('server')) return undefined;
+  const args = argv.slice(argv.lastIndexOf('server'));
+  return args.find((arg, index) => /^\.?\//.test(arg) && !/^(-[SC]|--config|--\S+-dir)$/.test(args[index - 1] ?? ''));
+}
+
+const customaryOptions = [
+  'data-dir',
+  'datadir',
+  'data-path',
+  'dbpath',
+  'db-path',
+  'store_dir',
+  'storage.tsdb.path',
+  'dir',
+];
+const customaryVariable = /(^|_)(PGDATA|(DATA|DB|STORAGE)_?(DIR|DIRECTORY|PATH))$|^KAFKA_(CFG_)?LOG_DIRS$/;
+
+function findCustomarySetting({ argv, env }: ServerSettings): string | null {
+  const variables = Object.keys(env).filter((name) => customaryVariable.test(name));
+  const values = [
+    ...customaryOptions.map((name) => optionValue(argv, name)),
+    ...variables.sort().map((name) => env[name]),
+  ];
+  return values.find((value) => value?.startsWith('/')) ?? null;
+}
+
+const listPrograms = ({ argv, env }: Startup): readonly string[] =>
+  extractCommands(argv, env).map(({ program }) => program);
+
+function findStore(startup: Startup): Store | undefined {
+  const programs = listPrograms(startup);
+  const imageName = posix.basename(startup.container.image).replace(/[:@].*/, '');
+  return stores.find(({ program, image }) => image.test(imageName) || programs.some((name) => program.test(name)));
+}
+
+function findSystemRules(startup: Startup): DataRules | undefined {
+  const role = recogniseContainerRole(startup);
+  return role === null || role === 'backend' ? undefined : dataRulesBySystem.get(role);
+}
+
+const toSettings = ({ argv, env }: Startup): ServerSettings => ({
+  argv: extractCommands(argv, env).flatMap(({ path, args }) => [path, ...args]),
+  env,
+});
+
+/** Returns an absolute path, or null if none shows. A replacement is read as the same kind of server as its `original`. */
+export function findDataDirectory(startup: Startup, original: Startup = startup): string | null {
+  const server = findSystemRules(original) ?? findStore(original);
+  const find = server?.findDeclaredDirectory ?? findCustomarySetting;
+  const directory = find(toSettings(startup));
+  // An address, as of a distributed MinIO, may hold a password.
+  if (!directory || directory.includes('://')) return null;
+  return posix.resolve(startup.workingDirectory ?? '/', directory);
+}
+
+/** Whether it is a server that needs its directory for itself. A backup tool may use the same image and volume. */
+export function needsOwnDirectory(startup: Startup): boolean {
+  const rules = findSystemRules(startup);
+  if (rules !== undefined) return !rules.mayShareDirectory?.(toSettings(startup));
+
+  const store = findStore(startup);
+  if (store === undefined) return false;
+  // Given no other program, an image's entry point starts its server.
+  const program = listPrograms(startup).at(-1) ?? '';
+  return store.program.test(program) || /^(docker-entrypoint\.sh|server|-.*|)$/.test(program);
+}
+
+/** Such as /var/lib/mysql and /data/db. */
+const customaryDataPath = /^\/(var\/lib|var\/opt|bitnami)\/|data\b|\/(db|storage|prometheus)(\/|$)/i;
+/** Dependencies, caches and single files. */
+const reproduciblePath =
+  /\/(node_modules|vendor|\.?venv|\.?cache|tmp|logs?)(\/|$)|^\/var\/lib\/(apt|nginx|php|gems)\b|\.\w{1,5}$/;
+
+export const isCustomaryDataPath = (path: string): boolean =>
+  customaryDataPath.test(path) && !reproduciblePath.test(path);
+
+/** Lists the directories in which a program that paws-top does not monitor may keep data. */
+export function listStoreDirectories(details: ContainerDetails): readonly string[] {
+  const writable = (details.mounts ?? []).filter(({ isReadOnly, type }) => !isReadOnly && type !== 'tmpfs');
+  const customary = writable.map(({ destination }) => destination).filter(isCustomaryDataPath);
+  const declared = findDataDirectory(details);
+  if (declared === null) return customary;
+
+  // An application's DATA_DIR may just as well name files of its image, or of its mounted source code.
+  const isStored = writable.some(
+    ({ destination, type }) =>
+      isWithinFolder(declared, destination) && (type === 'volume' || customary.includes(destination)),
+  );
+  return isStored || findStore(details) !== undefined ? [...new Set([declared, ...customary])] : customary;
+}

@@ -1,0 +1,152 @@
+/** What the guard says about a user's real project, and what `down` leaves. */
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { lockStack } from '../../source/commands/action-journal.ts';
+import { createProject, job, type OwnProject, server, variable } from '../actions/project/own-project.ts';
+import { database, dockerfile, sql } from '../actions/project/shop.ts';
+import { withActions } from '../helpers/action-driver.ts';
+import { resolveImage } from '../platform/images/stand-ins.ts';
+
+const docker = async (line: string): Promise<string> => (await execa('docker', line.split(' '))).stdout;
+
+function projectWith(services: object, volumes: object = {}): OwnProject {
+  const project = createProject({ 'compose.yaml': { services, volumes }, Dockerfile: dockerfile, version: '1' });
+  onTestFinished(project.remove, 60_000);
+  return project;
+}
+
+/** Returns the container's only volume, which is removed after the test. */
+async function trackVolume({ name }: OwnProject, service: string): Promise<string> {
+  const [mount] = JSON.parse(await docker(`inspect ${name}-${service}-1`))[0].Mounts;
+  onTestFinished(async () => void (await execa('docker', ['volume', 'rm', mount.Name], { reject: false })));
+  return mount.Name;
+}
+
+async function expectExit(project: OwnProject, line: string, expected = 0): Promise<string> {
+  const { code, stderr } = await project.paws(line);
+  expect(code, stderr).toBe(expected);
+  return stderr;
+}
+
+test('no action that follows a plan loses data without consent', async () => {
+  const environment = { DATA_DIR: variable('DIRECTORY:-/data/default') };
+  const project = projectWith(
+    {
+      store: { build: '.', volumes: ['first:/var/lib/store'] },
+      seed: { ...job, volumes: ['first:/var/lib/store'] },
+      search: { ...server, environment, volumes: ['index:/data'] },
+    },
+    { first: null, index: null },
+  );
+  await project.compose('up -d', { DIRECTORY: '/data/mine' });
+  await project.waitForExit('seed');
+  await project.exec('store', 'touch', '/var/lib/store/marker');
+
+  async function expectRefusal(id: string, on?: string): Promise<void> {
+    const { result, events } = await project.watch(() =>
+      withActions(({ act }) => act(id, { ...(on && { on }), choice: 'go' }), project.name),
+    );
+    const [cancel, ...others] = result.preview.choices.map((choice) => choice.id);
+    expect([id, cancel, result.progress.stage, events]).toEqual([id, 'leave', 'failed', {}]);
+    expect(others).toContain('go+allow-data-loss');
+    expect(others.filter((choice) => !choice.endsWith('+allow-data-loss'))).toEqual([]);
+  }
+
+  await expectRefusal('stack.reset-variables');
+  project.edit('compose.yaml', 'first:', 'second:');
+  await expectRefusal('stack.apply');
+  await expectRefusal('container.rebuild', 'store');
+  await expectRefusal('container.run-again', 'seed');
+
+  // Start service replaces nothing, so the edit does not reach the container.
+  await docker(`stop ${project.name}-store-1`);
+  await withActions(({ act }) => act('container.up', { on: 'store' }), project.name);
+  expect(await project.exec('store', 'ls', '/var/lib/store')).toBe('marker');
+});
+
+test('an image with another data directory needs consent', async () => {
+  const db = { ...(await database()), volumes: [] };
+  const project = projectWith({ db });
+  await project.compose('up -d --wait');
+  await sql(project, 'CREATE TABLE orders AS SELECT 42');
+  project.edit('compose.yaml', db.image, await resolveImage('postgres:18'));
+  expect(await expectExit(project, 'up . --yes', 1)).toContain('--allow-data-loss');
+  expect(await sql(project, 'TABLE orders')).toBe('42');
+});
+
+test('a removal names the data that it leaves behind, and asks about a cache only if that has keys', async () => {
+  const project = projectWith({
+    mongo: { ...server, volumes: ['/data/db'] },
+    mysql: { ...server, volumes: ['/var/lib/mysql'], profiles: ['sql'] },
+    queue: { ...server, volumes: ['/var/lib/rabbitmq'] },
+    client: { ...server, volumes: ['/var/lib/mysql'], depends_on: ['mongo'] },
+    cache: { image: await resolveImage('redis:7.4') },
+  });
+  await project.compose('--profile sql up -d');
+  const [mongo, mysql, queue, client, cache] = await Promise.all(
+    ['mongo', 'mysql', 'queue', 'client', 'cache'].map((service) => trackVolume(project, service)),
+  );
+  await project.exec('mongo', 'touch', '/data/db/marker');
+  await project.exec('mysql', 'touch', '/var/lib/mysql/marker');
+  await project.exec('queue', 'mkdir', '-p', '/var/lib/rabbitmq/mnesia/node');
+
+  const { code, stdout, stderr } = await project.paws('profile --remove sql --yes');
+  expect([code, stdout + stderr]).toEqual([0, expect.stringContaining(String(mysql))]);
+  expect(await expectExit(project, 'down . --service mongo --yes')).toContain(mongo);
+  expect(await project.running()).toEqual(['cache-1', 'client-1', 'queue-1']);
+  const { effects } = await withActions(({ preview }) => preview('container.remove', 'queue'), project.name);
+  expect(effects.join()).toContain(queue);
+
+  await project.exec('cache', 'redis-cli', '-n', '3', 'set', 'order', '1');
+  expect(await expectExit(project, 'down . --yes', 1)).toContain(cache);
+  await project.exec('cache', 'redis-cli', 'flushall');
+  const output = await expectExit(project, 'down . --yes');
+  expect(output).toContain(queue);
+  expect(output).not.toContain(client);
+});
+
+test.each([
+  ['running', ['alpha', 'shared']],
+  ['down', ['alpha', 'shared']],
+  ['broken', ['alpha', 'beta', 'shared']],
+])(
+  'down --volumes of a project that is %s keeps %j, and a bystander with its label and network',
+  async (state, kept) => {
+    const web = { ...server, volumes: ['beta:/beta', 'shared:/shared'] };
+    const project = projectWith({ web }, { beta: null, shared: null });
+    const { name } = project;
+    const label = `com.docker.compose.project=${name}`;
+    await docker(`volume create --label ${label} ${name}_alpha`);
+    await project.compose('up -d');
+    await docker(
+      `run -d --name ${name}-bystander --label ${label} --network ${name}_default ${server.image} sleep 600`,
+    );
+    project.edit('compose.yaml', 'shared: null', `shared: { external: true, name: ${name}_shared }`);
+    if (state === 'down') await project.compose('down');
+    if (state === 'broken') project.write('compose.yaml', 'oops: [');
+
+    const output = await expectExit(project, 'down . --volumes --yes');
+    expect(output).toMatch(/Keeps \S+_alpha.*_shared/);
+    expect(output).toMatch(/warning: .*_default/);
+    expect(await project.running()).toEqual(['bystander']);
+    const volumes = await docker(`volume ls --quiet --filter label=${label}`);
+    expect(volumes.split('\n').sort()).toEqual(kept.map((volume) => `${name}_${volume}`));
+  },
+);
+
+test("a drill's lock stops a reviewed removal, but not a script that cleans up", async () => {
+  const project = projectWith({ web: server });
+  await project.compose('up -d');
+  const env = { XDG_STATE_HOME: `${project.folder}/state` };
+  const lock = await lockStack(env, project.name);
+  onTestFinished(() => lock.release());
+
+  for (const line of ['down . --yes', 'down . --service web --yes'])
+    expect(await project.paws(line, env)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`process ${process.pid}`),
+    });
+  expect(await project.running()).toEqual(['web-1']);
+  expect(await project.paws(`down --project ${project.name}`, env)).toMatchObject({ code: 0 });
+  expect(await project.running()).toEqual([]);
+});
