@@ -1,13 +1,15 @@
 /** The time from a key to its plan, and of a rebuild, each alternating with Compose alone. */
+
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import Docker from 'dockerode';
 import { execa } from 'execa';
 import { createProject, server } from '../actions/project/own-project.ts';
 import { database, dockerfile } from '../actions/project/shop.ts';
 import { openTerminal } from '../helpers/pty.ts';
 
-const rounds = 3;
+const rounds = 5;
 const idleMs = 20_000;
 
 async function measure(serviceCount: number): Promise<void> {
@@ -31,9 +33,15 @@ async function measure(serviceCount: number): Promise<void> {
 
   const samples = new Map<string, number[]>();
   async function time(name: string, work: () => Promise<unknown>): Promise<void> {
-    const startedAt = performance.now();
+    const add = (label: string, ms: number) => samples.set(label, [...(samples.get(label) ?? []), ms]);
+    const startedAt = Date.now();
     await work();
-    samples.set(name, [...(samples.get(name) ?? []), Math.round(performance.now() - startedAt)]);
+    add(name, Date.now() - startedAt);
+
+    // Compose alone does not wait for the new container's health, so its start is the fair end of a rebuild.
+    const { State } = await new Docker().getContainer(`${project.name}-web-1`).inspect();
+    const untilStartMs = Date.parse(State.StartedAt) - startedAt;
+    if (untilStartMs > 0) add(`${name}: web starts`, untilStartMs);
   }
 
   await project.compose('up -d');
@@ -81,7 +89,7 @@ async function measure(serviceCount: number): Promise<void> {
     );
     for (const [name, values] of samples) {
       const median = values.toSorted((a, b) => a - b)[Math.floor(rounds / 2)];
-      process.stdout.write(`  ${name.padEnd(28)} median ${median} ms of ${values.join(', ')}\n`);
+      process.stdout.write(`  ${name.padEnd(40)} median ${median} ms of ${values.join(', ')}\n`);
     }
   } finally {
     await screen.quit();

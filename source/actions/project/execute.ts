@@ -85,10 +85,12 @@ async function recheck(confirmed: PreparedChange, execution: Execution): Promise
   const { engine, launch, request, plan } = confirmed;
   const containers = await retryOnce(engine.platform.list);
   const isEdited = await haveFilesChanged(confirmed);
-  if (!isEdited && !plan.calls.some(isImageCall) && isFresh(confirmed, containers)) return confirmed;
+  const isFresh = !isEdited && Date.now() - confirmed.plannedAt < trustedAgeMs;
+  if (isFresh && !plan.calls.some(isImageCall) && hasSameContainers(confirmed, containers)) return confirmed;
 
   const project = isEdited ? await reloadProject(confirmed) : launch.project;
-  const current = await prepareChange(engine, project, { ...request, hasImages: true }, containers);
+  const readings = isFresh ? confirmed.readings : undefined;
+  const current = await prepareChange(engine, project, { ...request, hasImages: true }, containers, readings);
   const isAsConfirmed =
     isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
     hasSameDefinitions(current, confirmed);
@@ -130,7 +132,7 @@ async function haveFilesChanged({ inputs, plannedAt }: PreparedChange): Promise<
 /** An image, or a file whose path has a variable, can change unnoticed. */
 const trustedAgeMs = 10_000;
 
-function isFresh({ launch, plannedAt }: PreparedChange, all: readonly ContainerDetails[]): boolean {
+function hasSameContainers({ launch }: PreparedChange, all: readonly ContainerDetails[]): boolean {
   const identify = (containers: readonly ContainerDetails[]): string =>
     containers
       .map(({ container }) => `${container.id} ${container.state}`)
@@ -138,7 +140,7 @@ function isFresh({ launch, plannedAt }: PreparedChange, all: readonly ContainerD
       .join();
   const planned = [...launch.services.flatMap(({ containers }) => containers), ...launch.orphans];
   const current = listServiceContainers(all, launch.project.name);
-  return Date.now() - plannedAt < trustedAgeMs && identify(planned) === identify(current);
+  return identify(planned) === identify(current);
 }
 
 /** Waits until the started containers are healthy, their jobs have completed, and their servers answer. @throws StackError */

@@ -2,6 +2,7 @@
 
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
+import type { SubprocessResult } from '../../base/run.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { findPortConflicts, publishesOnThisMachine } from '../../platform/compose/preflight.ts';
@@ -39,21 +40,41 @@ export type PreparedChange = {
   readonly inputs: readonly ComposeInput[];
   /** When the files were read, in epoch ms. */
   readonly plannedAt: number;
+  readonly readings: Readings;
 };
 
-/** `listed` saves a request if the caller has just listed the engine's containers. @throws StackError */
+/** The answers of `docker compose config`, which depend on nothing but the files. */
+type Readings = Map<string, Promise<SubprocessResult>>;
+
+const reuseReadings = (engine: ProjectEngine, readings: Readings): ProjectEngine => ({
+  ...engine,
+  run(argv, options) {
+    if (argv.includes('--dry-run')) return engine.run(argv, options);
+    const key = JSON.stringify([argv, options]);
+    const reading = readings.get(key) ?? engine.run(argv, options);
+    readings.set(key, reading);
+    return reading;
+  },
+});
+
+/**
+ * `listed` saves a request if the caller has just listed the engine's containers, and `readings` saves Compose's work if
+ * no file has changed since an earlier plan. @throws StackError
+ */
 export async function prepareChange(
   engine: ProjectEngine,
   project: ComposeProject,
   request: ProjectRequest,
   listed?: readonly ContainerDetails[],
+  readings: Readings = new Map(),
 ): Promise<PreparedChange> {
   const plannedAt = Date.now();
   const all = listed ?? (await retryOnce(engine.platform.list));
-  const launch = await readLaunch(engine, project, all, request.files, request.origins);
+  const reader = reuseReadings(engine, readings);
+  const launch = await readLaunch(reader, project, all, request.files, request.origins);
   const profiles = request.profiles ?? launch.profiles;
   const namedProfiles = listProfilesOfServices(launch, request.services ?? []);
-  const services = await resolveServices(engine, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
+  const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
   const inputs = [...new Set(services.map(({ input }) => input))];
   const dryRun = createDryRun(engine, inputs);
   const unclear = services.flatMap(({ unclearVariables }) => unclearVariables);
@@ -76,7 +97,7 @@ export async function prepareChange(
   // The differences seldom change the command, so its dry run need not wait for them.
   const [differences] = await Promise.all([
     readDifferences(
-      engine,
+      reader,
       services.filter(({ isJob }) => isJob || request.replaces !== 'none'),
       services,
     ),
@@ -91,7 +112,7 @@ export async function prepareChange(
     ...findDataInUse(starting, all, launch.orphans),
     ...(await findTakenPorts(engine, plan, services, all)),
   ];
-  return { plan: { ...plan, blockers }, request, facts, engine, launch, services, inputs, plannedAt };
+  return { plan: { ...plan, blockers }, request, facts, engine, launch, services, inputs, plannedAt, readings };
 }
 
 function describeProject(

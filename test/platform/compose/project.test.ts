@@ -1,4 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are Compose's variables
+
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -17,6 +18,7 @@ import { readLaunch } from '../../../source/platform/compose/project/launch.ts';
 import { findActiveProfiles } from '../../../source/platform/compose/project/profiles.ts';
 import { rememberWatchedLaunch } from '../../../source/platform/compose/project/remember.ts';
 import { observeVariables } from '../../../source/platform/compose/project/shell-values.ts';
+import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { containerWith } from '../containers.ts';
 import { errorWith } from '../error-with.ts';
@@ -90,6 +92,40 @@ test('a watched project is remembered through its removal, by paths and names al
     writeFileSync(path, text);
     expect(readLastStart(env, 'custom')).toBeNull();
   }
+});
+
+test('a last start without the optional fields keeps its profiles, scale and shell values', async () => {
+  const folder = folderWith({ 'compose.yaml': 'services: { web: { environment: [TOKEN], profiles: [app] } }' });
+  const env = { XDG_STATE_HOME: join(folder, 'state') };
+  const files = { path: join(folder, 'compose.yaml'), overrides: [], folder, envFiles: [] };
+  const web = {
+    name: 'web',
+    scale: 1,
+    declaredScale: 1,
+    createdAt: 5,
+    shellVariables: ['TOKEN'],
+    volumes: [],
+    exit: null,
+  };
+  const stored = { version: 1, files, profiles: ['app'], profilesOff: [], services: [{ ...web, scale: 2 }] };
+  await writePrivateFile(join(stackStateDir(env, 'shop'), 'last-start.json'), JSON.stringify(stored));
+
+  const labels = { 'com.docker.compose.project.config_files': files.path };
+  const container = containerWith({
+    labels,
+    createdAt: 5,
+    env: { TOKEN: 'hush' },
+    container: { project: 'shop', service: 'web' },
+  });
+  const engine = openProjectEngine(await fakeEngine([]).connect(), { env, mayFetch: false });
+  const project = await loadComposeProject({ project: 'shop', composeFile: files, env });
+  expect(await readLaunch(engine, project, [])).toMatchObject({
+    profiles: ['app'],
+    services: [{ remembered: { scale: 2 } }],
+  });
+  expect((await readLaunch(engine, project, [container])).services).toMatchObject([
+    { shellValues: { TOKEN: 'hush' }, unclearVariables: [] },
+  ]);
 });
 
 const published = (hostIp: string) => ({ ports: [{ port: 80, hostIp, hostPort: 8081 }] });
