@@ -11,6 +11,7 @@ import { defaultFlags, type Flags, rejectIfReadOnly, supportsColor } from './com
 import { createInterruptSignal, ignoreClosedOutput } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { withSettings } from './commands/screen-flags.ts';
+import { setComposeFlags } from './config/startup.ts';
 import { hasJournalLeftovers } from './drills/journal/leftovers.ts';
 import type { WatchdogArguments } from './drills/journal/watchdog.ts';
 import type { Monitor } from './monitor/types.ts';
@@ -90,6 +91,7 @@ async function applyFlags(parsed: ParsedArguments): Promise<ScreenFlags> {
   const flags = opensScreen ? await withSettings(parsed.flags, parsed.givenFlags, env) : parsed.flags;
 
   const { resolveEngineHosts, selectStartAddresses } = await import('./commands/hosts.ts');
+  setComposeFlags(env, {});
   if (startAddresses !== undefined) return selectStartAddresses(startAddresses, flags, command, env);
   return resolveEngineHosts(flags, command, env, loadScreen);
 }

@@ -53,6 +53,10 @@ export type ProjectFacts = Pick<ProjectStatus, 'profiles'> & {
   readonly fileProblem?: string;
   /** Set for the included stack. */
   readonly isShipped?: true;
+  /** The command that applies its files, for the folder and the flags with which it is watched. */
+  readonly upCommand?: string;
+  /** How its next start would differ from Compose's. */
+  readonly notice?: string;
 };
 
 /** A container as the engine describes it. A missing one has an empty id. */

@@ -1,4 +1,5 @@
 import { StackError } from '../base/errors.ts';
+import { createNoFileError, nameUnchosenProject } from '../platform/compose/project/advice.ts';
 import { openProjectEngine } from '../platform/compose/project/config.ts';
 import { findComposeProject } from '../platform/compose/project/find.ts';
 import { connectPlatform } from '../platform/connect.ts';
@@ -18,6 +19,7 @@ export type ActionDependenciesOptions = {
   readonly cluster: string | null;
   /** The value of `--compose-file`; null to look the project's files up. */
   readonly composeFile: string | null;
+  readonly selectComposeFile?: ActionDependencies['selectComposeFile'];
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   /** Opens the monitor. It is stopped when the action dependencies are closed. */
@@ -45,6 +47,7 @@ export async function openActionDependencies(
       return filterConnectionsByCluster(cluster, access, monitor.latest());
     },
     containers,
+    selectComposeFile: options.selectComposeFile,
     stackState: () => monitor.latest(),
     refresh: () => monitor.refresh(),
     async waitUntil(predicate, { timeoutMs, what, signal }) {
@@ -55,6 +58,9 @@ export async function openActionDependencies(
     async compose() {
       const all = await platform.list();
       const found = await findComposeProject({ ...options, containers: all, mayFetch: true });
+      const isUnknown = found.isShipped && !all.some(({ container }) => container.project === project);
+      if (isUnknown && project === (await nameUnchosenProject(process.cwd(), env)))
+        throw await createNoFileError('up', process.cwd(), env);
       return { project: found, containers: all, files: options.composeFile === null ? 'labels' : 'given' };
     },
     ...openActionJournal({ env, project, host, engine: platform.address, program, ...createHealDependencies(env) }),

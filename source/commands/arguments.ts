@@ -12,7 +12,14 @@ import { commands, findCommand } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { type FlagName, formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
 import { flagTable, pullPolicies, terminalNotificationKinds } from './flag-table.ts';
-import { conflictingFlagsError, type Flags, globalFlagNames, invalidValueError, screenFlagNames } from './flags.ts';
+import {
+  conflictingFlagsError,
+  type Flags,
+  globalFlagNames,
+  invalidValueError,
+  screenFlagNames,
+  watchingCommands,
+} from './flags.ts';
 import { commandHelp, formatHelpTopic, helpText } from './help.ts';
 import { parseLogFlags } from './logs/logs-flags.ts';
 import { describeVersion } from './version.ts';
@@ -83,7 +90,7 @@ export function parseArguments(
   checkNotifyChannels(command, notify);
 
   const { host, startAddresses } = parseStackSelection(command, flags, addresses);
-  const { app = [], appHeader = [], attach = [], service = [], add = [], remove = [] } = flags;
+  const { app = [], appHeader = [], attach = [], service = [], add = [], remove = [], envFile = [] } = flags;
   const pull = parsePullPolicy(tokens.flags);
   const logFlags = parseLogFlags(command, flags);
   const parsed = { app, appHeader, attach, service, add, remove, host, ...logFlags, notify, interval, timeout };
@@ -91,7 +98,7 @@ export function parseArguments(
   return {
     command,
     args: combineArguments(command, args, userCommand),
-    flags: { ...flags, ...parsed, pull, settle: resolveValue('settle'), listen: resolveValue('listen') },
+    flags: { ...flags, ...parsed, envFile, pull, settle: resolveValue('settle'), listen: resolveValue('listen') },
     givenFlags,
     ...(startAddresses && { startAddresses }),
   };
@@ -155,7 +162,9 @@ function parseStackSelection(
 
   const starts = [...addresses];
   if (flags.patroniConfig !== undefined) starts.push(toFileAddress(flags.patroniConfig));
-  const hasStart = starts.length > 0 || flags.envFile !== undefined;
+  const hasStart = starts.length > 0 || hasAddressFile(command, flags);
+  if (hasStart && (flags.envFile?.length ?? 0) > 1)
+    throw new StackError('usage.duplicate-flag', '--env-file was given more than once');
   // A rehearsal takes only its request and its settings from the file then.
   if (hasStart && (command === 'rehearse' ? hostFlag : host) !== undefined)
     throw conflictingFlagsError('cannot use an address, --env-file or --patroni-config with --config or --host');
@@ -163,11 +172,19 @@ function parseStackSelection(
   const kubernetesFlag = (['kubeContext', 'namespace', 'kubeconfig'] as const).find(
     (name) => flags[name] !== undefined,
   );
-  if (kubernetesFlag !== undefined && (hasStart || hostFlag !== undefined))
+  if (kubernetesFlag !== undefined && (hasStart || flags.envFile?.length || hostFlag !== undefined))
     throw conflictingFlagsError(
       `cannot use ${formatFlagName(kubernetesFlag, command)} with an address, --env-file, --patroni-config or --host`,
     );
   return { host, startAddresses: hasStart ? starts : null };
+}
+
+/** Whether `--env-file` supplies addresses, as opposed to variables for Compose. */
+function hasAddressFile(command: string | null, { envFile = [], composeFile, config }: RawFlags): boolean {
+  if (envFile.length === 0) return false;
+  if (config !== undefined || command === 'rehearse' || command === 'relay') return true;
+  if (composeFile !== undefined || command === 'up' || command === 'down' || command === 'profile') return false;
+  return envFile.length === 1 || !watchingCommands.includes(command);
 }
 
 /** The errors quote no argument, because it may be a password. */

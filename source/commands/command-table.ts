@@ -61,6 +61,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'renewAnonVolumes',
       'service',
       'resetVariables',
+      'resetFiles',
       'dryRun',
       'yes',
       'install',

@@ -45,8 +45,10 @@ export const flagTable = {
   },
   envFile: {
     type: 'string',
+    isMultiple: true,
     placeholder: 'FILE',
-    description: 'take the addresses from the variables in this file, such as DATABASE_URL or DB_HOST',
+    description:
+      'take addresses such as DATABASE_URL from this file; with up, down, profile or --compose-file, give it to Compose (repeatable)',
     completion: 'file',
   },
   patroniConfig: {
@@ -137,6 +139,11 @@ export const flagTable = {
     type: 'boolean',
     default: false,
     description: 'drop the values that an earlier shell gave the containers',
+  },
+  resetFiles: {
+    type: 'boolean',
+    default: false,
+    description: "use Compose's choice of files and name, not those of the last start",
   },
   add: {
     type: 'string',

@@ -13,6 +13,7 @@ type ParsedFlags = {
   readonly tail: number | undefined;
   readonly level: LogLevel | undefined;
   readonly pull: (typeof pullPolicies)[number] | undefined;
+  readonly envFile: readonly string[];
   readonly notify: readonly string[];
   readonly app: readonly string[];
   readonly attach: readonly string[];
@@ -39,6 +40,7 @@ export const defaultFlags = {
     Object.entries(flagDefinitions).map(([name, spec]) => [name, 'default' in spec ? spec.default : undefined]),
   ),
   timeout: 120_000,
+  envFile: [],
   app: [],
   attach: [],
   service: [],
@@ -79,6 +81,9 @@ export type ScreenFlags = Flags & {
   /** True if the user chose the poll interval, which then also applies while the screen is unattended. */
   readonly hasFixedInterval?: boolean;
 };
+
+/** The screen and these commands change nothing unasked, so they may infer that an env file is meant for Compose. */
+export const watchingCommands: readonly (string | null)[] = [null, 'status', 'logs', 'doctor'];
 
 export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);
 export const conflictingFlagsError = (message: string): StackError =>

@@ -43,7 +43,8 @@ export async function resolveEngineHosts(
     if (selected !== null) return selected;
   }
 
-  const { checkConfigOrLoadDotEnv } = await import('./stack/user-files.ts');
+  const { applyComposeFlags, checkConfigOrLoadDotEnv } = await import('./stack/user-files.ts');
+  if (isLive) applyComposeFlags(flags, command, env);
   await checkConfigOrLoadDotEnv(flags, command, env);
   // With --config, the parser has already put the file's address in `host`.
   if (flags.config !== undefined) env[selectedEngineEnvVar] = flags.host;
@@ -112,15 +113,23 @@ export async function selectStartAddresses(
   env: NodeJS.ProcessEnv,
 ) {
   if ([...singleHostCommands, ...offlineCommands, 'init'].includes(command))
-    throw new StackError('usage.unexpected-argument', `${command} takes no address, --env-file or --patroni-config`);
+    throw new StackError(
+      'usage.unexpected-argument',
+      `${command} takes no address, neither as an argument nor from a file`,
+    );
+
+  const { isEnvFileForCompose } = await import('./stack/user-files.ts');
+  if (typed.length === 0 && (await isEnvFileForCompose(flags, command, env)))
+    return resolveEngineHosts(flags, command, env);
 
   const { registerStartAddress } = await import('../config/start-address.ts');
   let inFile: readonly string[] = [];
   let envFileVariables: NodeJS.ProcessEnv = {};
-  if (flags.envFile !== undefined) {
+  const [envFile] = flags.envFile;
+  if (envFile !== undefined) {
     const { loadEnvFile, readAddressVariables } = await import('../platform/static/env-addresses.ts');
-    envFileVariables = await readAddressVariables(flags.envFile, env);
-    inFile = await loadEnvFile(flags.envFile, env, envFileVariables);
+    envFileVariables = await readAddressVariables(envFile, env);
+    inFile = await loadEnvFile(envFile, env, envFileVariables);
   }
 
   const typedAddresses = [...typed, ...inFile];

@@ -1,4 +1,5 @@
 import { debug, ignoreError } from '../base/debug.ts';
+import { readComposeFlags } from '../config/startup.ts';
 import { hasJournalEntries } from '../drills/journal/leftovers.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { Monitor, MonitorOptions } from '../monitor/types.ts';
@@ -132,6 +133,7 @@ function createDiscovery(
   { isContinuous, followsProject }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject'>>,
 ) {
   let plainContainers: StackScope['containers'] | 'all' = flags.containers;
+  let hasFoundStack = false;
   let watch: ProjectWatch | undefined;
   let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
 
@@ -143,8 +145,11 @@ function createDiscovery(
       watch = new ProjectWatch({ remembersStart: isContinuous });
     }
 
-    const options = { project: flags.project ?? stack, plainContainers, skipSlowCompose: isContinuous, watch };
+    // A file that was chosen on the screen replaces the stack that it has shown so far.
+    const kept = hasFoundStack && readComposeFlags(process.env).composeFile === undefined ? stack : null;
+    const options = { project: flags.project ?? kept, plainContainers, skipSlowCompose: isContinuous, watch };
     const discovered = await runStackDiscovery(platform, details, options);
+    hasFoundStack ||= discovered.topology.containers.length > 0 || discovered.access.length > 0;
     // Plain containers keep their first name, even if the network that they are named after is removed.
     // `up` must not do that: it waits for a project, whose name a network may have until then.
     const keepsStack = isContinuous || flags.project === undefined;

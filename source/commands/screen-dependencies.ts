@@ -1,7 +1,7 @@
 import { ignoreError } from '../base/debug.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
-import { startAddressPrefix } from '../config/startup.ts';
+import { readComposeFlags, setComposeFlags, startAddressPrefix } from '../config/startup.ts';
 import type { AttachController } from '../drills/attach/types.ts';
 import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
@@ -242,6 +242,12 @@ async function createScreenActions(
   const { flags, monitor } = options;
   // Without any stack, the one action that is available starts the included one.
   const currentStack = (): string => projectNameOf(options) || options.env.PAWS_PROJECT || 'paws';
+
+  async function selectComposeFile(composeFile: string): Promise<void> {
+    setComposeFlags(options.env, { ...readComposeFlags(options.env), composeFile });
+    await monitor.refresh({ rediscovers: true });
+  }
+
   return createActionController({
     currentStack,
     builtInActions: loadBuiltInActionsLazily(monitor),
@@ -258,6 +264,7 @@ async function createScreenActions(
       return openActionDependencies({
         ...buildStackOptions(options, currentStack()),
         composeFile: flags.composeFile ?? null,
+        selectComposeFile: flags.composeFile === undefined ? selectComposeFile : undefined,
       });
     },
     async loadProfileActions(dependencies) {

@@ -18,6 +18,7 @@ const selectingFlags: readonly FlagName[] = [
   'kubeconfig',
   'project',
   'composeFile',
+  'envFile',
   'cluster',
   'config',
 ];

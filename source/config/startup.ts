@@ -25,9 +25,33 @@ export function findUserSettingsFile({ XDG_CONFIG_HOME = '', HOME = '' }: NodeJS
   return paths.find(existsSync) ?? null;
 }
 
-/** Variables set at startup: the address of an ssh engine, the project file that listed the hosts, start addresses' passwords. */
+/** Set at startup: an ssh engine's address, the flags for Compose, the project file that listed the hosts, start addresses' passwords. */
 export const startupEnvVarNames = {
   remoteEngine: 'PAWS_TOP_FAR_ENGINE',
+  composeFlags: 'PAWS_TOP_COMPOSE_FLAGS',
   hostsFile: 'PAWS_TOP_HOSTS_FILE',
   startPasswords: 'PAWS_TOP_START_PASSWORDS',
 } as const;
+
+/** The flags that select a project's files, as absolute paths. They reach every discovery and action through `env`. */
+export type ComposeFlags = {
+  /** The project that the other flags are meant for, if the user named one. */
+  readonly project?: string | undefined;
+  readonly composeFile?: string | undefined;
+  readonly envFiles?: readonly string[] | undefined;
+  readonly resetFiles?: boolean;
+};
+
+export const readComposeFlags = (env: NodeJS.ProcessEnv): ComposeFlags =>
+  JSON.parse(env[startupEnvVarNames.composeFlags] ?? '{}');
+
+export function hasFileFlags(env: NodeJS.ProcessEnv): boolean {
+  const { composeFile, envFiles } = readComposeFlags(env);
+  return composeFile !== undefined || envFiles !== undefined;
+}
+
+/** Replaces any flags that were inherited from another process of paws-top. */
+export function setComposeFlags(env: NodeJS.ProcessEnv, flags: ComposeFlags): void {
+  if (Object.values(flags).some(Boolean)) env[startupEnvVarNames.composeFlags] = JSON.stringify(flags);
+  else delete env[startupEnvVarNames.composeFlags];
+}

@@ -104,7 +104,10 @@ async function readPlatformFacts(
   }
 
   const unread: string[] = [];
-  const stack = containers[0]?.container.project ?? dependencies.project;
+  const stack =
+    containers.length === 0
+      ? topology.stack || dependencies.project
+      : (containers[0]?.container.project ?? dependencies.project);
   const project = await dependencies.compose(containers, stack).catch((error: unknown) => {
     unread.push(`the compose file: ${toProblem(error).message}`);
     return null;

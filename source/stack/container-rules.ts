@@ -9,6 +9,7 @@ import type { ContainerRow } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { omitNullish } from '../systems/kit/fields.ts';
+import { upCommandOf } from './project-rules.ts';
 
 type SnapshotContainer = Snapshot['containers'][number];
 
@@ -19,7 +20,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
   return {
     rows: snapshot.containers.map((container) => containerRow(container, snapshot.at)),
     reasons: [
-      ...findProblemReasons(nonMembers),
+      ...findProblemReasons(nonMembers, upCommandOf(snapshot)),
       ...findNoticeReasons(snapshot.containers),
       ...snapshot.containers.flatMap(findMisroutedPortReasons),
     ],
@@ -68,7 +69,7 @@ export const formatContainerLabel = (
   'an unnamed container';
 
 /** Returns the reasons for unhealthy containers. More than three with the same problem share one reason. */
-function findProblemReasons(containers: readonly SnapshotContainer[]): readonly Finding[] {
+function findProblemReasons(containers: readonly SnapshotContainer[], upCommand: string): readonly Finding[] {
   return [...Map.groupBy(containers, describeProblem)].flatMap(([problem, group]) => {
     const [first] = group;
     if (problem === null || first === undefined) return [];
@@ -78,7 +79,7 @@ function findProblemReasons(containers: readonly SnapshotContainer[]): readonly 
     if (labels.length <= 3) {
       return group.map((container) => {
         const label = formatContainerLabel(container);
-        return createReason(code, 'degraded', label, `${label} ${problem}`, adviseOnContainer(container));
+        return createReason(code, 'degraded', label, `${label} ${problem}`, adviseOnContainer(container, upCommand));
       });
     }
 
@@ -87,9 +88,9 @@ function findProblemReasons(containers: readonly SnapshotContainer[]): readonly 
   });
 }
 
-function adviseOnContainer(container: SnapshotContainer): string | undefined {
+function adviseOnContainer(container: SnapshotContainer, upCommand: string): string | undefined {
   if (!container.isJob || container.state !== 'exited') return adviseIfMissing(container);
-  return 'Correct the cause, then run the job and what waits for it: paws-top up .';
+  return `Correct the cause, then run the job and what waits for it: ${upCommand}`;
 }
 
 /** Describes a container's problem, or returns null. Exiting with code 0 is fine only for a job or without a role. */

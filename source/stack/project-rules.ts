@@ -74,9 +74,15 @@ export function attributeToStop(findings: readonly Finding[], snapshot: Snapshot
 }
 
 function listFileNotes({ project }: Snapshot): readonly Finding[] {
-  if (project?.fileProblem === undefined) return [];
-  return [createReason('containers.file-invalid', 'ok', null, sanitizeLine(project.fileProblem))];
+  const notes: Finding[] = [];
+  if (project?.fileProblem)
+    notes.push(createReason('containers.file-invalid', 'ok', null, sanitizeLine(project.fileProblem)));
+  if (project?.notice)
+    notes.push(createReason('containers.remembered-files', 'ok', null, sanitizeLine(project.notice)));
+  return notes;
 }
+
+export const upCommandOf = ({ project }: Snapshot): string => sanitizeLine(project?.upCommand ?? 'paws-top up .');
 
 export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   const { containers, oneOffs = [] } = snapshot;
@@ -87,7 +93,7 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
     ...listFileNotes(snapshot),
     ...createNote(
       'containers.differs-from-file',
-      'changed in the Compose files, and not yet applied with `paws-top up .`',
+      `changed in the Compose files, and not yet applied with \`${upCommandOf(snapshot)}\``,
       changed,
     ),
     ...createNote('containers.not-started', 'not started', notStarted),

@@ -6,9 +6,11 @@ import { displayName } from '../../base/replicas.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
+import { formatPath, listOfferedFiles } from '../../platform/compose/project/advice.ts';
+import { selectProject } from '../../platform/compose/project/select.ts';
 import { requireCapability } from '../../platform/platform.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
-import { createActionPreview } from '../../systems/kit/preview.ts';
+import { createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
 import { waitForStackHealthy } from '../stack-healthy.ts';
 import { prepareIncludedStack } from './included/preparation.ts';
@@ -41,7 +43,38 @@ const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Pr
   }
 });
 
+const fileChoicePrefix = 'file:';
+/** The dialog's choices do not scroll. */
+const maxOfferedFiles = 6;
+
+/** While nothing exists, the dialog also offers the folder's other Compose files. Choosing one starts nothing yet. */
 export async function previewStart(context: ActionContext): Promise<ActionPreview> {
+  const { dependencies, stackState } = context;
+  const isDown = stackState.report.containers.every(({ state }) => state === 'missing');
+  if (!isDown || dependencies.selectComposeFile === undefined) return previewSelected(context);
+
+  const { env, project } = dependencies;
+  const used = (await selectProject({ project, containers: [], env }))?.files ?? null;
+  const paths = await listOfferedFiles(process.cwd(), env, used);
+  if (paths.length === 0) return previewSelected(context);
+
+  const offers = paths
+    .slice(0, maxOfferedFiles)
+    .map((path) => ({ id: fileChoicePrefix + encodeURIComponent(path), label: `use ${formatPath(path)}` }));
+  const preview = await previewSelected(context).catch((error: unknown) => {
+    if (!(error instanceof StackError)) throw error;
+    return refusedPreview(error.message);
+  });
+  const choices = preview.refused === null ? preview.choices : [];
+  if (used !== null && preview.refused === null) return { ...preview, choices: [...choices, ...offers] };
+
+  const problem =
+    used === null ? 'This folder has no Compose file with a default name.' : `Cannot start: ${preview.refused}`;
+  const effects = [problem, 'Choose a file to see its services. You can then start them.'];
+  return createActionPreview({ effects, commands: [], choices: [...offers, ...choices] });
+}
+
+async function previewSelected(context: ActionContext): Promise<ActionPreview> {
   const start = await starts.renew(context, null);
   if (start.kind === 'project') return previewChange(context, request, 'start');
   if (start.kind === 'containers') {
@@ -67,6 +100,12 @@ export async function previewStart(context: ActionContext): Promise<ActionPrevie
 }
 
 export async function runStart(running: ActionRunContext): Promise<string> {
+  if (running.choice.startsWith(fileChoicePrefix)) {
+    const path = decodeURIComponent(running.choice.slice(fileChoicePrefix.length));
+    await running.dependencies.selectComposeFile?.(path);
+    return `${formatPath(path)} is selected; close this panel, and press u to start it`;
+  }
+
   const start = await starts.get(running, null);
   if (start.kind === 'project') return runChange(running, request);
 

@@ -1,4 +1,5 @@
-import { type ClientEnvironment, quoteForShell } from '../../systems/kit/connection-strings.ts';
+import { quoteForShell } from '../../base/shell.ts';
+import type { ClientEnvironment } from '../../systems/kit/connection-strings.ts';
 
 export type EnvironmentText = Pick<ClientEnvironment, 'notes'> & { readonly text: string };
 

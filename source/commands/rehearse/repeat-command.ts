@@ -1,5 +1,5 @@
 import { redactShellCommand } from '../../base/redact/arguments.ts';
-import { quoteForShell } from '../../systems/kit/connection-strings.ts';
+import { quoteForShell } from '../../base/shell.ts';
 
 /** One trial must not overwrite the report files of the whole run. */
 const omittedFlags = ['--only', '--junit', '--html'];

@@ -46,12 +46,15 @@ export function parseStackArgument(
     );
   if (isFolder && flags.composeFile !== undefined)
     throw conflictingFlagsError('give either a folder or --compose-file, not both');
+  if (flags.resetFiles && !isFolder)
+    throw conflictingFlagsError('--reset-files needs a folder, as in `paws-top up . --reset-files`');
 
   const composeOnly =
     findGiven({
       'a folder': isFolder,
       '--dry-run': flags.dryRun,
       '--reset-variables': flags.resetVariables,
+      '--env-file': flags.envFile.length > 0,
     }) ?? findOwnProjectFlag({ ...flags, noCache: !flags.cache, services: flags.service });
   if (composeOnly !== undefined && (flags.swarm || platformTraitsAt(flags.host).hasDeployer))
     throw conflictingFlagsError(`${composeOnly} works only with Compose, not on Swarm or Kubernetes`);

@@ -4,7 +4,8 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { requireProfile } from '../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
-import { findComposeProject, findFolderProjectName } from '../../platform/compose/project/find.ts';
+import { findComposeProject } from '../../platform/compose/project/find.ts';
+import { selectProject } from '../../platform/compose/project/select.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { listEngine } from '../target/engine-stacks.ts';
@@ -33,8 +34,8 @@ export function parseProfileRequest(
 }
 
 /**
- * `status` shows another stack if this folder's project is down or has no database. A profile that the folder's files
- * define still means this project, unless the included stack stands in for it. @throws StackError
+ * The included stack stands in for a folder's project that is down, but only for its own profiles. Otherwise the
+ * folder's project gets the same checks as for `up .`. @throws StackError
  */
 export async function preferFolderProject(context: CommandDependencies): Promise<CommandDependencies> {
   const { flags, args, env } = context;
@@ -42,10 +43,10 @@ export async function preferFolderProject(context: CommandDependencies): Promise
 
   const folder = process.cwd();
   const { all } = await listEngine(context);
-  const found = await findFolderProjectName(folder, all, env);
+  const found = await selectProject({ project: null, folder, containers: all, env });
   if (found === null) return context;
 
-  const isDown = !all.some(({ container }) => container.project === found.name && container.state === 'running');
+  const isDown = found.start?.state !== 'running';
   const hasStandIn =
     isDown && args.some((name) => includedProfiles.includes(name)) && all.some(({ origin }) => origin.isShipped);
   const own = await findComposeProject({ project: found.name, folder, containers: all, env }).catch(

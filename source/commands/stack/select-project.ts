@@ -3,9 +3,18 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { loadComposeProject } from '../../platform/compose/compose.ts';
-import { findComposeFiles, pickComposeContainer, readComposeFileLabels } from '../../platform/compose/compose-files.ts';
-import { findFolderProjectName, isSameFolder, listServiceContainers } from '../../platform/compose/project/find.ts';
+import { readComposeFlags } from '../../config/startup.ts';
+import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
+import {
+  findComposeFiles,
+  pickComposeContainer,
+  readComposeChoice,
+  readComposeFileLabels,
+} from '../../platform/compose/compose-files.ts';
+import { createNoFileError, formatOffers, listOfferedFiles } from '../../platform/compose/project/advice.ts';
+import { listServiceContainers, rejectEnvFiles } from '../../platform/compose/project/find.ts';
+import { isWithin } from '../../platform/compose/project/folders.ts';
+import { selectProject } from '../../platform/compose/project/select.ts';
 import { isShippedFile } from '../../platform/compose/shipped.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 
@@ -13,6 +22,8 @@ export type ProjectSelection = {
   readonly project: string | null;
   readonly composeFile: string | null;
   readonly folder?: string | null;
+  /** Whether its volumes are to be deleted. Only `down` sets this. */
+  readonly volumes?: boolean;
   readonly env: NodeJS.ProcessEnv;
 };
 
@@ -21,21 +32,34 @@ export const meansIncludedStack = ({ project, composeFile, folder = null }: Proj
 
 const isDirectory = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 
+/** Loads the file of `--compose-file`, or else the included stack's. Neither needs an engine. @throws StackError */
+export async function loadGivenProject(selection: ProjectSelection): Promise<ComposeProject> {
+  const { composeFile, env } = selection;
+  if (meansIncludedStack(selection)) rejectEnvFiles(env);
+  if (composeFile === null) return loadComposeProject(selection);
+
+  const { files } = await readComposeChoice(process.cwd(), env, {
+    ...readComposeFlags(env),
+    composeFile: resolve(composeFile),
+  });
+  return loadComposeProject({ ...selection, composeFile: files, mayFetch: true });
+}
+
 /** @throws StackError if there is no such project, or if the name belongs to one that the user did not mean */
 export async function selectProjectName(
   selection: ProjectSelection,
   all: readonly ContainerDetails[],
 ): Promise<string> {
-  const { project, folder = null, env } = selection;
+  const { project, folder = null } = selection;
   if (folder !== null && !isDirectory(folder))
     throw new StackError(
       'usage.no-compose-file',
       `${folder} is not a folder; to name a Compose file, use --compose-file`,
     );
   if (project !== null) return project;
-  if (folder !== null) return selectFolderProject(folder, all, env);
+  if (folder !== null) return selectFolderProject(folder, all, selection);
 
-  const { name } = await loadComposeProject({ ...selection, mayFetch: true });
+  const { name } = await loadGivenProject(selection);
   const container = meansIncludedStack(selection) ? pickComposeContainer(listServiceContainers(all, name)) : undefined;
   const files = container && readComposeFileLabels(container);
   if (!files || isShippedFile(files.path)) return name;
@@ -47,28 +71,41 @@ export async function selectProjectName(
   );
 }
 
+/** A change goes ahead only if the selection leaves no doubt. */
 async function selectFolderProject(
   folder: string,
-  all: readonly ContainerDetails[],
-  env: NodeJS.ProcessEnv,
+  containers: readonly ContainerDetails[],
+  { env, volumes }: ProjectSelection,
 ): Promise<string> {
-  const found = await findFolderProjectName(folder, all, env);
-  if (found === null)
+  const selection = await selectProject({ project: null, folder, containers, env });
+  if (selection === null) throw await createNoFileError(volumes === undefined ? 'up' : 'down', folder, env);
+
+  const { name, rivals, otherFolder, start, composeFiles, explicit } = selection;
+  if (rivals.length > 0) {
+    const names = [name, ...rivals].sort().join(', ');
     throw new StackError(
-      'usage.no-compose-file',
-      `there is no Compose file in ${folder} or its parents; name one with --compose-file`,
+      'usage.missing-argument',
+      sanitizeLine(`several projects run from ${folder}: ${names}; name one with --project`),
+    );
+  }
+
+  const refuse = (hint: string): StackError =>
+    new StackError(
+      'precondition.foreign-project',
+      sanitizeLine(`the project "${name}" was started from ${start?.folder}; ${hint}`),
+    );
+  // Compose would take over the containers and the volumes of a worktree whose project has the same name.
+  if (otherFolder !== null)
+    throw refuse(
+      `to change that one, add --project ${name}; to run both, set COMPOSE_PROJECT_NAME in this folder's .env`,
     );
 
-  // Compose would take over the containers and the volumes of a worktree whose project has the same name.
-  const folders = listServiceContainers(all, found.name).map(({ origin }) => origin.folder);
-  const other = folders.find((path) => path !== undefined && isDirectory(path));
-  if (other === undefined || folders.some((path) => isSameFolder(path, found.folder))) return found.name;
-
-  const hint = `to change that one, add --project ${found.name}; to run both, set COMPOSE_PROJECT_NAME in this folder's .env`;
-  throw new StackError(
-    'precondition.foreign-project',
-    sanitizeLine(`the project "${found.name}" was started from ${other}; ${hint}`),
-  );
+  // In this folder, `docker compose down --volumes` would never reach a project that was merely found nearby.
+  const isNearby = start?.folder !== undefined && isDirectory(start.folder) && !isWithin(folder, start.folder);
+  const isOnlyProject = composeFiles === null && isWithin(start?.folder ?? folder, folder);
+  if (volumes && isNearby && !isOnlyProject && explicit.path === undefined)
+    throw refuse(`to delete its volumes, add --project ${name}`);
+  return name;
 }
 
 /** Returns a line for a user who may have meant the project of the current folder, or ''. */
@@ -78,6 +115,9 @@ export async function suggestFolder(command: 'up' | 'down', selection: ProjectSe
   const files = await findComposeFiles(given === null ? process.cwd() : resolve(given, '..'), selection.env).catch(
     fallbackOnStackError(null),
   );
+  const offered = files === null && given === null ? await listOfferedFiles(process.cwd(), selection.env) : [];
+  if (offered.length > 0)
+    return `this means the included stack; for the project in this folder, run ${formatOffers(command, offered)}\n`;
   if (files === null || isShippedFile(files.path)) return '';
   if (given === null)
     return `this means the included stack; for the project in this folder, run \`paws-top ${command} .\`\n`;

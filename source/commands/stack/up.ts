@@ -3,7 +3,7 @@ import { defaultIncludedProfile } from '../../actions/project/up/included.ts';
 import { StackError } from '../../base/errors.ts';
 import { retryOnce } from '../../base/wait.ts';
 import { requireProfile } from '../../platform/compose/active-profile.ts';
-import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
+import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ComposeEngine } from '../../platform/compose/engine.ts';
 import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { connectPlatform } from '../../platform/connect.ts';
@@ -14,7 +14,7 @@ import { runStackCommand } from '../until-aborted.ts';
 import { findOwnProjectFlag } from './arguments.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
-import { meansIncludedStack, selectProjectName, suggestFolder } from './select-project.ts';
+import { loadGivenProject, meansIncludedStack, selectProjectName, suggestFolder } from './select-project.ts';
 import { startProfile, startProject } from './up-change.ts';
 
 /**
@@ -24,7 +24,7 @@ import { startProfile, startProject } from './up-change.ts';
 export async function up(options: UpOptions): Promise<number> {
   const { stderr, env, folder = null } = options;
   // Only the engine can tell whether a name or a folder has a project of its own.
-  const presumed = folder === null ? await loadComposeProject({ ...options, mayFetch: true }) : null;
+  const presumed = folder === null ? await loadGivenProject(options) : null;
   const known = meansIncludedStack(options) || options.composeFile !== null ? presumed : null;
   if (known !== null) checkFlags(known, options);
   if (presumed !== null) announceProject(stderr, presumed.name);
@@ -53,7 +53,8 @@ export async function up(options: UpOptions): Promise<number> {
     if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))
       throw new StackError('precondition.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
 
-    const found = known ?? (await findComposeProject({ project: name, folder, containers, env, mayFetch: true }));
+    const query = { project: name, folder, composeFile: options.composeFile, containers, env, mayFetch: true };
+    const found = known?.isShipped ? known : await findComposeProject(query);
     const project = found.isShipped ? (presumed ?? found) : found;
     checkFlags(project, options);
     const profile = options.profile ?? (project.isShipped ? defaultIncludedProfile : null);

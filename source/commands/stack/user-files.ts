@@ -1,12 +1,61 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import process from 'node:process';
-import type { Flags } from '../flags.ts';
+import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import { setComposeFlags } from '../../config/startup.ts';
+import { type Flags, watchingCommands } from '../flags.ts';
 
 /** These commands still run with an invalid `--config` file. `status` and the UI report the problem in their verdict. */
 const toleratesInvalidConfig: readonly (string | null)[] = [null, 'status', 'heal'];
 /** These commands print the settings taken from `./.env`, because the settings decide what gets changed. */
 const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
+
+const isRegularFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+
+/** Hands the flags to the selection of the project. @throws StackError `usage` */
+export function applyComposeFlags(
+  { project, composeFile, envFile, resetFiles }: Flags,
+  command: string | null,
+  env: NodeJS.ProcessEnv,
+): void {
+  // A pipe can be read only once, and Compose runs several times.
+  const unusable = envFile.find((path) => !isRegularFile(path));
+  if (unusable !== undefined)
+    throw new StackError(
+      'usage.invalid-env-file',
+      sanitizeLine(`cannot use ${unusable} for --env-file: it does not exist, or is not a regular file`),
+    );
+  // The name of its folder would otherwise select a project. Commands that load the file report this themselves.
+  const namesProject = project === undefined && command !== 'heal' && !changesStack.includes(command);
+  if (namesProject && composeFile !== undefined && !isRegularFile(composeFile))
+    throw new StackError(
+      'usage.no-compose-file',
+      sanitizeLine(`cannot use ${composeFile} for --compose-file: it does not exist, or is not a regular file`),
+    );
+
+  const envFiles = envFile.length === 0 ? undefined : envFile.map((path) => resolve(path));
+  setComposeFlags(env, { project, composeFile: composeFile && resolve(composeFile), envFiles, resetFiles });
+}
+
+/** Beside Compose files, an env file without an address can only be meant for Compose. */
+export async function isEnvFileForCompose(
+  flags: Flags,
+  command: string | null,
+  env: NodeJS.ProcessEnv,
+): Promise<boolean> {
+  const [path = ''] = flags.envFile;
+  if (!watchingCommands.includes(command) || !isRegularFile(path)) return false;
+
+  const { hasAddresses } = await import('../../platform/static/env-addresses.ts');
+  if (await hasAddresses(path, env)) return false;
+  const { findCandidateFiles } = await import('../../platform/compose/project/folders.ts');
+  if (findCandidateFiles(process.cwd(), env) === null) return false;
+
+  warnOnce(sanitizeLine(`${path} has no usable address, so it is given to this folder's Compose project`));
+  return true;
+}
 
 /**
  * Runs before every command. Rejects an invalid `--config` file; without `--config`, copies the included stack's

@@ -2,7 +2,6 @@ import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { errorCodeOf, StackError, shellExitCodes } from '../../base/errors.ts';
 import { startAddressPrefix } from '../../config/startup.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
-import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
@@ -11,6 +10,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { announceProject } from '../target/announce.ts';
 import { warnIfOtherProject } from '../target/other-project.ts';
 import { runUntilAborted } from '../until-aborted.ts';
+import { loadGivenProject } from './select-project.ts';
 
 /**
  * Opens the selected stack's action dependencies for a backup or restore, runs `use`, then closes them. Returns the
@@ -72,7 +72,7 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
 async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDependencies): Promise<string> {
   if (flags.project !== undefined) return flags.project;
   if (flags.composeFile !== undefined) {
-    const project = await loadComposeProject({ project: null, composeFile: flags.composeFile, env });
+    const project = await loadGivenProject({ project: null, composeFile: flags.composeFile, env });
     return project.name;
   }
   // PAWS_PROJECT names a Compose project, so it does not apply if the user gave a database server's address.

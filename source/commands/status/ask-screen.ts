@@ -8,6 +8,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { cacheDir } from '../../base/cache-dir.ts';
 import { ignoreError, logIgnoredError } from '../../base/debug.ts';
+import { hasFileFlags } from '../../config/startup.ts';
 import { engineDirName, selectedEngineEnvVar } from '../../platform/state-dir.ts';
 import { conflictingFlagsError, type Flags } from '../flags.ts';
 
@@ -38,7 +39,7 @@ export function describeVerdictSettings(flags: VerdictFlags, env: NodeJS.Process
 /** Returns null if no screen has a current verdict on the selected stack. @throws StackError `usage` */
 export async function askOpenScreens(flags: Flags, env: NodeJS.ProcessEnv): Promise<VerdictAnswer | null> {
   if (flags.json || flags.verbose) throw conflictingFlagsError('--line cannot be combined with --json or --verbose');
-  if (flags.wait || flags.from !== undefined || flags.at !== undefined) return null;
+  if (flags.wait || flags.from !== undefined || flags.at !== undefined || hasFileFlags(env)) return null;
 
   const question: VerdictQuestion = {
     settings: describeVerdictSettings(flags, env),

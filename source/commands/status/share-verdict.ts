@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
+import { setComposeFlags } from '../../config/startup.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
@@ -67,6 +68,7 @@ async function findAnswer(question: VerdictQuestion, options: Options): Promise<
 
   const shared = Object.entries(env).filter(([name]) => !/^(COMPOSE|npm)_/.test(name));
   const askerEnv = { ...Object.fromEntries(shared), ...question.composeVariables };
+  setComposeFlags(askerEnv, {});
   const stack = question.project ?? (await selectStack(askerEnv, question.folder));
   const before = monitor.store.get();
   if (before === null || before.report.stack !== stack) return null;

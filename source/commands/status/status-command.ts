@@ -33,6 +33,12 @@ export async function statusCommand({ flags, stdout, stderr, env, openMonitor }:
 
   const reasons = monitor.store.get()?.report.verdict.reasons ?? [];
   const hasFoundNothing = reasons.some((reason) => reason.code === 'engine.nothing-to-watch');
+  const isDown = hasFoundNothing || reasons.some((reason) => reason.code === 'containers.project-stopped');
+  if (isDown && flags.host === undefined && flags.project === undefined && !flags.json) {
+    const { suggestOtherFiles } = await import('../../platform/compose/project/advice.ts');
+    const suggestion = await suggestOtherFiles(env);
+    if (suggestion !== null) stderr.write(`paws-top: ${suggestion}\n`);
+  }
   if (hasFoundNothing && flags.host === undefined && !flags.json) {
     const { suggestAddresses } = await import('../../platform/static/env-addresses.ts');
     stderr.write(`paws-top: ${await suggestAddresses(env)}\n`);

@@ -6,7 +6,7 @@ import { findIntendedProject, findOwnProject } from '../../systems/find/intended
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { listEngine } from './engine-stacks.ts';
 
-/** Another stack may stand in for a folder's project that is down, or that has no database. */
+/** Another stack may stand in for a folder's project that is down. */
 export async function warnIfOtherProject(
   options: Pick<CommandDependencies, 'flags' | 'env'>,
   project: string,

@@ -1,4 +1,4 @@
-import { quoteForShell } from '../../systems/kit/connection-strings.ts';
+import { quoteForShell } from '../../base/shell.ts';
 import { describeExit } from '../judge/workload.ts';
 import { startWorkloadProcess } from '../workload/process.ts';
 

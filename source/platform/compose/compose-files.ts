@@ -1,7 +1,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
+import type { ComposeFlags } from '../../config/startup.ts';
 import { readText } from '../../config/text-file.ts';
 import type { ContainerDetails } from '../container.ts';
+import { isSamePath } from '../host-paths.ts';
 import type { ComposeVariables } from './compose-variables.ts';
 import { readEnvFile } from './env-file.ts';
 import { isShippedFile, shippedComposeDir } from './shipped.ts';
@@ -77,30 +79,69 @@ export const overrideFileNames = [
 ];
 
 /** `.env` may also be a Python environment, or a password manager's pipe, which would block. */
-const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
+
+/** What `docker compose` would use, and which parts of that the user has set with a flag or a variable. */
+export type ComposeChoice = {
+  readonly files: ComposeFilePaths | null;
+  readonly hasExplicitFiles: boolean;
+  readonly explicitEnvFiles: readonly string[] | null;
+  readonly explicitName: string | null;
+};
 
 /**
- * Finds the files that `docker compose` would use in a folder: those of COMPOSE_FILE, or else the default names there or
- * in the nearest parent. Returns null if there are none. @throws StackError `usage` for an invalid env file
+ * Follows docker/compose, `toProjectOptions`: a flag, its variable, or else the default names in the folder or its
+ * nearest parent. Compose reads COMPOSE_ENV_FILES only from the shell. @throws StackError `usage` for an invalid env file
  */
-export async function findComposeFiles(folder: string, env: NodeJS.ProcessEnv): Promise<ComposeFilePaths | null> {
-  const namedEnvFiles = env.COMPOSE_ENV_FILES
-    ? env.COMPOSE_ENV_FILES.split(',').map((path) => resolve(folder, path))
-    : null;
-  const localEnvFiles = namedEnvFiles ?? [join(folder, '.env')].filter(isFile);
-  const defaults = await Promise.all(localEnvFiles.map((path) => readEnvFile(path, env)));
-  const variables: ComposeVariables = Object.assign({}, ...defaults, env);
+export async function readComposeChoice(
+  folder: string,
+  env: NodeJS.ProcessEnv,
+  flags: ComposeFlags = {},
+): Promise<ComposeChoice> {
+  const splitPaths = (list: string | undefined, separator: string): readonly string[] | null =>
+    list ? list.split(separator).map((path) => resolve(folder, path)) : null;
+  const explicitEnvFiles = flags.envFiles ?? splitPaths(env.COMPOSE_ENV_FILES, ',');
+  const localEnvFiles = explicitEnvFiles ?? (flags.composeFile ? [] : findDefaultEnvFiles(folder));
+  const local = { ...(await readEnvFiles(localEnvFiles, env)), ...env };
+  const listed = flags.composeFile
+    ? [flags.composeFile]
+    : splitPaths(local.COMPOSE_FILE, local.COMPOSE_PATH_SEPARATOR || delimiter);
+  const [path, ...overrides] = listed ?? findDefaultFiles(folder);
 
-  const listed = variables.COMPOSE_FILE
-    ? variables.COMPOSE_FILE.split(variables.COMPOSE_PATH_SEPARATOR || delimiter)
-    : null;
-  const [path, ...overrides] = listed?.map((name) => resolve(folder, name)) ?? findDefaultFiles(folder);
-  if (path === undefined) return null;
-
-  const files = { path, overrides, folder: dirname(path), envFiles: namedEnvFiles };
-  if (namedEnvFiles !== null || localEnvFiles.length === 0 || files.folder === folder) return files;
   // The `.env` of the current folder precedes the project's (docs.docker.com/compose/how-tos/environment-variables).
-  return { ...files, envFiles: [join(files.folder, '.env'), ...localEnvFiles].filter(isFile) };
+  const projectFolder = path === undefined ? folder : dirname(path);
+  const envFiles = explicitEnvFiles ?? [...new Set([...findDefaultEnvFiles(projectFolder), ...localEnvFiles])];
+  const variables =
+    envFiles.length === localEnvFiles.length ? local : { ...(await readEnvFiles(envFiles, env)), ...env };
+  return {
+    files:
+      path === undefined
+        ? null
+        : { path, overrides, folder: projectFolder, envFiles: envFiles.length > 0 ? envFiles : null },
+    hasExplicitFiles: listed !== null,
+    explicitEnvFiles,
+    explicitName: variables.COMPOSE_PROJECT_NAME || null,
+  };
+}
+
+/** Ignores every setting, for a folder whose env file cannot be read. Loading the files then reports the problem. */
+export function findDefaultChoice(folder: string): ComposeChoice {
+  const [path, ...overrides] = findDefaultFiles(folder);
+  const files = path === undefined ? null : { ...toComposeFilePaths(path), overrides };
+  return { files, hasExplicitFiles: false, explicitEnvFiles: null, explicitName: null };
+}
+
+/** @throws StackError `usage` for an invalid env file */
+export const findComposeFiles = async (folder: string, env: NodeJS.ProcessEnv): Promise<ComposeFilePaths | null> =>
+  (await readComposeChoice(folder, env)).files;
+
+const findDefaultEnvFiles = (folder: string): readonly string[] => [join(folder, '.env')].filter(isFile);
+
+/** A later file overrides the earlier ones, and may refer to their variables. */
+async function readEnvFiles(paths: readonly string[], env: NodeJS.ProcessEnv): Promise<ComposeVariables> {
+  const variables: Record<string, string> = {};
+  for (const path of paths) Object.assign(variables, await readEnvFile(path, { ...variables, ...env }));
+  return variables;
 }
 
 function findDefaultFiles(folder: string): readonly string[] {
@@ -115,6 +156,29 @@ export const listComposePaths = ({
   path,
   overrides,
 }: Pick<ComposeFilePaths, 'path' | 'overrides'>): readonly string[] => [path, ...overrides];
+
+/** Leaves out the default `.env` if it is the only one, because it then makes no difference whether it was named. */
+export function listNamedEnvFiles({ folder, envFiles }: ComposeFilePaths): readonly string[] {
+  return envFiles === null || areSamePaths(envFiles, [join(folder, '.env')]) ? [] : envFiles;
+}
+
+export const areSamePaths = (a: readonly string[], b: readonly string[]): boolean =>
+  a.length === b.length && b.every((path, index) => isSamePath(a[index], path));
+
+export function areSameFiles(a: ComposeFilePaths | null, b: ComposeFilePaths): boolean {
+  const listAll = (files: ComposeFilePaths): readonly string[] => [
+    files.folder,
+    ...listComposePaths(files),
+    ...listNamedEnvFiles(files),
+  ];
+  return a !== null && areSamePaths(listAll(a), listAll(b));
+}
+
+/** Wrappers generate temporary overrides, and users delete theirs. A plan names the files that it lacks. */
+export function omitDeletedFiles(files: ComposeFilePaths): ComposeFilePaths {
+  const envFiles = files.envFiles?.filter(existsSync) ?? [];
+  return { ...files, overrides: files.overrides.filter(existsSync), envFiles: envFiles.length > 0 ? envFiles : null };
+}
 
 export function toComposeFilePaths(path: string): ComposeFilePaths {
   return { path, overrides: [], folder: dirname(path), envFiles: null };
@@ -132,8 +196,7 @@ export async function readComposeFiles(
   readonly envFiles: readonly string[];
   readonly defaults: ComposeVariables;
 }> {
-  const envFilePaths = envFiles ?? [join(folder, '.env')].filter(isFile);
+  const envFilePaths = envFiles ?? findDefaultEnvFiles(folder);
   const texts = await Promise.all([path, ...overrides].map((file) => readText(file, maxComposeBytes)));
-  const defaults = await Promise.all(envFilePaths.map((file) => readEnvFile(file, env)));
-  return { texts, envFiles: envFilePaths, defaults: Object.assign({}, ...defaults) };
+  return { texts, envFiles: envFilePaths, defaults: await readEnvFiles(envFilePaths, env) };
 }

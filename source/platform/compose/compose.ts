@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { StackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import {
   createSubprocessRunner,
   lastOutputLines,
@@ -9,10 +9,10 @@ import {
   type SubprocessOptions,
   type SubprocessResult,
 } from '../../base/run.ts';
-import { findYamlErrorLine } from '../../config/yaml.ts';
+import { findYamlErrorLine, parseYamlMapping } from '../../config/yaml.ts';
 import { type ComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
 import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';
-import type { ComposeVariables } from './compose-variables.ts';
+import { type ComposeVariables, interpolateVariables } from './compose-variables.ts';
 import { listRequiredVariables, parseComposeFile } from './parse-compose-file.ts';
 import { type AdjustableAddresses, readAdjustableAddresses } from './saved-addresses.ts';
 import { secretsFilePath } from './secrets.ts';
@@ -33,6 +33,8 @@ export type ComposeProject = Omit<ComposeFilePaths, 'envFiles'> & {
   readonly addresses?: AdjustableAddresses | undefined;
   /** Sentences on where the name or the files differ from Compose's own choice, and how to get that choice. */
   readonly notices?: readonly string[];
+  /** The parts that the user has set. They also apply to containers that were created from other files. */
+  readonly explicit?: Partial<ComposeFilePaths>;
 };
 
 /**
@@ -132,6 +134,24 @@ function findSyntaxError(paths: readonly string[], texts: readonly string[]): St
     return new StackError('usage.invalid-compose-file', message);
   }
   return null;
+}
+
+/** Returns the name that Compose would give these files. It starts no process, and also works for a broken file. */
+export async function readProjectName(files: ComposeFilePaths, env: NodeJS.ProcessEnv): Promise<string> {
+  const { texts, defaults } = await readComposeFiles(files, env).catch(
+    fallbackOnStackError({ texts: [], defaults: {} }),
+  );
+  const variables = { ...defaults, ...env };
+  const name = texts.map(findNameKey).findLast(Boolean) ?? '';
+  return (
+    variables.COMPOSE_PROJECT_NAME || normalizeName(interpolateVariables(name, variables) || basename(files.folder))
+  );
+}
+
+function findNameKey(text: string): string {
+  if (!/\bname["']?\s*:/.test(text)) return '';
+  const tree = parseYamlMapping(text, { asTyped: true }) ?? parseYamlMapping(text.match(/^name:.*/gm)?.at(-1) ?? '');
+  return String(tree?.name ?? '');
 }
 
 /** Normalizes a name taken from the file or its folder, like Compose (compose-go, NormalizeProjectName). */

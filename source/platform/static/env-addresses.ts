@@ -99,7 +99,7 @@ export async function suggestAddresses(env: Env): Promise<string> {
   return suggestions.join('; ');
 }
 
-async function hasAddresses(path: string, env: Env): Promise<boolean> {
+export async function hasAddresses(path: string, env: Env): Promise<boolean> {
   // `.env` may be a Python virtual environment, or a password manager's pipe.
   if (!existsSync(path) || !statSync(path).isFile()) return false;
   const variables = await readAddressVariables(path, env).catch(fallbackOnStackError<Env>({}));

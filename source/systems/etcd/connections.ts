@@ -1,3 +1,4 @@
+import { quoteForShell } from '../../base/shell.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import {
   buildConnectionString,
@@ -9,7 +10,6 @@ import {
   listNetworkMemberAddresses,
   type MemberAddress,
   type PasswordFormatter,
-  quoteForShell,
 } from '../kit/connection-strings.ts';
 import type { ConnectionString } from '../kit/console-types.ts';
 

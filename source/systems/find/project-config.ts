@@ -1,4 +1,4 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
@@ -9,6 +9,7 @@ import type { ConfiguredConnectionSettings, ConfiguredService, ProjectFile } fro
 import { projectFileNames, startupEnvVarNames } from '../../config/startup.ts';
 import type { Credentials, DiscoveredStack } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { isSamePath } from '../../platform/host-paths.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
 export const [projectFileName] = projectFileNames;
@@ -46,7 +47,7 @@ export async function loadStackProjectFile(
   ]);
   const files = await Promise.all(paths.map(async (path) => parseProjectFile(await readText(path), path, process.env)));
   const file = files.reduce(mergeProjectFiles);
-  return { ...file, isInCurrentFolder: dirname(file.path) === folder };
+  return { ...file, isInCurrentFolder: folder !== null && isSamePath(dirname(file.path), folder) };
 }
 
 /** Returns the project file next to the compose file, then the one in the current directory if it applies to this stack. */
@@ -61,10 +62,10 @@ async function findProjectFiles(
     .filter((path) => path != null)
     .slice(0, 1);
   const current = containers.length === 0 || currentFolder === null ? null : projectFileIn(currentFolder);
-  if (current === null || adjacent.some((path) => realpathSync(path) === realpathSync(current))) return adjacent;
+  if (current === null || adjacent.some((path) => isSamePath(path, current))) return adjacent;
 
   // The passwords, members and applications of one stack must not be used for another.
-  const owner = all.find((details) => details.origin.folder === dirname(current) && isMember(details));
+  const owner = all.find((details) => isSamePath(details.origin.folder, dirname(current)) && isMember(details));
   if (owner === undefined && containers.some(usesProjectFileInCwd)) return [...adjacent, current];
 
   const named = (await readProjectFileIn(dirname(current), process.env))?.project;
@@ -103,7 +104,7 @@ export function findServiceConfig(
 ): ConfiguredService | undefined {
   const { container, origin } = details;
   const applies =
-    origin.folder === dirname(path) ||
+    isSamePath(origin.folder, dirname(path)) ||
     container.project === project ||
     path === process.env[startupEnvVarNames.hostsFile] ||
     (usesProjectFileInCwd(details) && isInCurrentFolder);

@@ -78,7 +78,7 @@ async function discoverStack(
   const compose =
     name === null
       ? null
-      : await readComposeProject({ platform, name, containers, projectFile, watch, skipSlowCompose });
+      : await readComposeProject({ platform, name, containers, all: listed, projectFile, watch, skipSlowCompose });
   if (projectFile !== null && containers.length > 0 && compose?.serviceNames !== null)
     warnOfUnknownServices(projectFile, configured.containers, compose?.serviceNames ?? []);
   const expectedServices = compose?.expectedServices ?? null;

@@ -227,7 +227,3 @@ export function chooseSingleAddress({ variable, members, addresses, proxies, lea
   const note = `${variable} leads to the current leader, ${name}, and does not follow a failover`;
   return { address, notes: members.length === 1 ? [] : [note] };
 }
-
-/** Quotes a word for a POSIX shell, if it needs quotes. */
-export const quoteForShell = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

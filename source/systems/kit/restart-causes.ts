@@ -1,6 +1,6 @@
 import { sanitizeLine } from '../../base/format.ts';
+import { quoteForShell } from '../../base/shell.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { quoteForShell } from './connection-strings.ts';
 import { compareEtcdMembers, etcdRiskyFixes } from './risky-fixes/etcd.ts';
 import type { CopySource } from './risky-fixes/risky-fix.ts';
 

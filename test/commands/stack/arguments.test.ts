@@ -16,3 +16,14 @@ test.each([
 test('an unknown pull policy is rejected', () => {
   expect(() => parse('up . --pull=often')).toThrow(expect.objectContaining({ code: 'usage.invalid-value' }));
 });
+
+test.each([
+  ['up . --env-file a --env-file b', false],
+  ['profile tools --env-file a', false],
+  ['--compose-file c.yaml --env-file a', false],
+  ['status --env-file a --env-file b', false],
+  ['status --env-file a', true],
+  ['backup --env-file a', true],
+])('whether %s reads addresses', (line, expected) => {
+  expect('startAddresses' in parse(line)).toBe(expected);
+});

@@ -11,12 +11,13 @@ import type { ComposeFile, ComposeService } from '../../../source/platform/compo
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
-import { findComposeProject, findFolderProjectName } from '../../../source/platform/compose/project/find.ts';
+import { findComposeProject } from '../../../source/platform/compose/project/find.ts';
 import { isJob } from '../../../source/platform/compose/project/jobs.ts';
 import { readLastStart } from '../../../source/platform/compose/project/last-start.ts';
 import { readLaunch } from '../../../source/platform/compose/project/launch.ts';
 import { findActiveProfiles } from '../../../source/platform/compose/project/profiles.ts';
 import { rememberWatchedLaunch } from '../../../source/platform/compose/project/remember.ts';
+import { selectProject } from '../../../source/platform/compose/project/select.ts';
 import { observeVariables } from '../../../source/platform/compose/project/shell-values.ts';
 import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
@@ -85,7 +86,10 @@ test('a watched project is remembered through its removal, by paths and names al
     profiles: ['tools'],
     services: [{ shellVariables: ['TOKEN'] }, { scale: 1 }],
   });
-  expect(await findFolderProjectName(folder, [], env)).toEqual({ name: 'custom', folder });
+  expect(await selectProject({ project: null, folder, containers: [], env })).toMatchObject({
+    name: 'custom',
+    files: { folder },
+  });
   const [path = ''] = globSync(join(folder, '**/last-start.json'));
   expect(readFileSync(path, 'utf8')).not.toContain('hush');
   for (const text of [readFileSync(path, 'utf8').replace('"version": 1', '"version": 2'), '{']) {

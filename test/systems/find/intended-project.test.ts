@@ -34,7 +34,7 @@ function select({ projects, files = {}, cwd = 'shop', env = {} }: Situation): Pr
       container: { ...base.container, project, startedAt: kind === 'stopped' ? null : 0 },
     };
   });
-  return findIntendedProject(all, env, join(root, cwd));
+  return findIntendedProject(all, { XDG_STATE_HOME: join(root, 'state'), ...env }, join(root, cwd));
 }
 
 const two = ['big big', 'small shop'];
@@ -54,7 +54,7 @@ test.each<[string, Situation, string | null]>([
   ['a folder whose name only begins the same', { projects: two, cwd: 'shop2' }, null],
   ['a stopped project', { projects: ['big big', 'small shop stopped'] }, 'small'],
   ['nested projects', { projects: [...two, 'api shop/api'], cwd: 'shop/api' }, 'api'],
-  ['a nested project without members', { projects: [...two, 'api shop/api app'], cwd: 'shop/api' }, 'small'],
+  ['a nested project without members', { projects: [...two, 'api shop/api app'], cwd: 'shop/api' }, 'api'],
   [
     'a namesake elsewhere',
     { projects: ['shop old/shop', 'new shop'], files: { 'shop/compose.yaml': services } },
@@ -99,7 +99,13 @@ test.each<[string, Situation, string | null]>([
   ],
   ['a project that has lost its database', { projects: ['mine shop app', 'paws x included'], files: shopFile }, 'mine'],
   ['a project without a database', { projects: ['big big stopped'], files: appFile }, 'shop'],
-  ['the same beside running databases', { projects: ['big big', 'shop shop app'], files: appFile }, null],
+  ['the same beside running databases', { projects: ['big big', 'shop shop app'], files: appFile }, 'shop'],
+  ['the same while it is down', { projects: ['big big'], files: appFile }, 'shop'],
+  [
+    'a file that is yet to be chosen',
+    { projects: ['big big'], files: { 'big/compose.yaml': services, 'shop/compose.local.yaml': services } },
+    'shop',
+  ],
   ["a repository's root", { projects: ['big big', 'dev shop/docker'], files: repository }, 'dev'],
   ['a sibling folder in it', { projects: ['dev shop/docker'], files: repository, cwd: 'shop/api' }, 'dev'],
   ['a worktree inside it', { projects: ['dev shop/api'], files: { ...repository, 'shop/api/.git': '' } }, null],

@@ -1,11 +1,9 @@
-/** Stores how a project was last started, which Compose forgets at `down`. It holds paths and names, never values. */
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIgnoredError } from '../../../base/debug.ts';
 import { listOf, objectWith, type Validator, validate } from '../../../base/validators.ts';
 import { warnOnce } from '../../../base/warnings.ts';
 import { readTextOrNull } from '../../address.ts';
-import { projectStateDir, stackStateDir, writePrivateFile } from '../../state-dir.ts';
+import { stackStateDir, writePrivateFile } from '../../state-dir.ts';
 import type { ComposeFilePaths } from '../compose-files.ts';
 
 export type RememberedService = {
@@ -85,27 +83,6 @@ export function readLastStart(env: NodeJS.ProcessEnv, project: string): LastStar
   }
   warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top`);
   return null;
-}
-
-/** Returns the name of the project that was last started from this folder, or null. */
-export function findLastStartedIn(env: NodeJS.ProcessEnv, folder: string): string | null {
-  let newest: { name: string; at: number } | null = null;
-  for (const name of listProjects(env)) {
-    const lastStart = readLastStart(env, name);
-    if (lastStart?.files.folder !== folder) continue;
-    const at = Math.max(0, ...lastStart.services.map(({ createdAt }) => createdAt ?? 0));
-    if (newest === null || at > newest.at) newest = { name, at };
-  }
-  return newest?.name ?? null;
-}
-
-function listProjects(env: NodeJS.ProcessEnv): readonly string[] {
-  try {
-    return readdirSync(projectStateDir(env, ''));
-  } catch (error) {
-    logIgnoredError('list the state directory', error);
-    return [];
-  }
 }
 
 /** @throws StackError `precondition` if the state directory cannot be written */

@@ -4,7 +4,6 @@ import { StackError } from '../../../base/errors.ts';
 import { type ComposeProject, loadComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeFilePaths } from '../../../platform/compose/compose-files.ts';
 import { type FileTimes, haveFilesChanged, readFileTimes } from '../../../platform/compose/project/file-times.ts';
-import { omitDeletedFiles } from '../../../platform/compose/project/find.ts';
 
 export type Definition = {
   /** The last version that could be read; null if there has been none. */
@@ -25,9 +24,8 @@ export type DefinitionLoad = {
 const maxLoads = 20;
 const loads = new Map<string, DefinitionLoad>();
 
-/** With a null `name`, the files and `env` name the project. */
-export function loadDefinition(files: ComposeFilePaths, name: string | null, env: NodeJS.ProcessEnv): DefinitionLoad {
-  const key = JSON.stringify([files, name ?? env.COMPOSE_PROJECT_NAME]);
+export function loadDefinition(files: ComposeFilePaths, name: string, env: NodeJS.ProcessEnv): DefinitionLoad {
+  const key = JSON.stringify([files, name]);
   const known = loads.get(key);
   const previous = known?.latest ?? null;
   if (known !== undefined && (!known.isDone || previous === null || !haveFilesChanged(previous.times))) return known;
@@ -46,14 +44,14 @@ export function loadDefinition(files: ComposeFilePaths, name: string | null, env
 
 async function readDefinition(
   files: ComposeFilePaths,
-  name: string | null,
+  name: string,
   env: NodeJS.ProcessEnv,
   previous: Definition | null,
 ): Promise<Definition> {
   // The times come first, so that an edit during the load is noticed.
   const times = await readFileTimes(files);
   try {
-    const project = await loadComposeProject({ project: name, composeFile: omitDeletedFiles(files), env });
+    const project = await loadComposeProject({ project: name, composeFile: files, env });
     return { project, problem: null, times };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;

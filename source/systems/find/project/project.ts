@@ -1,13 +1,13 @@
 /** The part of discovery that reads a stack's Compose files. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fallbackOnStackError } from '../../../base/errors.ts';
-import type { Container } from '../../../base/topology.ts';
+import type { Container, ProjectFacts } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
 import type { DiscoveredStack } from '../../../model/access.ts';
-import type { ComposeFilePaths } from '../../../platform/compose/compose-files.ts';
+import { formatUpCommand, listNotices } from '../../../platform/compose/project/advice.ts';
 import { haveFilesChanged } from '../../../platform/compose/project/file-times.ts';
-import { findProjectFiles } from '../../../platform/compose/project/find.ts';
 import { readLastStart } from '../../../platform/compose/project/last-start.ts';
+import { type Selection, selectProject } from '../../../platform/compose/project/select.ts';
+import { isShippedFile } from '../../../platform/compose/shipped.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ExpectedServices } from '../discovery.ts';
@@ -19,6 +19,8 @@ type Query = {
   readonly platform: Platform;
   readonly name: string;
   readonly containers: readonly ContainerDetails[];
+  /** The containers of the whole engine. */
+  readonly all: readonly ContainerDetails[];
   readonly projectFile: ProjectFile | null;
   readonly watch: ProjectWatch | undefined;
   readonly skipSlowCompose: boolean;
@@ -36,16 +38,17 @@ export type DiscoveredProject = {
 const quickLoadMs = 150;
 
 export async function discoverProject(query: Query): Promise<DiscoveredProject | null> {
-  const files = await findFiles(query);
-  if (files === null) return null;
+  const selection = await findSelection(query);
+  if (!selection?.files) return null;
 
-  const load = loadDefinition(files, query.name, process.env);
+  const advice = isShippedFile(selection.files.path) ? {} : await readAdvice(selection, query);
+  const load = loadDefinition(selection.files, query.name, process.env);
   if (!query.skipSlowCompose || query.containers.length === 0) await load.result;
   else if (!load.isDone)
     await Promise.race([load.result, sleep(Math.max(0, load.startedAt + quickLoadMs - performance.now()))]);
 
   const { latest, isDone } = load;
-  const project = latest === null ? null : applyDefinition(latest, query);
+  const project = latest === null ? null : applyDefinition(latest, query, selection, advice);
   const comparing = query.watch?.comparing;
   const isOutdated = (): boolean => latest !== null && haveFilesChanged(latest.times);
   return {
@@ -59,16 +62,31 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
   };
 }
 
-/** Without containers, the search may start Compose, so it is done once. */
-async function findFiles({ name: project, containers, watch }: Query): Promise<ComposeFilePaths | null> {
-  if (containers.length === 0 && watch?.lastFiles?.project === project) return watch.lastFiles.files;
+async function findSelection({ name: project, containers, watch }: Query): Promise<Selection | null> {
+  const selection = await selectProject({ project, containers, env: process.env });
+  if (watch === undefined) return selection;
 
-  const files = await findProjectFiles({ project, containers, env: process.env }).catch(fallbackOnStackError(null));
-  if (watch !== undefined) watch.lastFiles = { project, files };
-  return files;
+  if (selection?.files) watch.lastSelection = selection;
+  return watch.lastSelection?.name === project ? watch.lastSelection : null;
 }
 
-function applyDefinition({ project, problem, times }: Definition, query: Query): DiscoveredProject {
+type Advice = Pick<ProjectFacts, 'upCommand' | 'notice'>;
+
+/** A running project gets no notice, because nothing is about to be started from its files. */
+async function readAdvice(selection: Selection, { name, containers, all }: Query): Promise<Advice> {
+  const query = { project: name, containers: all, env: process.env };
+  if (containers.length > 0) return { upCommand: await formatUpCommand(name, query) };
+
+  const notices = await listNotices(selection, query);
+  return notices.length === 0 ? {} : { notice: notices.join(' ') };
+}
+
+function applyDefinition(
+  { project, problem, times }: Definition,
+  query: Query,
+  { explicit }: Selection,
+  advice: Advice,
+): DiscoveredProject {
   if (project === null) {
     const facts = problem === null ? {} : { project: { profiles: [], inactiveServices: [], fileProblem: problem } };
     const complete = (stack: DiscoveredStack) => ({ ...stack, topology: { ...stack.topology, ...facts } });
@@ -79,7 +97,8 @@ function applyDefinition({ project, problem, times }: Definition, query: Query):
   const stored = project.isShipped ? null : readLastStart(process.env, project.name);
   const lastStart = stored?.files.path === project.path ? stored : null;
   const { facts, ...expectedServices } = describeServices({ project, containers, lastStart, projectFile });
-  if (problem === null && !project.isShipped) watch?.compare({ platform, project, containers, times });
+  if (problem === null && !project.isShipped)
+    watch?.compare({ platform, project: { ...project, explicit }, containers, times });
 
   const fileProblem = problem ?? watch?.comparison.problem;
   const isAdded = ({ service }: Container): boolean =>
@@ -94,7 +113,7 @@ function applyDefinition({ project, problem, times }: Definition, query: Query):
       topology: {
         ...topology,
         containers: withServiceFacts(topology, project.file, differs),
-        project: { ...facts, ...(fileProblem && { fileProblem }) },
+        project: { ...facts, ...advice, ...(fileProblem && { fileProblem }) },
       },
     }),
   };

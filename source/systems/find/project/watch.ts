@@ -3,12 +3,14 @@ import { existsSync } from 'node:fs';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import {
-  type ComposeFilePaths,
+  areSameFiles,
   listComposePaths,
+  omitDeletedFiles,
   readComposeFileLabels,
 } from '../../../platform/compose/compose-files.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import type { FileTimes } from '../../../platform/compose/project/file-times.ts';
+import { applyExplicitFiles, type Selection } from '../../../platform/compose/project/select.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
 
@@ -25,8 +27,8 @@ type Comparison = { readonly changedIds: ReadonlySet<string>; readonly problem: 
 const unchanged: Comparison = { changedIds: new Set(), problem: null };
 
 export class ProjectWatch {
-  /** The files that were last found for a project, which Compose forgets at `down`. */
-  lastFiles: { readonly project: string; readonly files: ComposeFilePaths | null } | null = null;
+  /** The last one that had files, which Compose forgets at `down`. */
+  lastSelection: Selection | null = null;
   comparison = unchanged;
   /** Resolves when the comparison in progress has ended; null if there is none. */
   comparing: Promise<void> | null = null;
@@ -77,7 +79,8 @@ export class ProjectWatch {
       this.#engine = openProjectEngine(platform, { env: process.env, mayFetch: false });
     const engine = this.#engine;
     const launch = await readLaunch(engine, project, containers);
-    if (this.#remembersStart) {
+    // Files that the user has only named are not those of a start.
+    if (this.#remembersStart && !containers.every((details) => isOverruled(details, project))) {
       const { rememberWatchedLaunch } = await import('../../../platform/compose/project/remember.ts');
       await rememberWatchedLaunch(process.env, launch).catch(fallbackOnStackError(undefined));
     }
@@ -90,12 +93,22 @@ export class ProjectWatch {
   }
 }
 
+/** Whether the user has set other files than those that the container was created from. */
+function isOverruled(details: ContainerDetails, { explicit = {} }: ComposeProject): boolean {
+  const files = readComposeFileLabels(details);
+  return files !== null && !areSameFiles(omitDeletedFiles(files), applyExplicitFiles(files, explicit));
+}
+
 /** Whether a file was changed or deleted after a container was created. podman-compose leaves no hash to compare. */
-function mayDiffer({ containers, times }: Subject): boolean {
+function mayDiffer({ project, containers, times }: Subject): boolean {
   const changedAt = Math.max(...times.values());
   return containers.some((details) => {
     const files = readComposeFileLabels(details);
     if (files === null || details.origin.revision === undefined) return false;
-    return changedAt > (details.createdAt ?? 0) || !listComposePaths(files).every(existsSync);
+    return (
+      changedAt > (details.createdAt ?? 0) ||
+      !listComposePaths(files).every(existsSync) ||
+      isOverruled(details, project)
+    );
   });
 }

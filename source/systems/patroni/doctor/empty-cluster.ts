@@ -1,8 +1,9 @@
 /** A member without data runs initdb only if the DCS has no initialize key. Otherwise it waits for a leader (patroni/ha.py, bootstrap). */
+
+import { quoteForShell } from '../../../base/shell.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
 import type { CauseContext, CauseSearch } from '../../kit/cause-search.ts';
 import type { ExaminedMember } from '../../kit/connection.ts';
-import { quoteForShell } from '../../kit/connection-strings.ts';
 import { etcdKeyRange, fromBase64, openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
 import { arrayOrEmpty, recordOrEmpty } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';

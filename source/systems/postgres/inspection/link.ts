@@ -2,9 +2,9 @@
 
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import { closestMatch } from '../../../base/nearest.ts';
+import { quoteForShell } from '../../../base/shell.ts';
 import { nameSetting } from '../../../config/clients/settings.ts';
 import type { LinkProblem } from '../../../model/link.ts';
-import { quoteForShell } from '../../kit/connection-strings.ts';
 import { probeTimeoutMs } from '../../kit/inspection.ts';
 import { adviseSetting, type LinkAttempt, type LinkCheck, nameServerPassword } from '../../kit/links.ts';
 import { quoteIdentifier } from '../../kit/sql-identifier.ts';

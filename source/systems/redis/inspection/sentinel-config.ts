@@ -3,12 +3,12 @@ import { readFile, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { ignoreError } from '../../../base/debug.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { quoteForShell } from '../../../base/shell.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
 import { type ContainerLog, readLogLines } from '../../../platform/log-lines.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import type { ExaminedMember } from '../../kit/connection.ts';
-import { quoteForShell } from '../../kit/connection-strings.ts';
 
 /** `configFile` is from INFO. @throws StackError */
 export async function findUnwritableFolder(target: ExaminedMember, configFile: string): Promise<readonly Finding[]> {

@@ -1,0 +1,125 @@
+/** Tells the user what else could be selected, with commands that work in the current folder. */
+import { basename, relative } from 'node:path';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { formatFullList, sanitizeLine } from '../../../base/format.ts';
+import { quoteForShell } from '../../../base/shell.ts';
+import { readComposeFlags } from '../../../config/startup.ts';
+import { readText } from '../../../config/text-file.ts';
+import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
+import { isSamePath } from '../../host-paths.ts';
+import { normalizeName, readProjectName } from '../compose.ts';
+import { areSameFiles, type ComposeFilePaths, listComposePaths, listNamedEnvFiles } from '../compose-files.ts';
+import { isShippedFile } from '../shipped.ts';
+import { findCandidateFiles } from './folders.ts';
+import { type Selection, type SelectionQuery, selectProject } from './select.ts';
+
+export function formatPath(path: string): string {
+  const short = relative(process.cwd(), path) || '.';
+  return quoteForShell(sanitizeLine(short.startsWith('../..') ? path : short));
+}
+
+function describeFiles(files: ComposeFilePaths, name: string | null): string {
+  const paths = formatFullList([...listComposePaths(files), ...listNamedEnvFiles(files)].map(formatPath));
+  return name === null ? paths : `${paths} for the project "${sanitizeLine(name)}"`;
+}
+
+const formatEnvFileFlags = (env: NodeJS.ProcessEnv): readonly string[] =>
+  (readComposeFlags(env).envFiles ?? []).map((path) => `--env-file ${formatPath(path)}`);
+
+/** Says where a selection differs from what Compose would do in the folder. */
+export async function listNotices(selection: Selection, { env, folder }: SelectionQuery): Promise<readonly string[]> {
+  const { name, files, start, composeFiles, otherFolder } = selection;
+  if (files === null || composeFiles === null || start === undefined) return [];
+  if (otherFolder !== null)
+    return [
+      sanitizeLine(
+        `The project "${name}" was started from ${otherFolder}, and these files take over its containers and volumes. To run both, choose another name with --project.`,
+      ),
+    ];
+
+  const { project } = readComposeFlags(env);
+  const composeName = project ?? (await readProjectName(composeFiles, env));
+  const isRenamed = name !== composeName;
+  if (!isRenamed && areSameFiles(files, composeFiles)) return [];
+
+  const used = describeFiles(files, isRenamed ? name : null);
+  const source = start.state === 'remembered' ? 'as at the last start that paws-top saw' : 'as its containers do';
+  const alternative = describeFiles(composeFiles, isRenamed ? composeName : null);
+  const target = !folder || isSamePath(folder, process.cwd()) ? '.' : quoteForShell(sanitizeLine(folder));
+  const flags = [...(project === undefined ? [] : [formatProjectFlag(project)]), ...formatEnvFileFlags(env)];
+  const command = ['paws-top up', target, ...flags, '--reset-files'].join(' ');
+  return [
+    `Uses ${used}, ${source}, but docker compose would use ${alternative}.`,
+    `To get Compose's choice, run \`${command}\`.`,
+  ];
+}
+
+const formatProjectFlag = (name: string): string => `--project ${quoteForShell(sanitizeLine(name))}`;
+
+/** Returns the `up` command that selects this project. `containers` are those of the whole engine. */
+export async function formatUpCommand(
+  name: string,
+  query: Pick<SelectionQuery, 'containers' | 'env'>,
+): Promise<string> {
+  const { composeFile } = readComposeFlags(query.env);
+  const own = await selectProject({ ...query, project: null });
+  const isOwn = own?.name === name && own.rivals.length === 0 && own.otherFolder === null;
+  const words = isOwn ? [] : [formatProjectFlag(name)];
+  if (composeFile !== undefined) words.push(`--compose-file ${formatPath(composeFile)}`);
+  return ['paws-top up', words.join(' ') || '.', ...formatEnvFileFlags(query.env)].join(' ');
+}
+
+/** Lists the folder's files that `--compose-file` can start, apart from those that are in use. */
+export async function listOfferedFiles(
+  folder: string,
+  env: NodeJS.ProcessEnv,
+  used: ComposeFilePaths | null = null,
+): Promise<readonly string[]> {
+  const usedPaths = used === null ? [] : listComposePaths(used);
+  const offered: string[] = [];
+  for (const path of findCandidateFiles(folder, env)?.paths ?? []) {
+    const isUsed = usedPaths.some((other) => isSamePath(other, path));
+    if (!isUsed && !isShippedFile(path) && (await canStandAlone(path))) offered.push(path);
+  }
+  return offered;
+}
+
+/** An override has services without an image. */
+async function canStandAlone(path: string): Promise<boolean> {
+  const tree = parseYamlMapping(await readText(path).catch(fallbackOnStackError('')), { maxAliasCount: 10_000 });
+  if (tree?.include !== undefined) return true;
+
+  const services = Object.values(isRecord(tree?.services) ? tree.services : {});
+  const keys = ['image', 'build', 'extends', 'provider'];
+  return services.length > 0 && services.every((service) => isRecord(service) && keys.some((key) => key in service));
+}
+
+/** Returns a name for the project of a folder whose file is yet to be chosen; null if it offers none. */
+export async function nameUnchosenProject(folder: string, env: NodeJS.ProcessEnv): Promise<string | null> {
+  const offered = await listOfferedFiles(folder, env);
+  return offered.length === 0 ? null : normalizeName(basename(folder)) || null;
+}
+
+export const formatOffers = (command: string, paths: readonly string[]): string =>
+  paths.map((path) => `\`paws-top ${command} --compose-file ${formatPath(path)}\``).join(' or ');
+
+export async function suggestOtherFiles(env: NodeJS.ProcessEnv): Promise<string | null> {
+  const selection = await selectProject({ project: null, containers: [], env });
+  const offered = await listOfferedFiles(process.cwd(), env, selection?.files);
+  const what = selection?.files ? "another of this folder's files" : "this folder's project";
+  return offered.length === 0 ? null : `to start ${what}, run ${formatOffers('up', offered)}`;
+}
+
+export async function createNoFileError(
+  command: 'up' | 'down',
+  folder: string,
+  env: NodeJS.ProcessEnv,
+): Promise<StackError> {
+  const offered = await listOfferedFiles(folder, env);
+  const where = `${sanitizeLine(folder)} or its parents`;
+  const message =
+    offered.length === 0
+      ? `there is no Compose file in ${where}; name one with --compose-file`
+      : `there is no Compose file with a default name in ${where}; run ${formatOffers(command, offered)}`;
+  return new StackError('usage.no-compose-file', message);
+}

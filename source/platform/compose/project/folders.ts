@@ -1,0 +1,84 @@
+/** Where a folder's project may live, beyond the files that Compose finds by itself. */
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { logIgnoredError } from '../../../base/debug.ts';
+import { isSamePath } from '../../host-paths.ts';
+import { isFile, overrideFileNames } from '../compose-files.ts';
+import { isShippedFile } from '../shipped.ts';
+
+/** Lists a folder and its parents, up to `top` if that is one of them. */
+export function listAncestors(folder: string, top?: string): readonly string[] {
+  const isLast = dirname(folder) === folder || isSamePath(top, folder);
+  return isLast ? [folder] : [folder, ...listAncestors(dirname(folder), top)];
+}
+
+export function listEntries(folder: string): readonly string[] {
+  try {
+    return existsSync(`${folder}/`) ? readdirSync(folder).sort() : [];
+  } catch (error) {
+    logIgnoredError('list a folder', error);
+    return [];
+  }
+}
+
+/** In a worktree, `.git` is a file. A repository of dotfiles does not count: it contains every folder of its user. */
+function findRepositoryRoot(folder: string, env: NodeJS.ProcessEnv): string | undefined {
+  const root = listAncestors(folder).find((path) => existsSync(join(path, '.git')));
+  return root === undefined || isSamePath(env.HOME, root) ? undefined : root;
+}
+
+/** Lists the customary places for a folder's Compose files. `.devcontainer` may have a subfolder for each variant. */
+function listDevelopmentFolders(folder: string): readonly string[] {
+  const variants = listEntries(join(folder, '.devcontainer')).map((name) => join('.devcontainer', name));
+  const paths = ['.devcontainer', ...variants, 'docker', '.docker'].map((name) => join(folder, name));
+  return paths.filter((path) => existsSync(`${path}/`) && !existsSync(join(path, '.git')));
+}
+
+function listComposeFilesIn(folder: string): readonly string[] {
+  const paths = [folder, ...listDevelopmentFolders(folder)].flatMap((parent) =>
+    listEntries(parent).map((name) => join(parent, name)),
+  );
+  const isComposeName = (name: string): boolean =>
+    /^(docker-)?compose([.-].+)?\.ya?ml$/.test(name) && !overrideFileNames.includes(name);
+  return paths.filter((path) => isComposeName(basename(path)) && isFile(path));
+}
+
+/** Finds the nearest folder of the repository that has Compose files under any customary name. */
+export function findCandidateFiles(
+  start: string,
+  env: NodeJS.ProcessEnv,
+): { readonly folder: string; readonly paths: readonly string[] } | null {
+  for (const folder of listAncestors(start, findRepositoryRoot(start, env) ?? start)) {
+    const paths = listComposeFilesIn(folder);
+    if (paths.length > 0) return { folder, paths };
+  }
+  return null;
+}
+
+/** Tells whether a project that was started from a folder is in this scope. */
+export type Scope = (folder: string) => boolean;
+
+/**
+ * Lists where the project of `start` may have been started, the nearest first: there, in a parent, or else anywhere in
+ * the repository. The search ends at a folder with Compose files, such as `composeFolder`, which Compose would use.
+ */
+export function listScopes(start: string, composeFolder: string | undefined, env: NodeJS.ProcessEnv): readonly Scope[] {
+  const root = findRepositoryRoot(start, env);
+  const top = composeFolder ?? findCandidateFiles(start, env)?.folder;
+  const scopes = listAncestors(start, top).map((parent): Scope => {
+    // The `docker` folder of any other parent, such as the home folder, has nothing to do with this one.
+    const folders = isSamePath(top, parent) ? [parent, ...listDevelopmentFolders(parent)] : [parent];
+    return (folder) => folders.some((path) => isSamePath(folder, path));
+  });
+  if (composeFolder !== undefined) return [...scopes, (folder) => isSamePath(folder, composeFolder)];
+  if (root === undefined) return scopes;
+
+  const isInRepository: Scope = (folder) =>
+    isSamePath(findRepositoryRoot(folder, env), root) &&
+    isWithin(folder, top ?? root) &&
+    !isShippedFile(join(folder, 'compose.yaml'));
+  return [...scopes, isInRepository];
+}
+
+export const isWithin = (folder: string, parent: string): boolean =>
+  listAncestors(folder).some((path) => isSamePath(path, parent));

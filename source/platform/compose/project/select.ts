@@ -1,0 +1,234 @@
+/** Which project, and which files? The screen and every command ask here. manual/discovery.md describes the rule. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { fallbackOnStackError } from '../../../base/errors.ts';
+import { type ComposeFlags, readComposeFlags } from '../../../config/startup.ts';
+import type { ContainerDetails } from '../../container.ts';
+import { isSamePath } from '../../host-paths.ts';
+import { readProjectName } from '../compose.ts';
+import {
+  areSameFiles,
+  areSamePaths,
+  type ComposeChoice,
+  type ComposeFilePaths,
+  findDefaultChoice,
+  listComposePaths,
+  omitDeletedFiles,
+  readComposeChoice,
+} from '../compose-files.ts';
+import { secretsFilePath } from '../secrets.ts';
+import { isModifiedSince } from './file-times.ts';
+import { isWithin, listScopes, type Scope } from './folders.ts';
+import { listContainerStarts, listRememberedStarts, readRememberedStart, type Start } from './starts.ts';
+
+export type SelectionQuery = {
+  /** Null selects the folder's project. */
+  readonly project: string | null;
+  /** The containers of the named project, or of the whole engine. */
+  readonly containers: readonly ContainerDetails[];
+  readonly env: NodeJS.ProcessEnv;
+  /** The value of `--compose-file`, which means this file alone, as `-f` does. */
+  readonly composeFile?: string | null | undefined;
+  /** The folder that the user named. Its files define the project under any name. */
+  readonly folder?: string | null | undefined;
+  /** Where to look if the user named no folder. */
+  readonly cwd?: string;
+};
+
+export type Selection = {
+  readonly name: string;
+  /** Null if nothing says which files the name stands for. */
+  readonly files: ComposeFilePaths | null;
+  /** The parts of `files` that the user has set. */
+  readonly explicit: Partial<ComposeFilePaths>;
+  readonly start: Start | undefined;
+  /** What Compose would use in the folder; null if it finds nothing, or if the project is not this folder's. */
+  readonly composeFiles: ComposeFilePaths | null;
+  /** The folder of its containers, if that is another one, as with a worktree whose project has the same name. */
+  readonly otherFolder: string | null;
+  /** The other projects that have the same claim to the folder. */
+  readonly rivals: readonly string[];
+};
+
+type Evidence = {
+  readonly query: SelectionQuery;
+  readonly folder: string;
+  readonly flags: ComposeFlags;
+  readonly choice: ComposeChoice;
+  readonly scopes: readonly Scope[];
+  readonly starts: readonly Start[];
+  /** Reads the name that Compose would use, which parses its files. */
+  readonly readName: () => Promise<string | null>;
+};
+
+/**
+ * The name, the files and the env files each come from the first of these that has them: flags, variables and `.env`,
+ * the folder's containers, its remembered start, and Compose's defaults. Returns null if the folder has no project.
+ * Starts no process. @throws StackError `usage` for an invalid env file, if the user named it or its project
+ */
+export async function selectProject(query: SelectionQuery): Promise<Selection | null> {
+  const evidence = await gatherEvidence(query);
+  const [name, ...rivals] = query.project === null ? await selectNames(evidence) : [query.project];
+  return name === undefined ? null : { name, rivals, ...(await selectFiles(name, evidence)) };
+}
+
+async function gatherEvidence(query: SelectionQuery): Promise<Evidence> {
+  const { env, composeFile, project } = query;
+  const folder = query.folder ?? query.cwd ?? process.cwd();
+  const given = composeFile ? { composeFile: resolve(composeFile), project: project ?? undefined } : {};
+  const flags = { ...readComposeFlags(env), ...given };
+  const choice = await readComposeChoice(folder, env, flags).catch((error: unknown) => {
+    if (query.folder || flags.composeFile || flags.envFiles) throw error;
+    return fallbackOnStackError(findDefaultChoice(folder))(error);
+  });
+
+  const { files, explicitName } = choice;
+  const containers = query.containers.filter(({ container }) => project === null || container.project === project);
+  return {
+    query,
+    folder,
+    flags,
+    choice,
+    scopes: listScopes(folder, files?.folder, env),
+    starts: listContainerStarts(containers, env),
+    readName: async () => explicitName ?? (files && readProjectName(files, env)),
+  };
+}
+
+const isIn = (scope: Scope, { folder }: Start): boolean => folder !== undefined && scope(folder);
+
+/** Returns several names if the evidence does not decide between them. */
+async function selectNames(evidence: Evidence): Promise<readonly string[]> {
+  const { choice, flags, readName } = evidence;
+  const isExplicit = flags.composeFile !== undefined || flags.resetFiles || choice.explicitName !== null;
+  const starts = isExplicit ? [] : findNearestStarts(evidence);
+  const [first] = starts;
+  if (first !== undefined && starts.length === 1) return [await applyEnvFilesToName(first, evidence)];
+
+  const name = await readName();
+  if (first === undefined || starts.some((start) => start.name === name)) return name === null ? [] : [name];
+  if (first.state === 'remembered') return [first.name];
+  return [...new Set(prefer(starts, isRunning).map((start) => start.name))];
+}
+
+/** A project that was started with `-p` or `-f` stays the folder's while it is down, because it has the volumes. */
+function findNearestStarts({ query, folder, choice, scopes, starts }: Evidence): readonly Start[] {
+  const wanted = choice.hasExplicitFiles ? choice.files : null;
+  const fits = ({ files }: Start): boolean =>
+    wanted === null || (files !== null && areSamePaths(listComposePaths(files), listComposePaths(wanted)));
+  const isAbove = (start: Start): boolean => isIn((path) => isWithin(folder, path), start);
+
+  let remembered: readonly Start[] | undefined;
+  for (const scope of scopes) {
+    const existing = starts.filter((start) => isIn(scope, start) && fits(start));
+    const best = prefer(prefer(existing, isRunning), isAbove);
+    if (best.length > 0)
+      return existing.filter((start) => best.some((other) => isIn((path) => isSamePath(other.folder, path), start)));
+
+    remembered ??= listRememberedStarts(query.env);
+    // A name outlasts its file only if Compose finds another one in the same folder.
+    const usable = remembered.filter(
+      (start) => start.files !== null || isIn((path) => isSamePath(choice.files?.folder, path), start),
+    );
+    const earlier = usable.filter((start) => isIn(scope, start) && fits(start));
+    if (earlier.length > 0) return earlier;
+  }
+  return [];
+}
+
+const isRunning = ({ state }: Start): boolean => state === 'running';
+
+const prefer = (starts: readonly Start[], isBetter: (start: Start) => boolean): readonly Start[] =>
+  starts.some(isBetter) ? starts.filter(isBetter) : starts;
+
+/** Another env file may make another project of the same files, because their `name` can refer to its variables. */
+async function applyEnvFilesToName({ name, files }: Start, { choice, query }: Evidence): Promise<string> {
+  if (files === null || choice.explicitEnvFiles === null) return name;
+
+  const existing = omitDeletedFiles(files);
+  const previous = await readProjectName(existing, query.env);
+  const current = await readProjectName({ ...existing, envFiles: choice.explicitEnvFiles }, query.env);
+  return current === previous ? name : current;
+}
+
+async function selectFiles(name: string, evidence: Evidence): Promise<Omit<Selection, 'name' | 'rivals'>> {
+  const { query, flags, choice, scopes } = evidence;
+  const isHere = (start: Start): boolean => scopes.some((scope) => isIn(scope, start));
+  const [existing] = prefer(
+    evidence.starts.filter((start) => start.name === name),
+    isHere,
+  );
+  const known = existing ?? readRememberedStart(query.env, name);
+  const local = known !== undefined && isHere(known) ? known : undefined;
+  const otherFolder = local === undefined && existing?.folder && existsSync(existing.folder) ? existing.folder : null;
+
+  if (!(await belongsToFolder(name, { known, local, otherFolder }, evidence))) {
+    const explicit = flags.project === name && flags.envFiles ? { envFiles: flags.envFiles } : {};
+    const files = known?.files ? applyExplicitFiles(known.files, explicit) : null;
+    return { files, explicit, start: known, composeFiles: null, otherFolder };
+  }
+
+  // What is remembered from another folder belongs to a namesake.
+  const start = existing ?? local;
+  const explicit = listExplicitParts(evidence, local);
+  const recorded = local?.files && existsSync(local.files.path) ? local.files : choice.files;
+  const since = query.folder ? 0 : (local?.at ?? 0);
+  const files = recorded && applyExplicitFiles(addDefaultOverrides(recorded, choice.files, since), explicit);
+  return { files: files ?? start?.files ?? null, explicit, start, composeFiles: choice.files, otherFolder };
+}
+
+/** A folder's files and settings must never reach a project that the user merely looks at from there. */
+async function belongsToFolder(
+  name: string,
+  { known, local, otherFolder }: Record<'known' | 'local', Start | undefined> & Pick<Selection, 'otherFolder'>,
+  { query, flags, choice, readName }: Evidence,
+): Promise<boolean> {
+  if (flags.composeFile !== undefined) return name === (flags.project ?? (await readName()));
+  if (otherFolder !== null) return false;
+  if (query.folder) return true;
+  if (local !== undefined)
+    return !choice.hasExplicitFiles || hasSameMainFile(local, choice) || name === (await readName());
+  // The files of these containers may be on the engine's machine.
+  if (known !== undefined && known.state !== 'remembered') return false;
+
+  const { env, project } = query;
+  const isIncludedStack =
+    known === undefined && (name === (env.PAWS_PROJECT || 'paws') || existsSync(secretsFilePath(env, name)));
+  return project === null || (!isIncludedStack && name === (await readName()));
+}
+
+const hasSameMainFile = (start: Start | undefined, { files }: ComposeChoice): boolean =>
+  files !== null && isSamePath(start?.files?.path, files.path);
+
+function listExplicitParts({ flags, choice }: Evidence, local: Start | undefined): Partial<ComposeFilePaths> {
+  const { files, hasExplicitFiles, explicitEnvFiles } = choice;
+  if (files === null || !(hasExplicitFiles || flags.resetFiles))
+    return explicitEnvFiles === null ? {} : { envFiles: explicitEnvFiles };
+
+  // COMPOSE_FILE says nothing about the env files with which its project was started.
+  const keepsEnvFiles =
+    !flags.composeFile && !flags.resetFiles && explicitEnvFiles === null && hasSameMainFile(local, choice);
+  return keepsEnvFiles ? { overrides: files.overrides, path: files.path, folder: files.folder } : files;
+}
+
+/** Keeps the recorded spelling of the same files, because Compose takes another one for a change of each bind mount. */
+export function applyExplicitFiles(recorded: ComposeFilePaths, explicit: Partial<ComposeFilePaths>): ComposeFilePaths {
+  const existing = omitDeletedFiles(recorded);
+  const wanted = { ...existing, ...explicit };
+  return areSameFiles(existing, wanted) ? existing : wanted;
+}
+
+/** Adds the overrides that Compose would use, if they were written after `since`, and no others were chosen instead. */
+export function addDefaultOverrides(
+  files: ComposeFilePaths,
+  defaults: ComposeFilePaths | null,
+  since: number,
+): ComposeFilePaths {
+  if (defaults === null || !isSamePath(defaults.path, files.path)) return files;
+
+  const recorded = files.overrides.filter(existsSync);
+  const findRecorded = (path: string): string | undefined => recorded.find((other) => isSamePath(other, path));
+  if (defaults.overrides.filter(findRecorded).length < recorded.length) return files;
+  const overrides = defaults.overrides.filter((path) => findRecorded(path) || isModifiedSince(path, since));
+  return { ...files, overrides: overrides.map((path) => findRecorded(path) ?? path) };
+}

@@ -1,0 +1,62 @@
+/** What is known about earlier starts of projects: from their containers, and from memory. */
+import { existsSync } from 'node:fs';
+import type { ContainerDetails } from '../../container.ts';
+import { projectStateDir } from '../../state-dir.ts';
+import { areSameFiles, type ComposeFilePaths, pickComposeContainer, readComposeFileLabels } from '../compose-files.ts';
+import { listEntries } from './folders.ts';
+import { readLastStart } from './last-start.ts';
+
+export type Start = {
+  readonly name: string;
+  /** Other tools than Compose may record neither of these two. */
+  readonly folder: string | undefined;
+  readonly files: ComposeFilePaths | null;
+  readonly state: 'running' | 'stopped' | 'remembered';
+  /** When its newest container was created, in epoch ms. */
+  readonly at: number;
+};
+
+const findNewestTime = (items: readonly { readonly createdAt?: number | null | undefined }[]): number =>
+  Math.max(0, ...items.map(({ createdAt }) => createdAt ?? 0));
+
+/** Returns one start for each project and folder, the largest first. */
+export function listContainerStarts(all: readonly ContainerDetails[], env: NodeJS.ProcessEnv): readonly Start[] {
+  const services = all.filter(({ container, origin }) => container.project !== null && !origin.isOneOff);
+  const groups = Map.groupBy(services, ({ container, origin }) => `${container.project} ${origin.folder}`);
+  const sorted = [...groups].sort(([keyA, a], [keyB, b]) => b.length - a.length || (keyA < keyB ? -1 : 1));
+  return sorted.map(([, containers]) => toStart(containers, env));
+}
+
+function toStart(containers: readonly ContainerDetails[], env: NodeJS.ProcessEnv): Start {
+  const typical = pickComposeContainer(containers) ?? (containers[0] as ContainerDetails);
+  const name = typical.container.project ?? '';
+  const at = findNewestTime(containers);
+  const newest = readComposeFileLabels(containers.find(({ createdAt }) => createdAt === at) ?? typical);
+  const labelled = readComposeFileLabels(typical);
+  // Once paws-top has started a project from other files, the containers that did not change still name the old ones.
+  const hasSwitched =
+    newest !== null && !areSameFiles(labelled, newest) && areSameFiles(readLastStart(env, name)?.files ?? null, newest);
+  const files = hasSwitched ? newest : labelled;
+  const state = containers.some(({ container }) => container.startedAt !== null) ? 'running' : 'stopped';
+  return { name, folder: typical.origin.folder, files, state, at };
+}
+
+export function readRememberedStart(env: NodeJS.ProcessEnv, name: string): Start | undefined {
+  const lastStart = readLastStart(env, name);
+  if (lastStart === null) return undefined;
+
+  const { files, services } = lastStart;
+  return {
+    name,
+    folder: files.folder,
+    files: existsSync(files.path) ? files : null,
+    state: 'remembered',
+    at: findNewestTime(services),
+  };
+}
+
+/** The newest comes first. */
+export function listRememberedStarts(env: NodeJS.ProcessEnv): readonly Start[] {
+  const starts = listEntries(projectStateDir(env, '')).map((name) => readRememberedStart(env, name));
+  return starts.filter((start) => start !== undefined).sort((a, b) => b.at - a.at);
+}
