@@ -46,13 +46,18 @@ test('no action that follows a plan loses data without consent', async () => {
     const { result, events } = await project.watch(() =>
       withActions(({ act }) => act(id, { ...(on && { on }), choice: 'go' }), project.name),
     );
-    const [cancel, ...others] = result.preview.choices.map((choice) => choice.id);
+    expect(result.preview.refused).toBeNull();
+    // A choice with an input only opens the dialog again.
+    const choices = result.preview.choices.filter(({ input }) => input === undefined);
+    const [cancel, ...others] = choices.map((choice) => choice.id);
     expect([id, cancel, result.progress.stage, events]).toEqual([id, 'leave', 'failed', {}]);
     expect(others).toContain('go+allow-data-loss');
     expect(others.filter((choice) => !choice.endsWith('+allow-data-loss'))).toEqual([]);
   }
 
   await expectRefusal('stack.reset-variables');
+  // Otherwise the dialog would first ask whether the edit has changed this value too.
+  project.write('.env', 'DIRECTORY=/data/mine');
   project.edit('compose.yaml', 'first:', 'second:');
   await expectRefusal('stack.apply');
   await expectRefusal('container.rebuild', 'store');
