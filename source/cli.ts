@@ -90,10 +90,9 @@ async function applyFlags(parsed: ParsedArguments): Promise<ScreenFlags> {
   const opensScreen = isInteractive && (command === null || command === 'replay');
   const flags = opensScreen ? await withSettings(parsed.flags, parsed.givenFlags, env) : parsed.flags;
 
-  const { resolveEngineHosts, selectStartAddresses } = await import('./commands/hosts.ts');
+  const { selectHosts } = await import('./commands/hosts.ts');
   setComposeFlags(env, {});
-  if (startAddresses !== undefined) return selectStartAddresses(startAddresses, flags, command, env);
-  return resolveEngineHosts(flags, command, env, loadScreen);
+  return selectHosts(startAddresses, flags, command, env, loadScreen);
 }
 
 /** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */

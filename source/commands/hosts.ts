@@ -105,6 +105,17 @@ async function mayUseKubernetes(flags: Flags): Promise<boolean> {
   return kubernetesKeyPattern.test(text);
 }
 
+/** Chooses between start addresses and an engine. @throws StackError `usage` */
+export async function selectHosts(
+  startAddresses: readonly string[] | undefined,
+  ...[flags, command, env, loadScreen]: Parameters<typeof resolveEngineHosts>
+): Promise<Flags> {
+  const { isEnvFileForCompose } = await import('./stack/user-files.ts');
+  if (startAddresses === undefined || (startAddresses.length === 0 && (await isEnvFileForCompose(flags, command, env))))
+    return resolveEngineHosts(flags, command, env, loadScreen);
+  return selectStartAddresses(startAddresses, flags, command, env);
+}
+
 /** Selects clusters by the address of one server each, instead of an engine. @throws StackError `usage` */
 export async function selectStartAddresses(
   typed: readonly string[],
@@ -117,10 +128,6 @@ export async function selectStartAddresses(
       'usage.unexpected-argument',
       `${command} takes no address, neither as an argument nor from a file`,
     );
-
-  const { isEnvFileForCompose } = await import('./stack/user-files.ts');
-  if (typed.length === 0 && (await isEnvFileForCompose(flags, command, env)))
-    return resolveEngineHosts(flags, command, env);
 
   const { registerStartAddress } = await import('../config/start-address.ts');
   let inFile: readonly string[] = [];
