@@ -1,4 +1,5 @@
 /** What the guard says about a user's real project, and what `down` leaves. */
+
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockStack } from '../../source/commands/action-journal.ts';
@@ -6,6 +7,7 @@ import { createProject, job, type OwnProject, server, variable } from '../action
 import { database, dockerfile, sql } from '../actions/project/shop.ts';
 import { withActions } from '../helpers/action-driver.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
+import { selectRows } from '../setup/long-scenarios.ts';
 
 const docker = async (line: string): Promise<string> => (await execa('docker', line.split(' '))).stdout;
 
@@ -110,13 +112,9 @@ test('a removal names the data that it leaves behind, and asks about a cache onl
   expect(output).not.toContain(client);
 });
 
-test.each([
-  ['running', ['alpha', 'shared']],
-  ['down', ['alpha', 'shared']],
-  ['broken', ['alpha', 'beta', 'shared']],
-])(
-  'down --volumes of a project that is %s keeps %j, and a bystander with its label and network',
-  async (state, kept) => {
+test.each(selectRows(['running', 'down']))(
+  'down --volumes of a project that is %s keeps undeclared and external volumes, and a bystander with its label and network',
+  async (state) => {
     const web = { ...server, volumes: ['beta:/beta', 'shared:/shared'] };
     const project = projectWith({ web }, { beta: null, shared: null });
     const { name } = project;
@@ -128,16 +126,33 @@ test.each([
     );
     project.edit('compose.yaml', 'shared: null', `shared: { external: true, name: ${name}_shared }`);
     if (state === 'down') await project.compose('down');
-    if (state === 'broken') project.write('compose.yaml', 'oops: [');
 
     const output = await expectExit(project, 'down . --volumes --yes');
     expect(output).toMatch(/Keeps \S+_alpha.*_shared/);
     expect(output).toMatch(/warning: .*_default/);
     expect(await project.running()).toEqual(['bystander']);
     const volumes = await docker(`volume ls --quiet --filter label=${label}`);
-    expect(volumes.split('\n').sort()).toEqual(kept.map((volume) => `${name}_${volume}`));
+    expect(volumes.split('\n').sort()).toEqual([`${name}_alpha`, `${name}_shared`]);
   },
 );
+
+test("down --volumes spares an unused profile and a namesake's services, and refuses broken files", async () => {
+  const web = { ...server, volumes: ['web:/files'] };
+  const tools = { ...server, volumes: ['tools:/files'], profiles: ['tools'] };
+  const project = projectWith({ web, tools }, { web: null, tools: null });
+  const namesake = createProject({ 'compose.yaml': { services: { mail: server } } }, project.name);
+  onTestFinished(namesake.remove, 60_000);
+  await project.compose('run --rm tools true');
+  await project.compose('up -d');
+  await namesake.compose('up -d');
+
+  project.edit('compose.yaml', 'services:', 'services: [');
+  await expectExit(project, 'down . --volumes --yes', 1);
+  project.edit('compose.yaml', 'services: [', 'services:');
+  await expectExit(project, 'down . --volumes --yes');
+  expect(await project.running()).toEqual(['mail-1']);
+  expect(await docker(`volume ls --quiet --filter name=${project.name}`)).toBe(`${project.name}_tools`);
+});
 
 test("a drill's lock stops a reviewed removal, but not a script that cleans up", async () => {
   const project = projectWith({ web: server });

@@ -9,7 +9,7 @@ import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
 import { isImageCall } from './calls.ts';
-import { assertNoDangers, guardChange } from './guard.ts';
+import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
 import { listStartedMembers, moveLeadersAway, waitForMembers } from './members.ts';
 import { isSameChange } from './plan.ts';
@@ -27,6 +27,8 @@ export type Execution = {
   lock(): Promise<() => Promise<void>>;
   /** Whether the user has accepted this harm. By default, none is. */
   isAccepted?(danger: Danger): boolean;
+  /** Nobody can be asked, so a new warning of the guard is only printed. */
+  readonly isUnattended?: boolean;
   /** Has a plan confirmed that differs from the confirmed one, and returns it, or throws. By default, it is refused. */
   readonly confirmAgain?: ((change: PreparedChange) => Promise<PreparedChange>) | undefined;
   /** Moves leaders away from the members that go down, if it can. */
@@ -45,7 +47,7 @@ export async function executeChanges(
   confirmed: readonly PreparedChange[],
   execution: Execution,
 ): Promise<readonly AppliedChange[]> {
-  const { progress, openDependencies, mover, handover } = execution;
+  const { progress, mover, handover } = execution;
   const hasWork = confirmed.some(({ plan }) => plan.calls.length > 0);
   const release = hasWork ? await execution.lock() : null;
   const results: AppliedChange[] = [];
@@ -53,10 +55,6 @@ export async function executeChanges(
     for (const change of confirmed) await makeImages(change, progress);
     for (const [index, planned] of confirmed.entries()) {
       const change = hasWork ? await recheck(planned, execution) : planned;
-      const { dangers } = await guardChange(change, openDependencies, {
-        switchesOverFirst: handover?.isChosen === true,
-      });
-      assertNoDangers(dangers.filter((danger) => !execution.isAccepted?.(danger)));
       if (mover !== undefined) await moveLeadersAway(change, mover, progress);
 
       const apply = async (): Promise<void> => {
@@ -80,31 +78,52 @@ export const createOutdatedError = (): StackError =>
     'the plan is out of date and was not applied; try again to get a new plan',
   );
 
-/** Plans again if there are new images, or if the user has edited a file or run Compose in the meantime. */
+/** Returns the plan to apply now, which is guarded, and which the user has agreed to. */
 async function recheck(confirmed: PreparedChange, execution: Execution): Promise<PreparedChange> {
+  const { plan, engine } = confirmed;
+  const isEdited = await haveFilesChanged(confirmed);
+  const current = await updatePlan(confirmed, isEdited);
+  const isAsConfirmed =
+    isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
+    hasSameDefinitions(current, confirmed);
+  if (isAsConfirmed && (await passesGuard(current, confirmed, execution))) return current;
+  if (execution.confirmAgain === undefined) throw createOutdatedError();
+
+  // An edit may need further images.
+  const request = { ...current.request, hasImages: false };
+  const proposed = isEdited ? await prepareChange(engine, current.launch.project, request) : current;
+  const next = await execution.confirmAgain(proposed);
+  await makeImages(next, execution.progress);
+  return recheck(next, execution);
+}
+
+/** Plans again if there are new images, or if the user has edited a file or run Compose in the meantime. */
+async function updatePlan(confirmed: PreparedChange, isEdited: boolean): Promise<PreparedChange> {
   const { engine, launch, request, plan } = confirmed;
   const containers = await retryOnce(engine.platform.list);
-  const isEdited = await haveFilesChanged(confirmed);
   const isFresh = !isEdited && Date.now() - confirmed.plannedAt < trustedAgeMs;
   if (isFresh && !plan.calls.some(isImageCall) && hasSameContainers(confirmed, containers)) return confirmed;
 
   const project = isEdited ? await reloadProject(confirmed) : launch.project;
   const readings = isFresh ? confirmed.readings : undefined;
-  const current = await prepareChange(engine, project, { ...request, hasImages: true }, containers, readings);
-  const isAsConfirmed =
-    isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
-    hasSameDefinitions(current, confirmed);
-  if (isAsConfirmed) {
-    assertUnblocked(current.plan);
-    return current;
-  }
-  if (execution.confirmAgain === undefined) throw createOutdatedError();
+  return prepareChange(engine, project, { ...request, hasImages: true }, containers, readings);
+}
 
-  // An edit may need further images.
-  const proposed = isEdited ? await prepareChange(engine, project, { ...request, hasImages: false }) : current;
-  const next = await execution.confirmAgain(proposed);
-  await makeImages(next, execution.progress);
-  return recheck(next, execution);
+/** Returns false if there is a warning that the user should see first. @throws StackError for a blocker or a danger */
+async function passesGuard(current: PreparedChange, confirmed: PreparedChange, execution: Execution): Promise<boolean> {
+  const { openDependencies, handover, progress, isUnattended } = execution;
+  const ask = (change: PreparedChange) =>
+    guardChange(change, openDependencies, { switchesOverFirst: handover?.isChosen === true });
+  assertUnblocked(current.plan);
+  const { dangers, warnings } = await ask(current);
+  assertNoDangers(dangers.filter((danger) => !execution.isAccepted?.(danger)));
+  if (current === confirmed || dangers.length + warnings.length === 0) return true;
+
+  const shown = listRemarks(await ask(confirmed));
+  const unseen = listRemarks({ dangers, warnings }).filter((text) => !shown.includes(text));
+  if (!isUnattended) return unseen.length === 0;
+  for (const text of unseen) progress.note(text);
+  return true;
 }
 
 export const isCovered = (changes: readonly PlannedChange[], confirmed: readonly PlannedChange[]): boolean =>

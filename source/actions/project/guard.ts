@@ -172,6 +172,11 @@ async function pollOnce(openDependencies: ActionDependenciesOpener, project: str
   return pollStack(dependencies).finally(close);
 }
 
-function printAnswer({ dangers, warnings }: GuardAnswer, { progress }: GuardOptions): void {
-  for (const text of [...dangers.map((danger) => danger.text), ...warnings]) progress.note(text);
+export const listRemarks = ({ dangers, warnings }: GuardAnswer): readonly string[] => [
+  ...dangers.map(({ text }) => text),
+  ...warnings,
+];
+
+function printAnswer(answer: GuardAnswer, { progress }: GuardOptions): void {
+  for (const text of listRemarks(answer)) progress.note(text);
 }

@@ -1,5 +1,5 @@
 /** Makes a plan from a request, and from what Compose's dry runs answer. It reads nothing by itself. */
-import { formatList } from '../../base/format.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { ComposeSteps } from '../../platform/compose/project/dry-run.ts';
 import { completeCalls, type Draft, findImageWork, isIsolated, listImageCalls, listLoaded } from './calls.ts';
 import { describePlan } from './describe.ts';
@@ -36,7 +36,10 @@ export async function planProjectChange(
   const created = findServices(facts, [...changes, ...possibleChanges].filter(makesContainer));
   // Someone who applies the files needs to know why a part of them has no effect.
   const concerned = request.replaces === 'none' ? created : [...new Set([...selection.open, ...selection.offeredJobs])];
-  const blockers = [...created.flatMap(findMissingVariables), ...previews.map(({ blocker }) => blocker)];
+  const blockers = [
+    ...created.map((service) => findMissingPart(service, request)),
+    ...previews.map(({ blocker }) => blocker),
+  ];
   return {
     project: facts.name,
     changes,
@@ -105,10 +108,15 @@ function listContainerCalls(
   );
 }
 
-function findMissingVariables({ name, missingVariables }: ServiceFacts): readonly Blocker[] {
-  if (missingVariables.length === 0) return [];
-  const message = `cannot create ${name} without a value for ${formatList(missingVariables)}; set it in this shell or in .env`;
-  return [{ code: 'precondition.missing-variable', message }];
+/** Compose may notice these only when it has stopped the old container. */
+function findMissingPart({ name, image, missingVariables }: ServiceFacts, request: ProjectRequest): Blocker | null {
+  if (missingVariables.length > 0) {
+    const message = `cannot create ${name} without a value for ${formatList(missingVariables)}; set it in this shell or in .env`;
+    return { code: 'precondition.missing-variable', message };
+  }
+  if (!request.hasImages || image.exists || image.isBuilt) return null;
+  const message = `cannot create ${name}: the image ${image.name} is missing and was not pulled; pull it, or allow that with --pull missing`;
+  return { code: 'precondition.missing-image', message: sanitizeLine(message) };
 }
 
 /** Without Compose's own steps, goes by what the selection expects. */

@@ -4,7 +4,6 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines } from '../../base/run.ts';
 import { type ComposeProject, parseComposeProgressLine } from '../../platform/compose/compose.ts';
-import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
 import type { ProjectResources, RemovalOptions, ResourceRemover } from '../../platform/compose/engine.ts';
 import {
   type ComposeInput,
@@ -19,6 +18,7 @@ import { findComposeProject, type ProjectQuery } from '../../platform/compose/pr
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
 import { isAnonymousVolume } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { isSamePath } from '../../platform/host-paths.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { listMovableSystems } from '../operable-systems.ts';
@@ -49,6 +49,8 @@ type Subject = {
   readonly remover: ResourceRemover;
   readonly name: string;
   readonly containers: readonly ContainerDetails[];
+  /** The services of another folder's project that has the same name. They stay. */
+  readonly strangers: readonly ContainerDetails[];
   /** These two are null if the files cannot be used. */
   readonly launch: ProjectLaunch | null;
   readonly model: Model | null;
@@ -72,20 +74,25 @@ export type TakeDownPlan = Subject & {
 export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery): Promise<TakeDownPlan> {
   const all = await engine.platform.list();
   const subject = await readSubject(engine, query, all);
-  const { containers, launch, name, ownsLabel } = subject;
+  const { containers, strangers, launch, name, ownsLabel } = subject;
   const services = containers.filter(({ origin }) => !origin.isOneOff);
   if (query.services?.length) return planRemoval(subject, services, query.services);
 
   // Leadership does not matter if the data is being deleted.
   const successors = launch === null || query.volumes ? [] : await findSuccessors(launch.project, services);
-  const lostVariables = Object.keys(subject.model?.input.values ?? {}).filter((key) => engine.env[key] === undefined);
+  const shellVariables = new Set(launch?.services.flatMap(({ shellValues }) => Object.keys(shellValues)));
+  const lostVariables = [...shellVariables].filter((key) => engine.env[key] === undefined);
 
   const effects = [
-    ...describeContainers(containers, launch?.orphans ?? []),
+    ...describeContainers(
+      containers,
+      containers.filter((details) => launch?.orphans.includes(details)),
+    ),
     ...describeFolders(ownsLabel ? [] : services),
   ];
   if (successors.length > 0)
     effects.push(`Leadership first moves to ${formatFullList(successors)}, so that any profile can be started later.`);
+  if (strangers.length > 0) effects.push(`Leaves ${formatNames(strangers)} alone, which came from another folder.`);
   effects.push(...describeObservers(all, name));
   if (lostVariables.length > 0)
     effects.push(
@@ -95,9 +102,11 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
   const data = query.volumes ? await planDeletion(subject, query) : null;
   if (data !== null) effects.push(...data.effects);
   else if (effects.length > 0) effects.push(volumesAreKept);
+  // The files decide which volumes go.
+  if (data?.volumes.length) effects.unshift(...(launch?.project.notices ?? []));
   return {
     ...subject,
-    args: ['down', '--remove-orphans', ...(query.volumes ? ['--volumes'] : [])],
+    args: ['down', ...(strangers.length === 0 ? ['--remove-orphans'] : []), ...(query.volumes ? ['--volumes'] : [])],
     volumes: data?.volumes ?? [],
     successors,
     isPartial: false,
@@ -123,24 +132,37 @@ async function readSubject(
     return isOnlyNamed(query) && isStandIn(stack, project) ? null : readLaunch(engine, project, containers);
   }
   const launch = await read().catch(fallbackOnStackError(null));
+  const isStranger = ({ container, origin }: ContainerDetails): boolean =>
+    launch !== null &&
+    !isSamePath(origin.folder, launch.project.folder) &&
+    !launch.project.file.services.some(({ name }) => name === container.service);
+  const ownsLabel = ownsAllLabelled(stack, launch?.project);
+  const strangers = ownsLabel ? [] : containers.filter(isStranger);
   return {
     ...stack,
+    containers: containers.filter((details) => !strangers.includes(details)),
+    strangers,
     remover: await openResourceRemover(platform, cli),
     launch,
     model: launch && (await readModel(engine, launch)),
-    ownsLabel: ownsAllLabelled(stack, launch?.project),
+    ownsLabel,
   };
 }
 
-/** Compose leaves the containers of a profile that is not enabled. An unused profile may lack its env file, though. */
+/** Compose leaves a profile alone that is not enabled, and so keeps the volumes of one that is not in use. */
 async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<Model | null> {
   const { project, services } = launch;
-  const input = { project, values: Object.assign({}, ...services.map(({ shellValues }) => shellValues)) };
-  for (const profiles of [listComposeProfiles(project.file), launch.profiles]) {
-    const config = await readResolvedConfig(engine, input, profiles).catch(fallbackOnStackError(null));
-    if (config !== null) return { input, profiles, config };
+  // Compose insists on a required variable even for `down`. This stand-in is valid even as a port.
+  const standIns = Object.fromEntries(
+    services.flatMap(({ missingVariables }) => missingVariables).map((name) => [name, '1']),
+  );
+  const input = { project, values: Object.assign(standIns, ...services.map(({ shellValues }) => shellValues)) };
+  const profiles = [...launch.profiles];
+  for (const { declared } of services.filter(({ containers }) => containers.length > 0)) {
+    if (!declared.profiles.some((name) => profiles.includes(name))) profiles.push(...declared.profiles.slice(0, 1));
   }
-  return null;
+  const config = await readResolvedConfig(engine, input, profiles).catch(fallbackOnStackError(null));
+  return config && { input, profiles, config };
 }
 
 /** A label proves little: projects in equally named folders share it, and a volume that became external keeps it. */
@@ -156,7 +178,11 @@ async function planDeletion(
     const declared = Object.values(model?.config.volumes ?? {}).filter(({ external }) => !external);
     if (model !== null) return remover.findVolumes(declared.map((volume) => volume.name ?? ''));
     // Compose goes by the label if it is given only a name (pkg/compose/down.go), and fails on files that it cannot read.
-    if (!isOnlyNamed(query)) return [];
+    if (!isOnlyNamed(query) && labelled.length > 0)
+      throw new StackError(
+        'precondition.invalid-compose-file',
+        `cannot tell which volumes to delete, because Compose cannot read the files; correct them, or go by the labels with down --project ${name} --volumes`,
+      );
     return labelled.filter((volume) => containers.length === 0 || mounted.includes(volume));
   }
   const volumes = await select();
@@ -168,7 +194,7 @@ async function planDeletion(
   const why =
     model === null
       ? "because Compose cannot read the project's files"
-      : 'which the files either mark as external or do not use';
+      : 'which the files mark as external, or which no active service uses';
   const warning = `Keeps ${formatFullList(kept)}, ${why}.`;
   return { volumes, effects, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
 }
@@ -282,7 +308,9 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
   const volumes = hasComposeDecided ? [] : left.volumes.filter((volume) => plan.volumes.includes(volume));
   await remover.remove({ containers: left.containers, networks, volumes }, { ...options, sparesUsed: !ownsLabel });
 
-  const remaining = (await engine.platform.list()).filter(({ container }) => container.project === name);
+  const spared = plan.strangers.map(({ container }) => container.id);
+  const all = await engine.platform.list();
+  const remaining = all.filter(({ container }) => container.project === name && !spared.includes(container.id));
   if (remaining.length > 0)
     throw new StackError('rejected.containers-remain', `could not remove ${formatNames(remaining)}`);
 }

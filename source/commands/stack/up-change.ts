@@ -190,6 +190,7 @@ export async function startProject(context: Context): Promise<boolean> {
   const [applied = change] = await executeChanges([change], {
     ...waitOptions,
     lock: () => lock(context),
+    isUnattended: !mayAsk(context),
     isAccepted: () => context.allowDataLoss === true,
     confirmAgain: mayAsk(context) ? (next) => reviewAgain(context, next) : undefined,
     wait,

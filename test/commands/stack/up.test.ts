@@ -258,7 +258,7 @@ test('down moves leadership to the members that every profile has, and stops the
   expect(openedProjects).toEqual(['theirs']);
   expect(fake.changed().slice(0, 2)).toEqual([
     'docker stop id-db2 id-web',
-    'docker compose --profile small --profile large down --remove-orphans',
+    'docker compose --profile large down --remove-orphans',
   ]);
 });
 
@@ -338,10 +338,10 @@ test('Ctrl+C interrupts down immediately while it is waiting', async () => {
   expect(stderr).toMatch(/interrupted.*`paws-top down`/);
 });
 
-test('down runs compose down with all profiles enabled', async () => {
+test('down runs compose down with the profiles that are in use', async () => {
   const fake = fakeDocker([member('db')], [], { 'docker ps': 'id-db' });
   await downWith(fake);
-  expect(fake.changed()[0]).toBe('docker compose --profile small --profile large down --remove-orphans');
+  expect(fake.changed()[0]).toBe('docker compose --profile small down --remove-orphans');
 });
 
 test('if Compose fails, down removes the planned containers and the networks, but no undeclared volume', async () => {

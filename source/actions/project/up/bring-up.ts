@@ -136,6 +136,7 @@ async function startServices(context: BringUpContext, services: readonly string[
   await executeChanges([change], {
     ...context,
     progress: { note, detail: progress.detail, signal },
+    isUnattended: review === undefined,
     isAccepted: () => context.allowDataLoss === true,
     // The members may need those of a later start, so `bringUp` waits for them all.
     wait: async () => {},

@@ -5,7 +5,7 @@ import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
-import { isRecord } from '../../../config/yaml.ts';
+import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';
 import type { Platform } from '../../platform.ts';
 import { type ComposeProject, createComposeRunner, findCompose, offlineEnv, type RunCompose } from '../compose.ts';
@@ -125,10 +125,18 @@ export async function readResolvedConfig(
   const result = await compose([...configArgs, '--format', 'json'], { timeoutMs });
   const redact = createInputRedactor(input);
   const warnings = parseComposeWarnings(result.stderr).map(redact);
-  if (result.exitCode === 0) return { services: {}, ...JSON.parse(result.stdout), warnings };
+  if (result.exitCode === 0) return addModels({ services: {}, ...JSON.parse(result.stdout), warnings }, compose);
 
   const reason = redact(lastOutputLines(result, 1));
   throw new StackError('precondition.invalid-compose-file', `Compose cannot read ${input.project.path}: ${reason}`);
+}
+
+/** The JSON of Compose 5.5 omits the top-level `models`, which its YAML has. */
+async function addModels(config: ResolvedConfig, compose: RunCompose): Promise<ResolvedConfig> {
+  if (config.models !== undefined || Object.values(config.services).every(({ models }) => !models)) return config;
+  const { stdout } = await compose(configArgs, { timeoutMs });
+  const { models = {} } = (parseYamlMapping(stdout) ?? {}) as Partial<ResolvedConfig>;
+  return { ...config, models };
 }
 
 /** Returns a function that makes a line of Compose's output safe to show. */
