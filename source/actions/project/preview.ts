@@ -7,6 +7,7 @@ import {
   getsContainer,
   isIsolated,
   isolate,
+  listImageCalls,
   listLoaded,
   writeExplicitCalls,
   writePlainCall,
@@ -71,10 +72,8 @@ export async function previewCreations(draft: Draft, dryRun: DryRun): Promise<re
 }
 
 /** Without an answer, only a call that will be previewed again after its pull may leave the choice to Compose. */
-function isComplete(draft: Draft, { call, steps }: Preview): boolean {
-  const loaded = listLoaded(draft, call);
-  if (steps === null)
-    return !draft.request.hasImages && loaded.some(({ image, isProvider }) => !image.exists && !isProvider);
+function isComplete(draft: Draft, { steps }: Preview): boolean {
+  if (steps === null) return listImageCalls(draft).length > 0;
 
   // Compose has the last word on a hash. But `--no-recreate` misses a job, and before 2.32 it misses a renamed volume.
   const isRequired = ({ differences }: ServiceFacts): boolean =>

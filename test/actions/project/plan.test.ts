@@ -156,6 +156,22 @@ test('a missing image is pulled, or built by the service that defines it', async
   ]);
 });
 
+test('a running dependency is left out if its new image keeps the dry run from answering', async () => {
+  const image = { name: 'db:2', exists: false, isBuilt: false, pullPolicy: 'missing' };
+  const services = [
+    serviceWith('db', ['running'], { image, ...edited }),
+    serviceWith('web', ['running'], { ...edited, ...needs('db') }),
+  ];
+  const { calls } = await plan(services, { services: ['web'], replaces: 'changed' }, async () => ({
+    hasSucceeded: false,
+    output: 'No such image: db:2',
+  }));
+  expect(calls.map(({ args, services: names }) => [args.at(-1), ...names].join(' '))).toEqual([
+    '--no-deps web',
+    '--no-deps web',
+  ]);
+});
+
 test('planning runs no provider', async () => {
   const services = [serviceWith('cloud', [], { isProvider: true }), serviceWith('web', [], needs('cloud'))];
   expect(summarise(await plan(services, {}, () => Promise.reject(new Error('the provider would run'))))).toBe(
