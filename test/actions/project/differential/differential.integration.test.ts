@@ -150,7 +150,7 @@ test.each(days)(
           ? [runPawsTop(ours, command, log), reference.perform(request, shell)]
           : twins.map((twin) => runCompose(twin, command)),
       );
-      const story = [...diary, '', ...output, ''].join('\n');
+      const story = [...diary, '', ...output, ...differences, ''].join('\n');
       const failures = results.filter((result) => result.status === 'rejected').map(({ reason }) => String(reason));
       expect(failures, story).toEqual([]);
 

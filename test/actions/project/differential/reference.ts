@@ -6,7 +6,7 @@
  * 3. The running dependencies of a named service are left alone.
  * 4. A finished job that nothing waits for runs only if it is named.
  * 5. A finished job that a service waits for runs if Compose replaces it, if it is named, or with `--run-jobs`.
- * 6. A running service follows a replaced one whose network it shares, or on which it has `restart: true`.
+ * 6. A service follows a replaced one whose network it shares, or on which it has `restart: true`.
  * 7. `down` covers the whole project: every profile, and the containers of deleted services.
  */
 import type { ContainerInspectInfo } from 'dockerode';
@@ -174,9 +174,12 @@ export class Reference {
       containersOf(this.#before, name).some(({ Id }) => !after.some((container) => container.Id === Id));
     for (const service of this.#design.services) {
       const { name, follows, needs } = service;
-      if (!follows || targets.includes(service) || !isRunning(this.#before, service) || !needs.some(isReplaced))
-        continue;
-      await this.#compose(follows === 'network' ? 'up -d' : 'restart --no-deps', name);
+      const exists = containersOf(this.#before, name).length > 0;
+      if (!follows || targets.includes(service) || !exists || !needs.some(isReplaced)) continue;
+      if (isRunning(this.#before, service))
+        await this.#compose(follows === 'network' ? 'up -d' : 'restart --no-deps', name);
+      // Its old container could never start again.
+      else if (follows === 'network') await this.#compose('up --no-start', name);
     }
   }
 }
