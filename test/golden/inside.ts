@@ -208,7 +208,8 @@ export async function previewsOn(snapshots: readonly Snapshot[]): Promise<string
         ({ runContext }) => action.unavailable(target, runContext([target]).stackState) === null,
       );
       if (worked === undefined) continue;
-      const input = action.id === 'patroni.edit' ? 'max_connections = 60' : '/a-file';
+      const answer = action.id === 'patroni.edit' ? 'max_connections = 60' : '/a-file';
+      const input = action.prompt === null ? '' : answer;
       const previewLines = await action.preview({ ...worked.runContext([target]), input }).then(
         ({ effects, commands, diff, choices, refused }) => [
           ...(refused === null ? [] : [`unavailable: ${refused}`]),

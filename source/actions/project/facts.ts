@@ -8,6 +8,7 @@ import type { Difference } from '../../platform/compose/project/differences.ts';
 import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import { listReplicaNumbers } from '../../platform/compose/project/launch.ts';
 import { listDeclaredMounts } from '../../platform/compose/project/mounts.ts';
+import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { ContainerFacts, ProjectRequest, ServiceFacts } from './types.ts';
 
@@ -25,7 +26,7 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
   const files = listComposePaths(project);
   const recorded = containers[0] && readComposeFileLabels(containers[0]);
   // The included stack's main file is always that of this installation.
-  const previousFiles = recorded ? listComposePaths(recorded).slice(project.isShipped ? 1 : 0) : [];
+  const previousFiles = recorded ? listComposePaths(recorded).slice(traitsOf(project).hasUserFiles ? 0 : 1) : [];
   const mounted = [...listDeclaredMounts(resolved, service.config).values()].map(({ source }) => source);
   const rememberedVolumes = containers.length === 0 ? (remembered?.volumes ?? []) : [];
 

@@ -6,12 +6,12 @@ import type { ActionContext, ActionPreview, ActionRunContext } from '../../syste
 import { formatCalls, summariseChanges } from './describe.ts';
 import { type Execution, executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';
+import { findUnpreparedStack } from './included/checks.ts';
 import { createLeadershipMover, type LeadershipMover } from './leadership-mover.ts';
 import { describeInterruptions } from './members.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import { createActionProgress } from './progress.ts';
 import type { ProjectRequest } from './types.ts';
-import { findUnpreparedStack } from './up/included.ts';
 import { findQuestion, listVariants, parseVariant } from './variants.ts';
 
 type Request = Omit<ProjectRequest, 'services'>;

@@ -13,11 +13,11 @@ import { openEngineInstaller } from '../../platform/providers.ts';
 import { createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
 import { waitForStackHealthy } from '../stack-healthy.ts';
+import { defaultIncludedProfile } from './included/checks.ts';
 import { prepareIncludedStack } from './included/preparation.ts';
 import { createActionProgress } from './progress.ts';
 import { createActionMover, createPlanStore, previewChange, runChange } from './run-action.ts';
 import { bringUp } from './up/bring-up.ts';
-import { defaultIncludedProfile } from './up/included.ts';
 
 const request = { starts: 'all', replaces: 'none' } as const;
 

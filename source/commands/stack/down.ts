@@ -1,8 +1,8 @@
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
+import { assertNameIsFree } from '../../actions/project/included/checks.ts';
 import { createLeadershipMover, type LeadershipMover } from '../../actions/project/leadership-mover.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { formatCommands, planTakeDown, type TakeDownPlan, takeDown } from '../../actions/project/take-down.ts';
-import { assertNameIsFree } from '../../actions/project/up/included.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';

@@ -104,7 +104,7 @@ async function selectFolderProject(
   const isNearby = start?.folder !== undefined && isDirectory(start.folder) && !isWithin(folder, start.folder);
   const isOnlyProject = composeFiles === null && isWithin(start?.folder ?? folder, folder);
   if (volumes && isNearby && !isOnlyProject && explicit.path === undefined)
-    throw refuse(`to delete its volumes, add --project ${name}`);
+    throw refuse(`if you mean that project, add --project ${name}`);
   return name;
 }
 

@@ -1,5 +1,5 @@
+import { defaultIncludedProfile } from '../../actions/project/included/checks.ts';
 import { createLeadershipMover } from '../../actions/project/leadership-mover.ts';
-import { defaultIncludedProfile } from '../../actions/project/up/included.ts';
 import { StackError } from '../../base/errors.ts';
 import { retryOnce } from '../../base/wait.ts';
 import { requireProfile } from '../../platform/compose/active-profile.ts';

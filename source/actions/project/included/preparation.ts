@@ -3,8 +3,8 @@ import { createComposeRunner } from '../../../platform/compose/compose.ts';
 import { removeServiceContainers } from '../profile/remove-services.ts';
 import { checkStart } from '../up/check.ts';
 import type { Preparation, UpContext } from '../up/context.ts';
-import { assertNameIsFree } from '../up/included.ts';
 import { filterProjectContainers } from '../up/wait.ts';
+import { assertNameIsFree } from './checks.ts';
 
 export const prepareIncludedStack: Preparation = async (context, services) => {
   const { setup, profile, env } = context;

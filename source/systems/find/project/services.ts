@@ -13,7 +13,7 @@ export type DeclaredService = {
   readonly containers: readonly ContainerDetails[];
 };
 
-export const isMemberRole = (role: ContainerRole): role is SystemName => role !== null && role !== 'backend';
+const isMemberRole = (role: ContainerRole): role is SystemName => role !== null && role !== 'backend';
 
 /** Whether a service without a container is needed by those that have one. */
 export function isNeeded(absent: DeclaredService, existing: readonly DeclaredService[], file: ComposeFile): boolean {
