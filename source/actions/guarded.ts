@@ -22,6 +22,10 @@ export function guardAction(action: Action): Action {
 
   async function askGuard(context: ActionContext, choices: readonly string[]): Promise<readonly GuardAnswer[]> {
     const { dependencies, stackState } = context;
+    const planned = await Promise.all(choices.map(async (id) => (await changes?.(context, id)) ?? []));
+    if (planned.flat().every(({ containers }) => containers.length === 0))
+      return planned.map(() => ({ dangers: [], warnings: [] }));
+
     const [{ guardChanges }, { readStackStorage }, containers, access] = await Promise.all([
       import('../guard/guard.ts'),
       import('../guard/storage.ts'),
@@ -29,12 +33,7 @@ export function guardAction(action: Action): Action {
       dependencies.access(),
     ]);
     const storage = await readStackStorage(dependencies.platform, containers, access);
-    return Promise.all(
-      choices.map(async (id) => {
-        const stackChanges = (await changes?.(context, id)) ?? [];
-        return guardChanges(stackChanges, stackState, storage);
-      }),
-    );
+    return planned.map((stackChanges) => guardChanges(stackChanges, stackState, storage));
   }
 
   async function findRefusal(context: ActionContext, choice: string): Promise<string | null> {

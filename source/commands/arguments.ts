@@ -183,7 +183,8 @@ function parseStackSelection(
 function hasAddressFile(command: string | null, { envFile = [], composeFile, config }: RawFlags): boolean {
   if (envFile.length === 0) return false;
   if (config !== undefined || command === 'rehearse' || command === 'relay') return true;
-  if (composeFile !== undefined || command === 'up' || command === 'down' || command === 'profile') return false;
+  if (command === null && composeFile !== undefined) return false;
+  if (command === 'up' || command === 'down' || command === 'profile') return false;
   return envFile.length === 1 || !watchingCommands.includes(command);
 }
 

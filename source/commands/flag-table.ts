@@ -48,7 +48,7 @@ export const flagTable = {
     isMultiple: true,
     placeholder: 'FILE',
     description:
-      'take addresses such as DATABASE_URL from this file; with up, down, profile or --compose-file, give it to Compose (repeatable)',
+      'take addresses such as DATABASE_URL from this file; with up, down or profile, give it to Compose (repeatable)',
     completion: 'file',
   },
   patroniConfig: {

@@ -1,5 +1,7 @@
 /** Where does a container keep data, judging only by how it is started? That can also be asked of a future one. Pure. */
+
 import { posix } from 'node:path';
+import { isAnonymousVolume } from '../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { isWithinFolder } from '../platform/storage.ts';
 import { extractCommands, optionValue } from '../systems/find/command.ts';
@@ -144,4 +146,13 @@ export function listStoreDirectories(details: ContainerDetails): readonly string
       isWithinFolder(declared, destination) && (type === 'volume' || customary.includes(destination)),
   );
   return isStored || findStore(details) !== undefined ? [...new Set([declared, ...customary])] : customary;
+}
+
+/** Lists the anonymous volumes that may hold data. One inside a bind mount only hides a part of the host's folder. */
+export function listAnonymousDirectories({ mounts = [] }: ContainerDetails): readonly string[] {
+  const binds = mounts.filter(({ type }) => type === 'bind');
+  const paths = mounts.filter(({ name }) => isAnonymousVolume(name ?? '')).map(({ destination }) => destination);
+  return paths.filter(
+    (path) => !reproduciblePath.test(path) && !binds.some(({ destination }) => isWithinFolder(path, destination)),
+  );
 }

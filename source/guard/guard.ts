@@ -115,13 +115,14 @@ function assessStores(change: ContainerChange, container: ContainerData | undefi
     if (remarksByMount.has(place?.mount)) continue;
 
     const fate = data.fates[disruption];
+    const toRemark = data.isDoubtful ? warning : dataLoss;
     const why = findDetachedData(move?.from === place?.directory ? change : { remounts }, data);
     if (fate.outcome === 'lost')
       remarksByMount.set(
         place?.mount,
         warning(`${container.name} will start without its data next time: ${fate.why}; a named volume would keep it`),
       );
-    else if (why !== null) remarksByMount.set(place?.mount, dataLoss(`${container.name} may lose its data: ${why}`));
+    else if (why !== null) remarksByMount.set(place?.mount, toRemark(`${container.name} may lose its data: ${why}`));
   }
   return [...remarksByMount.values()];
 }

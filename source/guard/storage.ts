@@ -11,7 +11,7 @@ import { assignReplicaNames } from '../platform/replicas.ts';
 import { type ContainerStorage, type Disruption, findStorageArea } from '../platform/storage.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import type { DataLocation, DataRules, LocatedMember } from '../systems/kit/data-rules.ts';
-import { listStoreDirectories } from './directories.ts';
+import { listAnonymousDirectories, listStoreDirectories } from './directories.ts';
 import { findDataFate } from './fate.ts';
 import { dataRulesBySystem } from './rules.ts';
 
@@ -111,13 +111,14 @@ async function readStores(
   storage: ContainerStorage | null,
 ): Promise<readonly MemberData[]> {
   const stores: MemberData[] = [];
-  for (const directory of listStoreDirectories(details)) {
+  const likely = listStoreDirectories(details);
+  for (const directory of new Set([...likely, ...listAnonymousDirectories(details)])) {
     const data = toMemberData({ directories: [directory] }, storage);
     // A client that runs in a server's image gets that image's volume too, and leaves it empty.
     const isUnused =
       data.fates.remove.outcome === 'lost' &&
       (await platform.isFolderEmpty?.(details.container.id, directory).catch(fallbackOnStackError(false)));
-    if (!isUnused) stores.push(data);
+    if (!isUnused) stores.push({ ...data, isDoubtful: !likely.includes(directory) });
   }
   return stores;
 }

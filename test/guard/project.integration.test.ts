@@ -3,7 +3,7 @@
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockStack } from '../../source/commands/action-journal.ts';
-import { createProject, job, type OwnProject, server, variable } from '../actions/project/own-project.ts';
+import { after, createProject, job, type OwnProject, server, variable } from '../actions/project/own-project.ts';
 import { database, dockerfile, sql } from '../actions/project/shop.ts';
 import { withActions } from '../helpers/action-driver.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
@@ -36,6 +36,7 @@ test('no action that follows a plan loses data without consent', async () => {
     {
       store: { build: '.', volumes: ['first:/var/lib/store'] },
       seed: { ...job, volumes: ['first:/var/lib/store'] },
+      web: { ...server, ...after('seed') },
       search: { ...server, environment, volumes: ['index:/data'] },
     },
     { first: null, index: null },
@@ -64,9 +65,10 @@ test('no action that follows a plan loses data without consent', async () => {
   await expectRefusal('stack.apply');
   await expectRefusal('container.rebuild', 'store');
   await expectRefusal('container.run-again', 'seed');
-
-  // Start service replaces nothing, so the edit does not reach the container.
   await docker(`stop ${project.name}-store-1`);
+  await expectRefusal('stack.up');
+
+  // Start service replaces no server, so the edit does not reach the container.
   await withActions(({ act }) => act('container.up', { on: 'store' }), project.name);
   expect(await project.exec('store', 'ls', '/var/lib/store')).toBe('marker');
 });
@@ -83,23 +85,23 @@ test('an image with another data directory needs consent', async () => {
 
 test('a removal names the data that it leaves behind, and asks about a cache only if that has keys', async () => {
   const project = projectWith({
-    mongo: { ...server, volumes: ['/data/db'] },
+    solr: { ...server, volumes: ['/var/solr'] },
     mysql: { ...server, volumes: ['/var/lib/mysql'], profiles: ['sql'] },
     queue: { ...server, volumes: ['/var/lib/rabbitmq'] },
-    client: { ...server, volumes: ['/var/lib/mysql'], depends_on: ['mongo'] },
+    client: { ...server, volumes: ['/var/lib/mysql'], depends_on: ['solr'] },
     cache: { image: await resolveImage('redis:7.4') },
   });
   await project.compose('--profile sql up -d');
-  const [mongo, mysql, queue, client, cache] = await Promise.all(
-    ['mongo', 'mysql', 'queue', 'client', 'cache'].map((service) => trackVolume(project, service)),
+  const [solr, mysql, queue, client, cache] = await Promise.all(
+    ['solr', 'mysql', 'queue', 'client', 'cache'].map((service) => trackVolume(project, service)),
   );
-  await project.exec('mongo', 'touch', '/data/db/marker');
+  await project.exec('solr', 'touch', '/var/solr/marker');
   await project.exec('mysql', 'touch', '/var/lib/mysql/marker');
   await project.exec('queue', 'mkdir', '-p', '/var/lib/rabbitmq/mnesia/node');
 
   const { code, stdout, stderr } = await project.paws('profile --remove sql --yes');
   expect([code, stdout + stderr]).toEqual([0, expect.stringContaining(String(mysql))]);
-  expect(await expectExit(project, 'down . --service mongo --yes')).toContain(mongo);
+  expect(await expectExit(project, 'down . --service solr --yes')).toContain(solr);
   expect(await project.running()).toEqual(['cache-1', 'client-1', 'queue-1']);
   const { effects } = await withActions(({ preview }) => preview('container.remove', 'queue'), project.name);
   expect(effects.join()).toContain(queue);

@@ -222,6 +222,7 @@ describe('actions', async () => {
       'container.up',
       'container.rebuild',
       'container.run-again',
+      'stack.up',
       'stack.apply',
       'stack.reset-variables',
     ];

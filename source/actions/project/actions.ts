@@ -91,10 +91,11 @@ export const projectActions: readonly Action[] = [
     id: 'stack.up',
     label: 'Start all',
     description:
-      'Starts the services that do not run, in the order of their dependencies. Finished jobs do not run again.',
+      'Starts the services that do not run, in the order of their dependencies. Unchanged jobs do not run again.',
     danger: 'safe',
     unavailable: (_, { report }) =>
       report.containers.length === 0 || report.containers.some(isStopped) ? null : 'no stopped containers',
+    changes: async (context, choice) => (await import('./start-action.ts')).listStartChanges(context, choice),
     preview: async (context) => (await import('./start-action.ts')).previewStart(context),
     run: async (running) => (await import('./start-action.ts')).runStart(running),
   },

@@ -262,7 +262,7 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
 
   if (offeredJobs.length > 0)
     sentences.push(
-      `Does not run ${formatNames(offeredJobs)} unless its image or configuration changes. For mounted migrations, press J or pass --run-jobs to up.`,
+      `Does not run ${formatNames(offeredJobs)} unless its image or configuration changes. For mounted migrations, use "also run" or up --run-jobs.`,
     );
   const otherJobs = keptJobs.filter((job) => !offeredJobs.includes(job));
   if (otherJobs.length > 0)

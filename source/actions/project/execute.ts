@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { Danger } from '../../model/guard.ts';
 import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
-import { readFileTimes } from '../../platform/compose/project/file-times.ts';
+import { haveFilesChanged } from '../../platform/compose/project/file-times.ts';
 import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
@@ -12,11 +12,10 @@ import { isImageCall } from './calls.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
 import { listStartedMembers, moveLeadersAway, waitForMembers } from './members.ts';
-import { isSameChange } from './plan.ts';
+import { isCovered } from './plan.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
 import { type AwaitedContainer, waitForContainers } from './readiness.ts';
-import type { PlannedChange } from './types.ts';
 
 export type AppliedChange = PreparedChange & { readonly started: readonly AwaitedContainer[] };
 
@@ -59,7 +58,7 @@ export async function executeChanges(
 
       const apply = async (): Promise<void> => {
         // A switchover takes seconds, and Compose reads the files anew.
-        if (await haveFilesChanged(change)) throw createOutdatedError();
+        if (haveFilesChanged(change.launch.fileTimes)) throw createOutdatedError();
         const applied = { ...change, started: await changeContainers(change, progress) };
         results.push(applied);
         await (execution.wait?.(applied) ?? waitForChange(applied, execution));
@@ -81,7 +80,7 @@ export const createOutdatedError = (): StackError =>
 /** Returns the plan to apply now, which is guarded, and which the user has agreed to. */
 async function recheck(confirmed: PreparedChange, execution: Execution): Promise<PreparedChange> {
   const { plan, engine } = confirmed;
-  const isEdited = await haveFilesChanged(confirmed);
+  const isEdited = haveFilesChanged(confirmed.launch.fileTimes);
   const current = await updatePlan(confirmed, isEdited);
   const isAsConfirmed =
     isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
@@ -126,9 +125,6 @@ async function passesGuard(current: PreparedChange, confirmed: PreparedChange, e
   return true;
 }
 
-export const isCovered = (changes: readonly PlannedChange[], confirmed: readonly PlannedChange[]): boolean =>
-  changes.every((change) => confirmed.some((other) => isSameChange(change, other)));
-
 function hasSameDefinitions(current: PreparedChange, confirmed: PreparedChange): boolean {
   function identify({ services }: PreparedChange, name: string): string {
     const service = services.find(({ declared }) => declared.name === name);
@@ -140,12 +136,6 @@ function hasSameDefinitions(current: PreparedChange, confirmed: PreparedChange):
 async function reloadProject({ launch: { project }, engine }: PreparedChange): Promise<ComposeProject> {
   const { file, variables } = await loadComposeProject({ ...engine, project: project.name, composeFile: project });
   return { ...project, file, variables };
-}
-
-async function haveFilesChanged({ inputs, plannedAt }: PreparedChange): Promise<boolean> {
-  const times = await Promise.all(inputs.map(({ project }) => readFileTimes(project)));
-  // A file server's clock may be ahead of ours.
-  return times.some((byPath) => [...byPath.values()].some((time) => time > plannedAt + 1 && time < Date.now() + 1));
 }
 
 /** An image, or a file whose path has a variable, can change unnoticed. */

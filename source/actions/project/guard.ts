@@ -132,7 +132,7 @@ export type GuardOptions = {
 export async function assertRemovalIsSafe(removal: Removal, options: GuardOptions): Promise<void> {
   const answer = await askGuard(toQuestion(removal), () => pollOnce(options.openDependencies, removal.project));
   if (answer.dangers.length > 0 && !options.allowDataLoss) {
-    const lines = ['nothing was removed:', ...answer.dangers.map(describeRefusal)];
+    const lines = ['nothing was removed:', ...answer.dangers.map(describeRefusal), ...answer.warnings];
     throw new StackError(harmCodes['data-loss'], lines.join('\n'));
   }
   printAnswer(answer, options);

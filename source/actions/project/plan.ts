@@ -29,15 +29,16 @@ export async function planProjectChange(
   ]);
 
   const changes = facts.services.flatMap((service) => listChanges(draft, service, findSteps(draft, service, previews)));
-  const possibleChanges = listPossibleChanges(draft).filter(
-    (change) => !changes.some((other) => isSameChange(change, other)),
-  );
-  const calls = [...imageCalls, ...listContainerCalls(draft, previews, changes.length > 0 ? changes : possibleChanges)];
+  const possibleChanges = listPossibleChanges(draft).filter((change) => !isCovered([change], changes));
+  const calls = [
+    ...imageCalls.flat(),
+    ...listContainerCalls(draft, previews, changes.length > 0 ? changes : possibleChanges),
+  ];
   const created = findServices(facts, [...changes, ...possibleChanges].filter(makesContainer));
   // Someone who applies the files needs to know why a part of them has no effect.
   const concerned = request.replaces === 'none' ? created : [...new Set([...selection.open, ...selection.offeredJobs])];
   const blockers = [
-    ...created.map((service) => findMissingPart(service, request)),
+    ...findServices(facts, changes.filter(makesContainer)).map((service) => findMissingPart(service, request)),
     ...previews.map(({ blocker }) => blocker),
   ];
   return {
@@ -52,9 +53,14 @@ export async function planProjectChange(
   };
 }
 
-/** Which replica Compose picks depends on their images, so that does not count. */
-export const isSameChange = (a: PlannedChange, b: PlannedChange): boolean =>
-  a.service === b.service && a.kind === b.kind && a.outcome === b.outcome;
+/** Whether these changes do no more than the others. Which replica Compose picks depends on their images, and does not count. */
+export function isCovered(changes: readonly PlannedChange[], others: readonly PlannedChange[]): boolean {
+  return changes.every(({ service, kind, outcome }) => {
+    const kinds = kind === 'start' || kind === 'restart' ? [kind, 'replace'] : [kind];
+    return others.some((other) => other.service === service && other.outcome === outcome && kinds.includes(other.kind));
+  });
+}
+
 const makesContainer = ({ kind }: PlannedChange): boolean => kind === 'create' || kind === 'replace';
 const findServices = ({ services }: ProjectFacts, changes: readonly PlannedChange[]): readonly ServiceFacts[] =>
   services.filter(({ name }) => changes.some(({ service }) => service === name));

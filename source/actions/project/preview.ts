@@ -98,13 +98,25 @@ function mayChange({ facts, request, selection }: Draft, service: ServiceFacts, 
   return mayBeReplaced || service.containers.length !== selection.scaleOf(service);
 }
 
-/** If the `up` that fetches images would touch anything else, such as a changed network, `pull` stands in for it. */
-export async function checkImageCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Promise<ComposeCall> {
-  if (call.step !== 'pull') return call;
+/** If the `up` that fetches images would touch anything else, such as a changed network, `pull` and `build` stand in. */
+export async function checkImageCall(draft: Draft, call: ComposeCall, dryRun: DryRun): Promise<readonly ComposeCall[]> {
+  if (call.step !== 'pull') return [call];
   const { steps, blocker } = await previewCall(draft, call, dryRun);
   const isPaused = listLoaded(draft, call).some(({ containers }) => containers.some(({ state }) => state === 'paused'));
   const isHarmless = blocker === null && steps?.deletedResources.length === 0 && !isPaused;
-  return isHarmless ? call : { ...call, args: ['pull', '--ignore-buildable'] };
+  if (isHarmless) return [call];
+
+  const services = draft.facts.services.filter(({ name }) => call.services.includes(name));
+  const built = services.filter(({ image }) => image.isBuilt);
+  const others = services.filter(({ image }) => !built.some((builder) => builder.image.name === image.name));
+  const pulled = draft.request.pull === 'never' ? [] : others;
+  const toCall = (step: 'pull' | 'build', group: readonly ServiceFacts[]): ComposeCall => ({
+    ...call,
+    step,
+    args: [step],
+    services: group.map(({ name }) => name),
+  });
+  return [toCall('pull', pulled), toCall('build', built)].filter((other) => other.services.length > 0);
 }
 
 /** Says what Compose would do to a service that an exception protects; null if nothing. */

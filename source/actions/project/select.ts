@@ -57,10 +57,10 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
     !isRepeated(service) && (isEnabled(service, facts.profiles) ? hasFinished(service) : hasEnded(service));
 
   const wanted = targets.filter((service) => !isDone(service));
-  const awaited = dependenciesOf(targets.filter((service) => isEnabled(service, facts.profiles) || !isDone(service)));
+  const awaited = dependenciesOf(wanted);
   const isKept = (service: ServiceFacts): boolean =>
     isDone(service) && (hasFinished(service) || !awaited.includes(service));
-  const scope = [...new Set([...targets, ...awaited.filter((service) => !isUp(service))])];
+  const scope = [...new Set([...targets, ...awaited.filter((service) => service.isJob || !isUp(service))])];
   const replaced = selectReplaced(
     facts,
     request,
@@ -69,7 +69,10 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   );
 
   const awaitedJobs = awaited.filter(isKept);
-  const dueJobs = awaitedJobs.filter((job) => request.runsJobs || replaced.has(job));
+  // An earlier job may undo a later one's work, as a reset does with a seed's.
+  const followsJob = (job: ServiceFacts): boolean =>
+    dependenciesOf([job]).some((other) => other.isJob && (replaced.has(other) || !hasFinished(other)));
+  const dueJobs = awaitedJobs.filter((job) => request.runsJobs || replaced.has(job) || followsJob(job));
   const requested = wanted.filter((service) => request.starts === 'all' || isDueToStart(service, replaced));
   const starting = [...requested, ...dueJobs, ...[...replaced].filter(isUp)];
   const needed = dependenciesOf(starting).filter((service) => !isKept(service));

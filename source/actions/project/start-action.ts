@@ -3,6 +3,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
+import type { StackChange } from '../../model/guard.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
@@ -16,7 +17,7 @@ import { waitForStackHealthy } from '../stack-healthy.ts';
 import { defaultIncludedProfile } from './included/checks.ts';
 import { prepareIncludedStack } from './included/preparation.ts';
 import { createActionProgress } from './progress.ts';
-import { createActionMover, createPlanStore, previewChange, runChange } from './run-action.ts';
+import { createActionMover, createPlanStore, listStackChanges, previewChange, runChange } from './run-action.ts';
 import { bringUp } from './up/bring-up.ts';
 
 const request = { starts: 'all', replaces: 'none' } as const;
@@ -46,6 +47,13 @@ const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Pr
 const fileChoicePrefix = 'file:';
 /** The dialog's choices do not scroll. */
 const maxOfferedFiles = 6;
+
+/** A start replaces only a job that has changed. */
+export async function listStartChanges(context: ActionContext, choice: string): Promise<readonly StackChange[]> {
+  if (choice.startsWith(fileChoicePrefix)) return [];
+  const { kind } = await starts.get(context, null);
+  return kind === 'project' ? listStackChanges(context, request) : [];
+}
 
 /** While nothing exists, the dialog also offers the folder's other Compose files. Choosing one starts nothing yet. */
 export async function previewStart(context: ActionContext): Promise<ActionPreview> {

@@ -15,7 +15,7 @@ import {
 } from '../../platform/compose/project/config.ts';
 import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { findComposeProject, type ProjectQuery } from '../../platform/compose/project/find.ts';
-import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
+import { type ProjectLaunch, readLaunch, toRemovalInput } from '../../platform/compose/project/launch.ts';
 import { isAnonymousVolume } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
@@ -33,6 +33,7 @@ import {
   savePasswords,
 } from './included/take-down.ts';
 import type { LeadershipMover } from './leadership-mover.ts';
+import { removalArgs } from './profile/remove-services.ts';
 import { describeContainers, describeFolders, formatNames, listNames, summariseRemoval } from './take-down-text.ts';
 
 type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
@@ -102,16 +103,19 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
   const data = query.volumes ? await planDeletion(subject, query) : null;
   if (data !== null) effects.push(...data.effects);
   else if (effects.length > 0) effects.push(volumesAreKept);
-  // The files decide which volumes go.
-  if (data?.volumes.length) effects.unshift(...(launch?.project.notices ?? []));
   return {
     ...subject,
-    args: ['down', ...(strangers.length === 0 ? ['--remove-orphans'] : []), ...(query.volumes ? ['--volumes'] : [])],
+    args: [
+      'down',
+      ...(strangers.length === 0 ? ['--remove-orphans'] : []),
+      ...(data?.leavesToCompose ? ['--volumes'] : []),
+    ],
     volumes: data?.volumes ?? [],
     successors,
     isPartial: false,
     effects: effects.map(sanitizeLine),
-    warnings: data?.warnings ?? [],
+    // The files decide which volumes go.
+    warnings: data === null ? [] : [...(launch?.project.notices ?? []), ...data.warnings],
   };
 }
 
@@ -151,14 +155,9 @@ async function readSubject(
 
 /** Compose leaves a profile alone that is not enabled, and so keeps the volumes of one that is not in use. */
 async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<Model | null> {
-  const { project, services } = launch;
-  // Compose insists on a required variable even for `down`. This stand-in is valid even as a port.
-  const standIns = Object.fromEntries(
-    services.flatMap(({ missingVariables }) => missingVariables).map((name) => [name, '1']),
-  );
-  const input = { project, values: Object.assign(standIns, ...services.map(({ shellValues }) => shellValues)) };
+  const input = toRemovalInput(launch);
   const profiles = [...launch.profiles];
-  for (const { declared } of services.filter(({ containers }) => containers.length > 0)) {
+  for (const { declared } of launch.services.filter(({ containers }) => containers.length > 0)) {
     if (!declared.profiles.some((name) => profiles.includes(name))) profiles.push(...declared.profiles.slice(0, 1));
   }
   const config = await readResolvedConfig(engine, input, profiles).catch(fallbackOnStackError(null));
@@ -169,7 +168,7 @@ async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<
 async function planDeletion(
   { remover, name, containers, model, ownsLabel }: Subject,
   query: TakeDownQuery,
-): Promise<Pick<TakeDownPlan, 'volumes' | 'effects' | 'warnings'>> {
+): Promise<Pick<TakeDownPlan, 'volumes' | 'effects' | 'warnings'> & { readonly leavesToCompose: boolean }> {
   const labelled = (await remover.list(name)).volumes.toSorted();
   const mounted = containers.flatMap(({ mounts = [] }) => mounts.map((mount) => mount.name ?? ''));
 
@@ -185,9 +184,13 @@ async function planDeletion(
       );
     return labelled.filter((volume) => containers.length === 0 || mounted.includes(volume));
   }
-  const volumes = await select();
+  const selected = await select();
+  // Files that were only inferred from a name must not reach a volume that another project has created.
+  const volumes = isOnlyNamed(query) ? selected.filter((volume) => labelled.includes(volume)) : selected;
+  const leavesToCompose = volumes.length === selected.length;
   const effects = volumes.length === 0 ? [] : [`Deletes the data in ${formatFullList(volumes)}.`];
-  if (model !== null && mounted.some(isAnonymousVolume)) effects.push("Deletes the services' anonymous volumes.");
+  if (model !== null && leavesToCompose && mounted.some(isAnonymousVolume))
+    effects.push("Deletes the services' anonymous volumes.");
   if (effects.length === 0 && containers.length > 0) effects.push('Deletes the data inside the containers.');
 
   const kept = labelled.filter((volume) => !volumes.includes(volume));
@@ -196,7 +199,7 @@ async function planDeletion(
       ? "because Compose cannot read the project's files"
       : 'which the files mark as external, or which no active service uses';
   const warning = `Keeps ${formatFullList(kept)}, ${why}.`;
-  return { volumes, effects, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
+  return { volumes, effects, leavesToCompose, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };
 }
 
 /** @throws StackError `usage` for an unknown service */
@@ -231,8 +234,7 @@ async function planRemoval(
     ...project,
     containers,
     model: names.every((name) => project.model?.config.services[name] !== undefined) ? project.model : null,
-    // Compose's `down SERVICE` would also remove the dependents.
-    args: ['rm', '--stop', '--force', ...names],
+    args: [...removalArgs, ...names],
     volumes: [],
     successors,
     isPartial: true,
@@ -305,7 +307,10 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
   const hasComposeDecided = (await runCompose(plan, options)) && !ownsLabel;
   const left = await listResources(plan);
   const networks = hasComposeDecided ? [] : left.networks;
-  const volumes = hasComposeDecided ? [] : left.volumes.filter((volume) => plan.volumes.includes(volume));
+  const volumes =
+    hasComposeDecided && plan.args.includes('--volumes')
+      ? []
+      : left.volumes.filter((volume) => plan.volumes.includes(volume));
   await remover.remove({ containers: left.containers, networks, volumes }, { ...options, sparesUsed: !ownsLabel });
 
   const spared = plan.strangers.map(({ container }) => container.id);

@@ -100,10 +100,11 @@ async function selectFolderProject(
       `to change that one, add --project ${name}; to run both, set COMPOSE_PROJECT_NAME in this folder's .env`,
     );
 
-  // In this folder, `docker compose down --volumes` would never reach a project that was merely found nearby.
+  // In this folder, Compose would never reach a project that was merely found nearby.
   const isNearby = start?.folder !== undefined && isDirectory(start.folder) && !isWithin(folder, start.folder);
-  const isOnlyProject = composeFiles === null && isWithin(start?.folder ?? folder, folder);
-  if (volumes && isNearby && !isOnlyProject && explicit.path === undefined)
+  const isBelow = isWithin(start?.folder ?? folder, folder);
+  const isDoubtful = !isBelow || (volumes && composeFiles !== null);
+  if (isNearby && isDoubtful && explicit.path === undefined)
     throw refuse(`if you mean that project, add --project ${name}`);
   return name;
 }

@@ -10,9 +10,10 @@ import { describeInterruptions } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
 import { type AwaitedContainer, waitForContainers } from '../../actions/project/readiness.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
-import { bringUp, countContainers, requestProfile, toProjectEngine } from '../../actions/project/up/bring-up.ts';
+import { bringUp, countContainers, requestProfile } from '../../actions/project/up/bring-up.ts';
 import { checkStart } from '../../actions/project/up/check.ts';
 import type { Preparation, UpContext } from '../../actions/project/up/context.ts';
+import { toProjectEngine } from '../../actions/project/up/context.ts';
 import { findContainersOutsideProfile } from '../../actions/project/up/remove.ts';
 import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import { StackError } from '../../base/errors.ts';
@@ -34,7 +35,7 @@ type Context = Omit<UpOptions, 'project'> &
 function readRequestFlags(context: Context): Partial<ProjectRequest> {
   const { build = false, noCache = false, renewAnonVolumes = false, runJobs = false, pull, files } = context;
   return {
-    builds: build || noCache,
+    builds: build,
     skipsCache: noCache,
     pull,
     renewsVolumes: renewAnonVolumes,
@@ -92,6 +93,10 @@ async function review(
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
   await assertChangeIsSafe(change, context);
+  // With `--compose-file`, a notice means that the file takes over another folder's project.
+  const isTakeover = context.composeFile !== null && facts.notices.length > 0;
+  if (isTakeover && hasTerminal() && !context.yes && !context.dryRun)
+    await requireConsent('Apply this plan?', context.signal);
   if (!mayAsk(context)) return change;
 
   // A pull that the file asks for seldom brings a new image, so its question can wait until it has.

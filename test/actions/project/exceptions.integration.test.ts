@@ -109,6 +109,24 @@ if (runsLongScenarios()) {
     },
   );
 
+  test('an explicit env file beats a remembered value from a shell', async () => {
+    const web = { ...server, environment: { DB: variable('DB') } };
+    const project = projectOf({ 'compose.yaml': { services: { web } }, 'local.env': 'DB=local' });
+    await project.paws('up .', { DB: 'staging' });
+    await expectChange(project, 'up . --env-file local.env --yes', { 'web-1': replaced });
+    expect(await project.variablesOf('web')).toContain('DB=local');
+  });
+
+  test("a folder without a project does not change its sibling's", async () => {
+    const project = projectOf({
+      '.git/HEAD': '',
+      'docs/index.md': '',
+      'shop/compose.yaml': { services: { web: server } },
+    });
+    await project.compose(`-p ${project.name} -f shop/compose.yaml up -d`);
+    await expectChange(project, 'down ./docs --yes', {}, 1);
+  });
+
   test('an edited number of replicas is no manual scale', async () => {
     const project = projectOf({ 'compose.yaml': { services: { web: { ...server, deploy: { replicas: 1 } } } } });
     await project.compose('up -d');

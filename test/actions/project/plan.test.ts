@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { planProjectChange } from '../../../source/actions/project/plan.ts';
+import { isCovered, planProjectChange } from '../../../source/actions/project/plan.ts';
 import type { DryRun } from '../../../source/actions/project/preview.ts';
 import type {
   PlannedChange,
@@ -129,6 +129,36 @@ describe('a job that a service waits for', () => {
     const result = await plan(shop(job), { ...recreate, ...request });
     expect([summarise(result), result.offeredJobs]).toEqual([changes, offered]);
   });
+});
+
+test('a chain of jobs runs to its end, or not at all', async () => {
+  const reset = serviceWith('reset', [0], { isJob: true, ...edited });
+  const seed = serviceWith('seed', [0], { isJob: true, ...needs('reset', 'completed') });
+  const web = serviceWith('web', ['running'], needs('seed', 'completed'));
+  expect(summarise(await plan([reset, seed], { ...apply, runsJobs: true }))).toBe('');
+  expect(summarise(await plan([reset, seed, web], apply))).toBe('replace reset-1, start seed-1');
+});
+
+test('a job that keeps failing is no running dependency', async () => {
+  const migrate = serviceWith('migrate', ['restarting'], { isJob: true, ...edited });
+  const services = [migrate, serviceWith('web', ['created'], needs('migrate', 'completed'))];
+  expect(summarise(await plan(services, { services: ['web'], replaces: 'all' }))).toBe(
+    'replace migrate-1, replace web-1',
+  );
+});
+
+test("a policy's build takes place even without a dry run, and the plan allows for either image to change", async () => {
+  const built = (name: string) => ({ image: { name, exists: true, isBuilt: true, pullPolicy: 'build' } });
+  const dependsOn = [{ service: 'api', condition: 'started', isRequired: true, restarts: true }] as const;
+  const api = serviceWith('api', ['running'], built('api'));
+  const web = serviceWith('web', ['running'], { ...built('web'), dependsOn });
+  const confirmed = await plan([api, web], apply);
+  expect(confirmed.calls[0]).toMatchObject({ args: ['build'], services: ['api', 'web'] });
+
+  const current = await plan([{ ...api, ...edited }, web], { ...apply, hasImages: true });
+  expect(summarise(current)).toBe('replace api-1, restart web-1');
+  expect(isCovered(current.changes, confirmed.possibleChanges)).toBe(true);
+  expect(isCovered(confirmed.possibleChanges, current.changes)).toBe(false);
 });
 
 test('a finished job gets its new image, but does not run', async () => {

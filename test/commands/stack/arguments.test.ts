@@ -21,6 +21,7 @@ test.each([
   ['up . --env-file a --env-file b', false],
   ['profile tools --env-file a', false],
   ['--compose-file c.yaml --env-file a', false],
+  ['backup --compose-file c.yaml --env-file a', true],
   ['status --env-file a --env-file b', false],
   ['status --env-file a', true],
   ['backup --env-file a', true],

@@ -81,6 +81,7 @@ function fakeDocker(
       for (const { container } of before) engine.remove(container.id);
     if (/ up --detach db/.test(line)) engine.remove('id-db');
     if (/^docker compose.* (up|unpause) /.test(line)) for (const each of after) engine.put(each);
+    if (line.includes('rm --stop')) engine.remove(`id-${argv.at(-1)}`);
     if (/^docker rm /.test(line) && answers.stuck === undefined)
       for (const name of argv.slice(2)) engine.remove(name.replace(/^theirs-(.*)-1$/, 'id-$1'));
     const answer = Object.entries(answers).find(([start]) => line.startsWith(start))?.[1] ?? '';
@@ -117,6 +118,7 @@ const upWith = (fake: FakeDocker, change: Partial<UpOptions> = {}) =>
 const downWith = (fake: FakeDocker, change: Partial<DownOptions> = {}) =>
   down({ ...base(fake), volumes: false, ...change });
 
+const removalOf = (service: string) => expect.stringMatching(`^docker compose .*rm --stop --force ${service}$`);
 const start = 'docker compose --profile small up --detach db';
 
 test('up starts missing containers and waits until they are healthy', async () => {
@@ -153,12 +155,7 @@ test('paused members are resumed before Compose runs, and this is reported', asy
 test('members outside the profile are removed one at a time once the others are healthy, and their volumes are kept', async () => {
   const fake = fakeDocker([member('db'), member('db2'), member('web'), member('stranger')]);
   expect(await upWith(fake)).toBe(0);
-  expect(fake.changed()).toEqual([
-    'docker stop theirs-web-1',
-    'docker rm theirs-web-1',
-    'docker stop theirs-db2-1',
-    'docker rm theirs-db2-1',
-  ]);
+  expect(fake.changed()).toEqual([removalOf('web'), removalOf('db2')]);
 });
 
 test('an unhealthy member does not block its own removal, and readiness is checked after it is gone', async () => {
@@ -230,7 +227,7 @@ test('removing members that could be leaders runs as a profile change', async ()
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
   expect(await upWith(fake, { openDependencies })).toBe(0);
   expect(openedProjects).toEqual(['theirs']);
-  expect(fake.changed()).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
+  expect(fake.changed()).toEqual([removalOf('db2')]);
 });
 
 test('if the switchover fails, no member is removed and the reason is reported', async () => {
@@ -246,7 +243,7 @@ test('a stopped member is removed without a switchover', async () => {
     withSystem('db2', 'patroni', { state: 'exited', exitCode: 0 }),
   ]);
   expect(await upWith(fake)).toBe(0);
-  expect(fake.changed()).toContain('docker rm theirs-db2-1');
+  expect(fake.changed()).toContainEqual(removalOf('db2'));
 });
 
 test('down moves leadership to the members that every profile has, and stops the others first', async () => {
@@ -281,7 +278,7 @@ test('up exits with 1 if the stack is unhealthy after members were removed', asy
   const fake = fakeDocker([member('db'), member('db2')]);
   const ready = async () => ({ done: false, lines: ['no leader'] });
   expect(await upWith(fake, { ready, timeoutMs: 0 })).toBe(1);
-  expect(fake.changed()).toContain('docker rm theirs-db2-1');
+  expect(fake.changed()).toContainEqual(removalOf('db2'));
   expect(stderr).toContain('no leader');
 });
 

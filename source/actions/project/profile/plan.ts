@@ -34,7 +34,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
   const steps: readonly ProfileChangeStep[] = [
     ...startStep(start, starting),
     ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
-    ...departing.map(removeStep),
+    ...departing.map((container) => removeStep(input, container)),
     ...forgetSteps(input, staying, departing),
   ];
   const isAlreadyActive = steps.length === 0 && (!changesMembers || stackState?.report.verdict.level === 'ok');
@@ -119,11 +119,11 @@ function startStep(start: ProjectPlan | null, starting: readonly string[]): read
   ];
 }
 
-const removeStep = (container: DepartingContainer): ProfileChangeStep => ({
+const removeStep = ({ project }: ProfilePlanInput, container: DepartingContainer): ProfileChangeStep => ({
   kind: 'remove',
   names: [container.service],
   text: `stop and remove ${container.service}; its named volumes are kept`,
-  literal: formatRemoveCommands(container),
+  literal: formatRemoveCommands(project, container),
 });
 
 /** Returns the steps that make the remaining members forget the permanently removed ones. */

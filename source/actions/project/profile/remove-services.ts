@@ -1,6 +1,10 @@
 import type { RunSubprocess } from '../../../base/run.ts';
 import type { ContainerRole } from '../../../base/topology.ts';
+import type { ComposeProject, RunCompose } from '../../../platform/compose/compose.ts';
 import { requireZeroExitCode } from '../../../platform/compose/compose.ts';
+import { createInputRunner, type ProjectEngine } from '../../../platform/compose/project/config.ts';
+import { readLaunch, toRemovalInput } from '../../../platform/compose/project/launch.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { systemNames } from '../../../systems/by-system.ts';
 import type { ProfileChangeStep } from '../../../systems/kit/actions/scale-down.ts';
@@ -35,9 +39,28 @@ export function sortInRemovalOrder(containers: readonly DepartingContainer[]): r
 const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toReversed()];
 const collator = new Intl.Collator('en', { numeric: true });
 
+/** Compose's `down SERVICE` would also remove the dependents. */
+export const removalArgs = ['rm', '--stop', '--force'];
+
 /** Returns the removal commands as shown in a plan. */
-export const formatRemoveCommands = ({ name }: Pick<DepartingContainer, 'name'>): string =>
-  `docker stop ${name}; docker rm ${name}`;
+export const formatRemoveCommands = (
+  project: Pick<ComposeProject, 'name' | 'isShipped'>,
+  { name, service }: DepartingContainer,
+): string =>
+  traitsOf(project).hasUserFiles
+    ? `docker compose -p ${project.name} ${removalArgs.join(' ')} ${service}`
+    : `docker stop ${name}; docker rm ${name}`;
+
+/** A user's files may have stop hooks, which only Compose runs. */
+export async function openRemovalRunner(
+  engine: ProjectEngine,
+  project: ComposeProject,
+  containers: readonly ContainerDetails[],
+): Promise<RunCompose | null> {
+  if (!traitsOf(project).hasUserFiles) return null;
+  const launch = await readLaunch(engine, project, containers);
+  return createInputRunner(engine, toRemovalInput(launch), launch.profiles);
+}
 
 /**
  * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored.
@@ -45,6 +68,7 @@ export const formatRemoveCommands = ({ name }: Pick<DepartingContainer, 'name'>)
  */
 export async function removeServiceContainers(options: {
   readonly cli: RunSubprocess;
+  readonly compose?: RunCompose | null;
   readonly containers: readonly Pick<DepartingContainer, 'name' | 'service'>[];
   readonly onRemove?: (service: string) => void;
   readonly signal?: AbortSignal | undefined;
@@ -53,6 +77,8 @@ export async function removeServiceContainers(options: {
   for (const { name, service } of containers) {
     signal?.throwIfAborted();
     onRemove(service);
+    const removal = await options.compose?.([...removalArgs, service], { signal, timeoutMs: removeTimeoutMs });
+    if (removal?.exitCode === 0) continue;
     for (const [verb, gerund] of Object.entries({ stop: 'stopping', rm: 'removing' })) {
       const result = await cli([verb, name], { signal, timeoutMs: removeTimeoutMs });
       if (!/no such container/i.test(result.stderr)) requireZeroExitCode(result, `${gerund} ${service}`);

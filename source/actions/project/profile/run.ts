@@ -9,20 +9,14 @@ import type { ProfileChangeStep } from '../../../systems/kit/actions/scale-down.
 import type { ActionDependencies, ComposeDependencies } from '../../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
 import { remember } from '../apply.ts';
-import {
-  type AppliedChange,
-  createOutdatedError,
-  type Execution,
-  executeChanges,
-  isCovered,
-  waitForChange,
-} from '../execute.ts';
+import { type AppliedChange, createOutdatedError, type Execution, executeChanges, waitForChange } from '../execute.ts';
+import { isCovered } from '../plan.ts';
 import { saveMemoryUsage } from './memory.ts';
 import { moveLeadership } from './move-leadership.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
 import type { ProfilePlan } from './plan.ts';
 import { prepareProfileStart } from './plan-input.ts';
-import { findDeparting, removeServiceContainers } from './remove-services.ts';
+import { findDeparting, openRemovalRunner, removeServiceContainers } from './remove-services.ts';
 
 export type ProfileChangeOptions = {
   readonly dependencies: ActionDependencies;
@@ -75,7 +69,7 @@ export async function runProfileChange(options: ProfileChangeOptions): Promise<v
       await recordMemoryUsage();
       // A watcher must know that the profile is off before its containers go.
       await rememberChoice();
-      await runRemoveSteps(options, removeSteps);
+      await runRemoveSteps(options, compose, removeSteps);
     }
     await rememberChoice();
 
@@ -141,16 +135,18 @@ const unplannedSwitchoverStep = (kind: string): ProfileChangeStep => ({
 
 async function runRemoveSteps(
   { dependencies, signal, onStep }: ProfileChangeOptions,
+  { project }: ComposeDependencies,
   steps: readonly ProfileChangeStep[],
 ): Promise<void> {
   const containers = await dependencies.containers();
+  const compose = await openRemovalRunner(dependencies.engine, project, containers);
   for (const step of steps) {
     const departing = findDeparting({ steps: [step] }, containers).map(({ container }) => ({
       name: container.name,
       service: container.service ?? '',
     }));
     onStep?.(step);
-    await removeServiceContainers({ cli: dependencies.cli, containers: departing, signal });
+    await removeServiceContainers({ cli: dependencies.cli, compose, containers: departing, signal });
   }
 }
 

@@ -7,7 +7,6 @@ import { StackError } from '../../../base/errors.ts';
 import { plural } from '../../../base/format.ts';
 import { retryOnce } from '../../../base/wait.ts';
 import { type ComposeService, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
-import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import { listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
@@ -20,6 +19,7 @@ import type { PreparedChange } from '../prepare.ts';
 import { prepareChange } from '../prepare.ts';
 import type { ProjectRequest } from '../types.ts';
 import type { Preparation, UpContext } from './context.ts';
+import { toProjectEngine } from './context.ts';
 import { createExtraServiceFinder } from './extra-services.ts';
 import { findContainersOutsideProfile, removeContainersOutsideProfile } from './remove.ts';
 import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
@@ -35,13 +35,6 @@ export type BringUpContext = UpContext &
     /** Has a plan confirmed, with the containers that are removed after it. By default, it is only announced. */
     readonly review?: ((change: PreparedChange, leaving: readonly string[]) => Promise<PreparedChange>) | undefined;
   };
-
-export const toProjectEngine = ({ setup, env }: Pick<UpContext, 'setup' | 'env'>): ProjectEngine => ({
-  ...setup,
-  env,
-  mayFetch: true,
-  compose: async () => setup.compose,
-});
 
 /** Returns the request that starts a profile. Those that the project's `.env` enables stay on. */
 export function requestProfile({ project, profile, request }: Pick<BringUpContext, 'project' | 'profile' | 'request'>) {

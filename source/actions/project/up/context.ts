@@ -1,6 +1,7 @@
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import type { ComposeEngine } from '../../../platform/compose/engine.ts';
+import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import type { ProgressOutput, ProgressReporter } from '../progress.ts';
 
 /** The context of `up` once the engine is available. */
@@ -19,3 +20,10 @@ export type Preparation = (
   context: UpContext,
   services: readonly ComposeService[],
 ) => Promise<{ readonly project: ComposeProject; cleanUp?(): Promise<void> }>;
+
+export const toProjectEngine = ({ setup, env }: Pick<UpContext, 'setup' | 'env'>): ProjectEngine => ({
+  ...setup,
+  env,
+  mayFetch: true,
+  compose: async () => setup.compose,
+});

@@ -7,9 +7,15 @@ import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import type { ActionDependencies } from '../../../systems/kit/types.ts';
 import type { LeadershipMover } from '../leadership-mover.ts';
 import { waitForUnblockedProfilePlan } from '../profile/ready.ts';
-import { type DepartingContainer, removeServiceContainers, sortInRemovalOrder } from '../profile/remove-services.ts';
+import {
+  type DepartingContainer,
+  openRemovalRunner,
+  removeServiceContainers,
+  sortInRemovalOrder,
+} from '../profile/remove-services.ts';
 import { runProfileChange } from '../profile/run.ts';
 import type { UpContext } from './context.ts';
+import { toProjectEngine } from './context.ts';
 
 export type ContainerOutsideProfile = DepartingContainer & { readonly isRunning: boolean };
 
@@ -59,7 +65,8 @@ export async function removeContainersOutsideProfile(
       count += 1;
       progress.detail(`${service} (${count} of ${leaving.length})`);
     };
-    await removeServiceContainers({ cli: setup.cli, containers: leaving, onRemove, signal });
+    const compose = await openRemovalRunner(toProjectEngine(options), project, await setup.platform.list());
+    await removeServiceContainers({ cli: setup.cli, compose, containers: leaving, onRemove, signal });
   }
   progress.done(`removed ${plural(leaving.length, 'container')}`);
 }

@@ -264,11 +264,18 @@ async function findOutdatedImages(
 export async function findChangedServices(engine: ProjectEngine, launch: ProjectLaunch): Promise<readonly string[]> {
   const services = await resolveServices(engine, launch, launch.profiles, 'keep');
   const differences = await readDifferences(engine, services);
+  // A finished job that nothing waits for has nothing to apply. Its next run uses the current files.
+  const needed = new Set(
+    services.filter(({ isJob, containers }) => containers.some(({ container }) => !isJob || container.exitCode !== 0)),
+  );
+  // The loop also visits the services that it adds.
+  for (const { resolved } of needed)
+    for (const other of services.filter(({ declared }) => declared.name in (resolved.depends_on ?? {})))
+      needed.add(other);
+
   const isChanged = (service: ResolvedLaunchService): boolean => {
-    const { declared, containers, isJob, appliedScale } = service;
-    const isAwaited = services.some((other) => declared.name in (other.resolved.depends_on ?? {}));
-    // A finished job that nothing waits for has nothing to apply. Its next run uses the current files.
-    if (isJob && !isAwaited && containers.every(({ container }) => container.exitCode === 0)) return false;
+    const { declared, containers, appliedScale } = service;
+    if (!needed.has(service)) return false;
     const isScaleEdited = containers.length > 0 && appliedScale !== declared.scale;
     const kinds = differences.get(declared.name)?.map(({ kind }) => kind) ?? [];
     return (

@@ -7,9 +7,9 @@ import { inferActiveProfile } from '../active-profile.ts';
 import type { ComposeProject } from '../compose.ts';
 import { type ComposeService, listComposeProfiles } from '../compose-file.ts';
 import { readComposeFileLabels } from '../compose-files.ts';
-import type { ProjectEngine } from './config.ts';
+import type { ComposeInput, ProjectEngine } from './config.ts';
 import { createDefinitionLoader, type Definition, type FileChoice, identifyFiles } from './definitions.ts';
-import { isModifiedSince, readFileTimes } from './file-times.ts';
+import { type FileTimes, isModifiedSince, readFileTimes } from './file-times.ts';
 import { listServiceContainers } from './find.ts';
 import { findExitCause, isJob } from './jobs.ts';
 import { type LastStart, type RememberedService, readLastStart } from './last-start.ts';
@@ -41,6 +41,7 @@ export type ProjectLaunch = {
   /** The profiles that were taken out of COMPOSE_PROFILES, and still have containers. */
   readonly droppedProfiles: readonly string[];
   readonly lastStart: LastStart | null;
+  readonly fileTimes: FileTimes;
 };
 
 /** Starts Compose only for files that use `include` or `extends`. @throws StackError */
@@ -63,7 +64,7 @@ export async function readLaunch(
     hasUserFiles ? readExitEvents(engine, containers) : [],
   ]);
 
-  const changeTimes = new Map<Definition, number>();
+  const timesByDefinition = new Map<Definition, FileTimes>();
   const services: LaunchedService[] = [];
   const orphans: ContainerDetails[] = [];
   for (const name of new Set([...main.project.file.services.map((service) => service.name), ...byService.keys()])) {
@@ -73,8 +74,9 @@ export async function readLaunch(
     const definition = files && existsSync(files.path) ? await loadDefinition(files, createdAtOf(newest)) : main;
     const declared = definition.project.file.services.find((service) => service.name === name);
     const remembered = lastStart?.services.find((service) => service.name === name);
-    const changedAt = changeTimes.get(definition) ?? Math.max(...(await readFileTimes(definition.project)).values());
-    changeTimes.set(definition, changedAt);
+    const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
+    timesByDefinition.set(definition, times);
+    const changedAt = Math.max(...times.values());
     const evidence = { events, origins, changedAt, env: engine.env };
     if (declared === undefined) orphans.push(...replicas);
     else services.push(describeService(definition, { declared, containers: replicas, remembered }, evidence));
@@ -85,6 +87,7 @@ export async function readLaunch(
     orphans,
     ...findProfiles(main.project, services, lastStart),
     lastStart,
+    fileTimes: new Map([...timesByDefinition.values()].flatMap((times) => [...times])),
   };
 }
 
@@ -212,3 +215,10 @@ function findExit(
 export const listReplicaNumbers = (containers: readonly ContainerDetails[]): readonly number[] => [
   ...new Set(containers.map(({ origin }) => Number(origin.replicaNumber ?? 1))),
 ];
+
+/** Compose insists on a required variable even for a removal. The stand-in is valid even as a port. */
+export function toRemovalInput({ project, services }: ProjectLaunch): ComposeInput {
+  const missing = services.flatMap(({ missingVariables }) => missingVariables);
+  const standIns = Object.fromEntries(missing.map((name) => [name, '1']));
+  return { project, values: Object.assign(standIns, ...services.map(({ shellValues }) => shellValues)) };
+}

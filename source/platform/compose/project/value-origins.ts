@@ -70,17 +70,16 @@ function findOrigin(
 ): Origin | null {
   const { hasStoredSecrets, hasUserFiles } = traitsOf(project);
   if (hasStoredSecrets && project.file.requiredVariables.includes(name)) return 'file';
-  if (env[name] === value) return 'shell';
 
   const createdAt = newest?.createdAt ?? 0;
   const isInEnvFile = [name, ...fallbacks].some((variable) => defaults[variable] !== undefined);
-  const isEnvFileNew =
-    (hasOtherEnvFiles && hasUserFiles) || project.envFiles.some((path) => isModifiedSince(path, createdAt));
+  if (isInEnvFile && hasOtherEnvFiles && hasUserFiles) return 'file';
   // Carrying a value over to a replacement does not settle where it came from.
   const wasUnclear = remembered?.unclearVariables?.includes(name) === true;
   if (!wasUnclear && remembered?.createdAt === createdAt)
     return remembered.shellVariables.includes(name) ? 'shell' : 'file';
-  if (isInEnvFile && isEnvFileNew) return 'file';
+  if (isInEnvFile && project.envFiles.some((path) => isModifiedSince(path, createdAt))) return 'file';
+  if (env[name] === value) return 'shell';
 
   // Only its folder shows that a `.env` was deleted.
   const mayLackEnvFile = project.envFiles.length === 0 && isModifiedSince(project.folder, createdAt);

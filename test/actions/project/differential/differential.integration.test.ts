@@ -150,7 +150,7 @@ test.each(days)(
           ? [runPawsTop(ours, command, log), reference.perform(request, shell)]
           : twins.map((twin) => runCompose(twin, command)),
       );
-      const story = [...diary, '', ...output, ...differences, ''].join('\n');
+      const story = [...diary, '', ...output, ''].join('\n');
       const failures = results.filter((result) => result.status === 'rejected').map(({ reason }) => String(reason));
       expect(failures, story).toEqual([]);
 
@@ -162,7 +162,7 @@ test.each(days)(
         ...subtract(actual, expected).map((line) => `only with paws-top: ${line}`),
         ...subtract(expected, actual).map((line) => `only with Compose: ${line}`),
       ];
-      expect(differences, story).toEqual([]);
+      expect(differences, story + differences.join('\n')).toEqual([]);
       expect(await readBystander(), story).toEqual(untouched);
       before = after;
       isSeen = request !== undefined;
