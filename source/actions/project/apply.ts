@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import { pause, retryOnce } from '../../base/wait.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { retryOnConflict } from '../../platform/compose/compose.ts';
+import { parseComposeProgressLine, retryOnConflict } from '../../platform/compose/compose.ts';
 import {
   type ComposeInput,
   createInputRedactor,
@@ -138,7 +138,7 @@ async function runCall(
     const text = redact(line);
     const [warning] = parseComposeWarnings(line).map(redact);
     lastLines = [...lastLines.slice(1 - failureLineCount), warning ?? text];
-    if (warning === undefined) detail(text);
+    if (warning === undefined) detail(parseComposeProgressLine(text, plan.project) ?? text);
     else if (![...facts.warnings, ...plan.effects].some((known) => known.endsWith(warning)))
       note(`Compose warns: ${warning}`);
   }

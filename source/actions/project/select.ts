@@ -133,14 +133,13 @@ function isDueToStart(service: ServiceFacts, replaced: Services): boolean {
 
 function selectReplaced(
   facts: ProjectFacts,
-  { replaces, renewsVolumes, repeatsJobs }: ProjectRequest,
+  { replaces, renewsVolumes }: ProjectRequest,
   targets: readonly ServiceFacts[],
   candidates: readonly ServiceFacts[],
 ): Services {
   // The versions that replace dependents are also those in which `--renew-anon-volumes` replaces nothing by itself.
   const forces = replaces === 'all' || (renewsVolumes === true && !facts.replacesDependents);
-  const isForced = (service: ServiceFacts): boolean =>
-    forces && targets.includes(service) && (repeatsJobs || !hasFinished(service));
+  const isForced = (service: ServiceFacts): boolean => forces && targets.includes(service);
   // A start replaces no server, but new code must not meet an old migration.
   const isOutdated = (service: ServiceFacts): boolean =>
     service.differences.length > 0 && (replaces !== 'none' || hasEnded(service));
