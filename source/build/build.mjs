@@ -70,7 +70,9 @@ const common = {
   logLevel: 'warning',
 };
 
-const launcher = `#!/usr/bin/env node
+const launcher = `#!/bin/sh
+':' //; exec node -- "$0" "$@"
+// Without the dashes, Node.js would itself read our --env-file, and obey an application's NODE_OPTIONS in it.
 if (Number(process.versions.node.split('.')[0]) >= 22) {
   // Added in Node.js 22.1.
   if (!URL.parse) URL.parse = (text, base) => (URL.canParse(text, base) ? new URL(text, base) : null);

@@ -52,7 +52,7 @@ export function createStackSwitcher({ host, cluster }: Flags, env: NodeJS.Proces
       }
     },
     restartOnExit(flags) {
-      const args = [...process.execArgv, ...withoutSelectingFlags(process.argv.slice(1)), ...flags];
+      const args = [...process.execArgv, '--', ...withoutSelectingFlags(process.argv.slice(1)), ...flags];
       process.once('exit', () => {
         // `execve` replaces this process and never returns. Before Node.js 22.15, a child process is used instead.
         process.execve?.(process.execPath, [process.execPath, ...args], env);

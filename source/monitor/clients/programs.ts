@@ -137,7 +137,7 @@ export function isMemberProgram([title = '', ...args]: readonly string[]): boole
 function identifyProgram(pid: number): LocalProgram | null {
   const stat = readTextOrNull(`/proc/${pid}/stat`);
   const argv = readTextOrNull(`/proc/${pid}/cmdline`)?.split('\0') ?? [];
-  const [command = '', script = ''] = argv;
+  const [command = '', script = ''] = argv.filter((arg) => arg !== '--');
   // Use the command line, because Node's process name in the kernel is MainThread.
   const executable = command.split(' ', 1)[0]?.split('/').at(-1) ?? '';
   const name = sanitizeLine(executable).slice(0, maxNameLength);
