@@ -14,7 +14,7 @@ import {
 import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import { type ProjectLaunch, readLaunch } from '../../platform/compose/project/launch.ts';
-import { type ProfileChoice, rememberLaunch } from '../../platform/compose/project/remember.ts';
+import { type LaunchChoice, rememberLaunch } from '../../platform/compose/project/remember.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -71,11 +71,18 @@ export async function changeContainers(
     // Compose only says that a dependency has failed. Its log says why.
     const hasRun = (details: ContainerDetails): boolean =>
       !before.some(({ lastStartAt }) => lastStartAt === details.lastStartAt);
-    if (!progress.signal?.aborted) await assertNoneFailed(engine.platform, listOutcomes(await list()).filter(hasRun));
+    const outcomes = listOutcomes(await list());
+    const heldUp = outcomes
+      .filter(({ container }) => container.state === 'created')
+      .map(({ container }) => container.name);
+    if (heldUp.length > 0) progress.note(`not running now: ${formatList(heldUp)}`);
+    if (!progress.signal?.aborted) await assertNoneFailed(engine.platform, outcomes.filter(hasRun));
     throw error;
   } finally {
     after = await list();
-    await remember(engine, launch, after, { profiles: facts.profiles }, request.origins);
+    const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
+    const applied = request.replaces === 'none' ? [] : targets;
+    await remember(engine, launch, after, { profiles: facts.profiles, applied }, request.origins);
   }
 
   const deviations = findDeviations(changes, before, after);
@@ -155,7 +162,7 @@ export async function remember(
   engine: ProjectEngine,
   { project }: Pick<ProjectLaunch, 'project'>,
   containers: readonly ContainerDetails[],
-  choice?: ProfileChoice,
+  choice?: LaunchChoice,
   origins?: ValueOrigins,
 ): Promise<void> {
   if (!traitsOf(project).hasUserFiles) return;

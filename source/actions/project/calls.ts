@@ -47,7 +47,8 @@ function createCall(
   };
 }
 
-const policyOf = ({ pull }: ProjectRequest, { image }: ServiceFacts): string => pull ?? image.pullPolicy;
+const policyOf = ({ pull }: ProjectRequest, { image }: ServiceFacts): string =>
+  image.isBuilt && image.pullPolicy === 'never' ? 'never' : (pull ?? image.pullPolicy);
 /** Such a policy pulls or builds an image that exists (compose-spec, 05-services.md). */
 const isRenewing = (policy: string): boolean => !['missing', 'if_not_present', 'never'].includes(policy);
 

@@ -216,8 +216,8 @@ function describeLosses({ request, selection, created }: Draft): readonly string
       `If docker compose watch has copied files into ${formatNames(synced)}, they are lost. Rebuild instead to keep your edits.`,
     );
 
-  const renewed = request.renewsVolumes ? created.filter(exists) : [];
-  if (renewed.length > 0) sentences.push(`Gives ${formatNames(renewed)} new anonymous volumes.`);
+  if (request.renewsVolumes && created.some(exists))
+    sentences.push('Each replaced container gets new anonymous volumes.');
 
   for (const { name, abandonedVolumes } of created.filter((service) => service.abandonedVolumes.length > 0))
     sentences.push(
@@ -262,7 +262,7 @@ function describeExceptions({ facts, request, selection, concerned }: Draft): re
 
   if (offeredJobs.length > 0)
     sentences.push(
-      `Does not run ${formatNames(offeredJobs)} unless its image or configuration changes. For mounted migrations, use "also run" or up --run-jobs.`,
+      `Does not run ${formatNames(offeredJobs)} without a new image or configuration. For mounted migrations, use "also run" or up --run-jobs.`,
     );
   const otherJobs = keptJobs.filter((job) => !offeredJobs.includes(job));
   if (otherJobs.length > 0)

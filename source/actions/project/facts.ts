@@ -1,6 +1,6 @@
 /** Reduces a project's definition and containers to what a plan needs. */
 
-import { listComposePaths, readComposeFileLabels } from '../../platform/compose/compose-files.ts';
+import { listComposePaths, listNamedEnvFiles } from '../../platform/compose/compose-files.ts';
 import { parseDependencies } from '../../platform/compose/parse-compose-file.ts';
 import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
 import type { ProjectEngine, ResolvedService } from '../../platform/compose/project/config.ts';
@@ -22,9 +22,8 @@ type Context = {
 };
 
 export function toServiceFacts(service: ResolvedLaunchService, context: Context): ServiceFacts {
-  const { declared, resolved, containers, remembered, project } = service;
+  const { declared, resolved, containers, remembered, project, recordedFiles: recorded } = service;
   const files = listComposePaths(project);
-  const recorded = containers[0] && readComposeFileLabels(containers[0]);
   // The included stack's main file is always that of this installation.
   const previousFiles = recorded ? listComposePaths(recorded).slice(traitsOf(project).hasUserFiles ? 0 : 1) : [];
   const mounted = [...listDeclaredMounts(resolved, service.config).values()].map(({ source }) => source);
@@ -33,7 +32,7 @@ export function toServiceFacts(service: ResolvedLaunchService, context: Context)
   return {
     name: declared.name,
     input: context.input,
-    files,
+    files: [...files, ...listNamedEnvFiles(project)],
     droppedFiles: previousFiles.filter((path) => !files.includes(path)),
     profiles: resolved.profiles ?? [],
     dependsOn: parseDependencies(resolved.depends_on),
@@ -88,7 +87,7 @@ function findScale({
   const declaredScale = resolved.scale ?? resolved.deploy?.replicas ?? 1;
   const isEdited = appliedScale !== declared.scale;
   if (containers.length === 0) {
-    const scale = isEdited ? declaredScale : remembered?.scale || declaredScale;
+    const scale = isEdited ? declaredScale : remembered?.scale || remembered?.lastScale || declaredScale;
     return { scale, editedScale: null, declaredScale };
   }
 

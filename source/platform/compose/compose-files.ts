@@ -51,10 +51,13 @@ export function readComposeFileLabels({
  * come from different files. The main file with the most containers wins, and then the longest list of overrides,
  * because Compose does not relabel the containers that an override leaves unchanged.
  */
-export function pickComposeContainer(containers: readonly ContainerDetails[]): ContainerDetails | undefined {
+export function pickComposeContainer(
+  containers: readonly ContainerDetails[],
+  readFiles: (details: ContainerDetails) => ComposeFilePaths | null = readComposeFileLabels,
+): ContainerDetails | undefined {
   const described: { details: ContainerDetails; files: ComposeFilePaths }[] = [];
   for (const details of containers) {
-    const files = readComposeFileLabels(details);
+    const files = readFiles(details);
     if (files !== null) described.push({ details, files });
   }
 

@@ -50,8 +50,8 @@ test('a day of commands: start, rebuild, switch profiles, take down and start ag
 
   await expectChange(shop, 'down .', {}, 64);
   expect((await shop.paws('down . --yes')).code).toBe(0);
+  await expectChange(shop, 'up . --service db', { 'db-1': created });
   await expectChange(shop, 'up .', {
-    'db-1': created,
     'migrate-1': created,
     'web-1': created,
     'web-2': created,

@@ -2,9 +2,10 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockStack } from '../../../source/commands/action-journal.ts';
-import { openTerminal } from '../../helpers/pty.ts';
+import { cli, openTerminal } from '../../helpers/pty.ts';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { expectChange, projectOf } from './expect-change.ts';
 import { after, created, job, type OwnProject, replaced, server, variable } from './own-project.ts';
@@ -125,6 +126,21 @@ if (runsLongScenarios()) {
     });
     await project.compose(`-p ${project.name} -f shop/compose.yaml up -d`);
     await expectChange(project, 'down ./docs --yes', {}, 1);
+  });
+
+  test('a container that --reset-files left unchanged no longer follows its old env file', async () => {
+    const web = { ...server, environment: { DB: variable('DB:-dev') } };
+    const project = projectOf({
+      'compose.yaml': { services: { web } },
+      'stage.env': 'NODE_OPTIONS=--require /app/tracing.js',
+    });
+    await execa(cli, ['up', '.', '--env-file', 'stage.env'], { cwd: project.folder });
+    await expectChange(project, 'up . --reset-files', {});
+    project.write('stage.env', 'DB=staging');
+    expect(await expectChange(project, 'up . --yes', {})).not.toContain('stage.env');
+    project.write('.env', 'DB=local');
+    await expectChange(project, 'up . --yes', { 'web-1': replaced });
+    expect(await project.variablesOf('web')).toContain('DB=local');
   });
 
   test('an edited number of replicas is no manual scale', async () => {

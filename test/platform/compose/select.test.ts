@@ -55,13 +55,23 @@ async function arrange({ files = main, running = [], stopped = [], remembered, e
   setComposeFlags(env, { ...given, composeFile, envFiles: envFile ? [join(cwd, envFile)] : undefined });
   if (remembered !== undefined) {
     const start = parseStart(remembered);
-    await saveLastStart(env, start.name, { files: start.files, profiles: [], profilesOff: [], services: [] });
+    const first = {
+      name: 'web',
+      scale: 1,
+      declaredScale: 1,
+      createdAt: 0,
+      shellVariables: [],
+      volumes: [],
+      exit: null,
+    };
+    const services = given.isApplied ? [{ ...first, files: start.files }] : [];
+    await saveLastStart(env, start.name, { files: start.files, profiles: [], profilesOff: [], services });
   }
 
   const containers = [...running, ...stopped].map(parseStart).map((start, index) => ({
     ...containerWith({
       createdAt: index,
-      container: { project: start.name, startedAt: index < running.length ? 1 : null },
+      container: { project: start.name, service: 'web', startedAt: index < running.length ? 1 : null },
     }),
     origin: { folder: start.files.folder },
     labels: {
@@ -86,7 +96,7 @@ test.each<[string, Situation, string | null, 'notice'?]>([
   ],
   ['a flag beats a variable', { composeFile: 'compose.yaml', env: { COMPOSE_FILE: 'compose.prod.yaml' } }, plain],
   ['--reset-files', { remembered: 'mine compose.yaml compose.prod.yaml a.env', resetFiles: true }, plain],
-  ['an old label after a reset', { running: [prod, plain], remembered: plain }, plain],
+  ['an old label after a reset', { running: [prod, plain], remembered: plain, isApplied: true }, plain],
   ['an override that changed one container', { running: [plain, prod], remembered: plain }, prod, 'notice'],
   [
     'COMPOSE_ENV_FILES beats containers',
@@ -122,7 +132,17 @@ test.each<[string, Situation, string | null, 'notice'?]>([
     devStart,
     'notice',
   ],
-  ['the same beside a running one', { files: { ...main, ...dev }, running: [devStart, plain] }, plain],
+  [
+    'a dev folder beside a production file',
+    { files: { ...main, 'dev/compose.yaml': web }, running: ['dev dev/compose.yaml'] },
+    'dev dev/compose.yaml',
+    'notice',
+  ],
+  [
+    'a dev container beside a running default project',
+    { files: { ...main, ...dev }, running: [devStart, plain] },
+    plain,
+  ],
   ['the same after down', { files: dev, remembered: devStart }, devStart],
   [
     "another repository's memory",

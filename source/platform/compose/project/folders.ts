@@ -30,7 +30,9 @@ function findRepositoryRoot(folder: string, env: NodeJS.ProcessEnv): string | un
 /** Lists the customary places for a folder's Compose files. `.devcontainer` may have a subfolder for each variant. */
 function listDevelopmentFolders(folder: string): readonly string[] {
   const variants = listEntries(join(folder, '.devcontainer')).map((name) => join('.devcontainer', name));
-  const paths = ['.devcontainer', ...variants, 'docker', '.docker'].map((name) => join(folder, name));
+  const paths = ['.devcontainer', ...variants, 'docker', '.docker', 'dev', 'development', 'local'].map((name) =>
+    join(folder, name),
+  );
   return paths.filter((path) => existsSync(`${path}/`) && !existsSync(join(path, '.git')));
 }
 

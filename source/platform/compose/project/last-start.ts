@@ -3,16 +3,21 @@ import { logIgnoredError } from '../../../base/debug.ts';
 import { listOf, objectWith, type Validator, validate } from '../../../base/validators.ts';
 import { warnOnce } from '../../../base/warnings.ts';
 import { readTextOrNull } from '../../address.ts';
+import type { ContainerDetails } from '../../container.ts';
 import { stackStateDir, writePrivateFile } from '../../state-dir.ts';
-import type { ComposeFilePaths } from '../compose-files.ts';
+import { type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 
 export type RememberedService = {
   readonly name: string;
   /** The number of its containers, which is 0 if it was left out, and the number that the file asked for. */
   readonly scale: number;
   readonly declaredScale: number;
+  /** While it is left out, the number of containers that it last had. */
+  readonly lastScale?: number | undefined;
   /** When its newest container was created, in epoch ms. */
   readonly createdAt: number | null;
+  /** The files that were last applied to that container, if its labels name others. */
+  readonly files?: ComposeFilePaths | undefined;
   /** The variables whose values in that container came from the shell. */
   readonly shellVariables: readonly string[];
   /** Those among them that an edit of the files explains equally well. */
@@ -36,31 +41,38 @@ export type LastStart = {
 
 const version = 1;
 const isTextList = listOf(validate.text);
-const isOptionalTextList: Validator = (value) => value === undefined || isTextList(value);
+const optional =
+  (check: Validator): Validator =>
+  (value) =>
+    value === undefined || check(value);
 const orNull =
   (check: Validator): Validator =>
   (value) =>
     value === null || check(value);
 
+const isFilePaths = objectWith({
+  path: validate.text,
+  overrides: isTextList,
+  folder: validate.text,
+  envFiles: orNull(isTextList),
+});
+
 const isLastStart = objectWith({
   version: (value) => value === version,
-  files: objectWith({
-    path: validate.text,
-    overrides: isTextList,
-    folder: validate.text,
-    envFiles: orNull(isTextList),
-  }),
+  files: isFilePaths,
   profiles: isTextList,
   profilesOff: isTextList,
-  configuredProfiles: isOptionalTextList,
+  configuredProfiles: optional(isTextList),
   services: listOf(
     objectWith({
       name: validate.text,
       scale: validate.number,
       declaredScale: validate.number,
+      lastScale: optional(validate.number),
       createdAt: validate.numberOrNull,
       shellVariables: isTextList,
-      unclearVariables: isOptionalTextList,
+      unclearVariables: optional(isTextList),
+      files: optional(isFilePaths),
       volumes: isTextList,
       exit: orNull(objectWith({ at: validate.number, cause: validate.text })),
     }),
@@ -83,6 +95,13 @@ export function readLastStart(env: NodeJS.ProcessEnv, project: string): LastStar
   }
   warnOnce(`${path} is ignored: it is damaged, or was written by a newer paws-top`);
   return null;
+}
+
+/** Compose does not relabel a container that other files leave unchanged, so its labels may be out of date. */
+export function findContainerFiles(details: ContainerDetails, lastStart: LastStart | null): ComposeFilePaths | null {
+  const service = lastStart?.services.find(({ name }) => name === details.container.service);
+  const isKnown = (details.createdAt ?? 0) <= (service?.createdAt ?? -1);
+  return (isKnown ? service?.files : undefined) ?? readComposeFileLabels(details);
 }
 
 /** @throws StackError `precondition` if the state directory cannot be written */

@@ -6,13 +6,13 @@ import type { ContainerDetails, ContainerEvent } from '../../container.ts';
 import { inferActiveProfile } from '../active-profile.ts';
 import type { ComposeProject } from '../compose.ts';
 import { type ComposeService, listComposeProfiles } from '../compose-file.ts';
-import { readComposeFileLabels } from '../compose-files.ts';
+import type { ComposeFilePaths } from '../compose-files.ts';
 import type { ComposeInput, ProjectEngine } from './config.ts';
 import { createDefinitionLoader, type Definition, type FileChoice, identifyFiles } from './definitions.ts';
 import { type FileTimes, isModifiedSince, readFileTimes } from './file-times.ts';
 import { listServiceContainers } from './find.ts';
 import { findExitCause, isJob } from './jobs.ts';
-import { type LastStart, type RememberedService, readLastStart } from './last-start.ts';
+import { findContainerFiles, type LastStart, type RememberedService, readLastStart } from './last-start.ts';
 import { findActiveProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
 import { describeVariables, type ServiceVariables, type ValueOrigins } from './value-origins.ts';
@@ -24,6 +24,8 @@ export type LaunchedService = ServiceVariables & {
   /** The newest comes first. */
   readonly containers: readonly ContainerDetails[];
   readonly remembered: RememberedService | undefined;
+  /** The files that were last applied to its newest container. */
+  readonly recordedFiles: ComposeFilePaths | null;
   readonly exit: RememberedService['exit'];
   readonly isJob: boolean;
   /** Its files are others than, or were changed after, those that its container was created from. */
@@ -70,8 +72,9 @@ export async function readLaunch(
   for (const name of new Set([...main.project.file.services.map((service) => service.name), ...byService.keys()])) {
     const replicas = byService.get(name) ?? [];
     const [newest] = replicas;
-    const files = newest && readComposeFileLabels(newest);
-    const definition = files && existsSync(files.path) ? await loadDefinition(files, createdAtOf(newest)) : main;
+    const files = newest === undefined ? null : findContainerFiles(newest, stored);
+    const definition =
+      newest && files && existsSync(files.path) ? await loadDefinition(files, createdAtOf(newest)) : main;
     const declared = definition.project.file.services.find((service) => service.name === name);
     const remembered = lastStart?.services.find((service) => service.name === name);
     const times = timesByDefinition.get(definition) ?? (await readFileTimes(definition.project));
@@ -79,7 +82,10 @@ export async function readLaunch(
     const changedAt = Math.max(...times.values());
     const evidence = { events, origins, changedAt, env: engine.env };
     if (declared === undefined) orphans.push(...replicas);
-    else services.push(describeService(definition, { declared, containers: replicas, remembered }, evidence));
+    else
+      services.push(
+        describeService(definition, { declared, containers: replicas, remembered, recordedFiles: files }, evidence),
+      );
   }
   return {
     project: main.project,
@@ -99,7 +105,11 @@ function findProfiles(
   lastStart: LastStart | null,
 ): Pick<ProjectLaunch, 'profiles' | 'droppedProfiles'> {
   const started = services.filter(({ containers }) => containers.length > 0);
-  const existing = started.map((service) => ({ name: service.declared.name, isJob: service.isJob }));
+  const existing = started.map((service) => ({
+    name: service.declared.name,
+    isJob: service.isJob,
+    createdAt: service.containers[0]?.createdAt,
+  }));
   if (traitsOf(project).hasOneProfile) {
     const { profile } = inferActiveProfile(
       project.file,
@@ -153,7 +163,7 @@ async function readExitEvents(
     .catch(fallbackOnStackError([]));
 }
 
-type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'remembered'>;
+type KnownService = Pick<LaunchedService, 'declared' | 'containers' | 'remembered' | 'recordedFiles'>;
 type Evidence = {
   readonly events: readonly ContainerEvent[];
   readonly origins: ValueOrigins;
@@ -164,9 +174,8 @@ type Evidence = {
 
 function describeService(definition: Definition, known: KnownService, evidence: Evidence): LaunchedService {
   const { project } = definition;
-  const { declared, containers, remembered } = known;
+  const { declared, containers, remembered, recordedFiles: recorded } = known;
   const [newest] = containers;
-  const recorded = newest && readComposeFileLabels(newest);
   const hasOtherFiles = !recorded || identifyFiles(recorded) !== identifyFiles(project);
   const hasOtherEnvFiles =
     identifyFiles({ ...project, envFiles: recorded?.envFiles ?? null }) !== identifyFiles(project);

@@ -20,8 +20,8 @@ export function listConfiguredProfiles(project: Project): readonly string[] {
  */
 export function findActiveProfiles(
   project: Project,
-  existing: readonly { readonly name: string; readonly isJob: boolean }[],
-  lastStart: Pick<LastStart, 'profiles' | 'profilesOff' | 'configuredProfiles'> | null,
+  existing: readonly { readonly name: string; readonly isJob: boolean; readonly createdAt?: number | undefined }[],
+  lastStart: (Pick<LastStart, 'profiles' | 'profilesOff'> & Partial<LastStart>) | null,
 ): readonly string[] {
   const all = listComposeProfiles(project.file);
   const listServices = (profile: string): readonly string[] =>
@@ -30,8 +30,13 @@ export function findActiveProfiles(
   const servers = new Set(existing.filter(({ isJob }) => !isJob).map(({ name }) => name));
 
   const configured = listConfiguredProfiles(project).filter((profile) => !lastStart?.profilesOff.includes(profile));
+  // After `down`, starting only some services switches no profile off.
+  const seen = lastStart?.services?.filter(({ scale }) => scale > 0) ?? [];
+  const isSameStart = seen.some((service) => existing.some(({ createdAt }) => createdAt === service.createdAt));
+  const isPending = (profile: string): boolean =>
+    isSameStart && !seen.some(({ name }) => listServices(profile).includes(name));
   const isStillUsed = (profile: string): boolean =>
-    existing.length === 0 || listServices(profile).some((name) => servers.has(name));
+    existing.length === 0 || isPending(profile) || listServices(profile).some((name) => servers.has(name));
   const active = new Set([...configured, ...(lastStart?.profiles.filter(isStillUsed) ?? [])]);
 
   const complete = all.filter((profile) => listServices(profile).every((name) => existingNames.has(name)));

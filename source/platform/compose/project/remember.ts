@@ -1,16 +1,21 @@
+import { areSameFiles, type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 import { type LastStart, type RememberedService, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
 import { isAnonymousVolume } from './mounts.ts';
 import { listConfiguredProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
 
-export type ProfileChoice = Pick<LastStart, 'profiles'> & Partial<Pick<LastStart, 'profilesOff'>>;
+export type LaunchChoice = Pick<LastStart, 'profiles'> & {
+  readonly profilesOff?: readonly string[];
+  /** The services to which their files have just been applied. */
+  readonly applied?: readonly LaunchedService[];
+};
 
 /** Saves how the project runs now. `choice` is what the user has just selected. @throws StackError `precondition` */
 export async function rememberLaunch(
   env: NodeJS.ProcessEnv,
   launch: ProjectLaunch,
-  choice?: ProfileChoice,
+  choice?: LaunchChoice,
 ): Promise<void> {
   const { project, services, profiles, lastStart } = launch;
   const isDown = services.every(({ containers }) => containers.length === 0);
@@ -27,14 +32,32 @@ export async function rememberLaunch(
     );
   const active = choice?.profiles ?? profiles;
   const dropped = launch.droppedProfiles.filter((profile) => !active.includes(profile));
-  const { path, overrides, folder, envFiles } = project;
   await saveLastStart(env, project.name, {
-    files: { path, overrides, folder, envFiles },
+    files: toPaths(project),
     profiles: active.filter(hasServer),
     configuredProfiles: [...listConfiguredProfiles(project), ...dropped],
     profilesOff: choice?.profilesOff ?? lastStart?.profilesOff.filter((profile) => !profiles.includes(profile)) ?? [],
-    services: known.map(toRememberedService),
+    services: known.map((service) => ({
+      ...toRememberedService(service),
+      files: findUnlabelledFiles(service, choice),
+    })),
   });
+}
+
+const toPaths = ({ path, overrides, folder, envFiles }: ComposeFilePaths): ComposeFilePaths => ({
+  path,
+  overrides,
+  folder,
+  envFiles,
+});
+
+function findUnlabelledFiles(
+  { declared, containers: [newest], recordedFiles }: LaunchedService,
+  choice?: LaunchChoice,
+): ComposeFilePaths | undefined {
+  const applied = choice?.applied?.find((service) => service.declared.name === declared.name);
+  const files = applied?.project ?? recordedFiles;
+  return newest && files && !areSameFiles(readComposeFileLabels(newest), files) ? toPaths(files) : undefined;
 }
 
 /** For a watcher, which also sees each stage of `docker compose down`: a project that only shrank is not saved. */
@@ -71,6 +94,7 @@ function toRememberedService({
     name: declared.name,
     scale,
     declaredScale: appliedScale,
+    lastScale: scale === 0 ? remembered?.scale || remembered?.lastScale : undefined,
     createdAt: newest?.createdAt ?? null,
     shellVariables: newest === undefined ? (remembered?.shellVariables ?? []) : Object.keys(shellValues),
     unclearVariables,

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import type { ContainerDetails } from '../../container.ts';
 import { projectStateDir } from '../../state-dir.ts';
-import { areSameFiles, type ComposeFilePaths, pickComposeContainer, readComposeFileLabels } from '../compose-files.ts';
+import { type ComposeFilePaths, pickComposeContainer } from '../compose-files.ts';
 import { listEntries } from './folders.ts';
-import { readLastStart } from './last-start.ts';
+import { findContainerFiles, readLastStart } from './last-start.ts';
 
 export type Start = {
   readonly name: string;
@@ -28,17 +28,13 @@ export function listContainerStarts(all: readonly ContainerDetails[], env: NodeJ
 }
 
 function toStart(containers: readonly ContainerDetails[], env: NodeJS.ProcessEnv): Start {
-  const typical = pickComposeContainer(containers) ?? (containers[0] as ContainerDetails);
-  const name = typical.container.project ?? '';
-  const at = findNewestTime(containers);
-  const newest = readComposeFileLabels(containers.find(({ createdAt }) => createdAt === at) ?? typical);
-  const labelled = readComposeFileLabels(typical);
-  // Once paws-top has started a project from other files, the containers that did not change still name the old ones.
-  const hasSwitched =
-    newest !== null && !areSameFiles(labelled, newest) && areSameFiles(readLastStart(env, name)?.files ?? null, newest);
-  const files = hasSwitched ? newest : labelled;
+  const first = containers[0] as ContainerDetails;
+  const name = first.container.project ?? '';
+  const lastStart = readLastStart(env, name);
+  const readFiles = (details: ContainerDetails) => findContainerFiles(details, lastStart);
+  const files = readFiles(pickComposeContainer(containers, readFiles) ?? first);
   const state = containers.some(({ container }) => container.startedAt !== null) ? 'running' : 'stopped';
-  return { name, folder: typical.origin.folder, files, state, at };
+  return { name, folder: first.origin.folder, files, state, at: findNewestTime(containers) };
 }
 
 export function readRememberedStart(env: NodeJS.ProcessEnv, name: string): Start | undefined {

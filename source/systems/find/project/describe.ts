@@ -42,6 +42,7 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
   const started = existing.map(({ declared, containers }) => ({
     name: declared.name,
     isJob: isJob(file, declared, containers[0]),
+    createdAt: containers[0]?.createdAt,
   }));
   const profiles = findActiveProfiles(project, started, lastStart);
   // A profile that lacks a container is not active, but its services still belong to the picture.
