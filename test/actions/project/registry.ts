@@ -62,8 +62,8 @@ export async function startRegistry() {
     address,
     upload,
     publish(repository: string, tag: string, dockerfile: string): Promise<string> {
-      // The label keeps repositories from sharing an image, so that each has to pull its own.
-      const input = `${dockerfile}\nLABEL repository=${repository}`;
+      // The label keeps repositories from sharing an image or its parents, so that each has to pull its own.
+      const input = dockerfile.replace(/^FROM .*/, `$&\nLABEL repository=${repository}`);
       return upload(repository, tag, (name) => execa('docker', ['build', '--tag', name, '-'], { input }));
     },
     /** Also removes what was pulled. */

@@ -16,6 +16,8 @@ type Situation = Partial<{
   running: string[];
   stopped: string[];
   remembered: string;
+  /** The remembered files were applied to the first container. */
+  isApplied: boolean;
   env: NodeJS.ProcessEnv;
   project: string;
   composeFile: string;

@@ -1,11 +1,13 @@
 /** One copy of a generated project, as the engine reports it. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { ContainerInspectInfo } from 'dockerode';
 import { docker } from '../../../helpers/stack.ts';
 import { createProject } from '../own-project.ts';
 import { type Design, renderFiles } from './design.ts';
+
+let writeCount = 0;
 
 export type Twin = ReturnType<typeof createTwin>;
 export type Observation = Awaited<ReturnType<Twin['observe']>>;
@@ -63,7 +65,13 @@ export function createTwin(design: Design, registry: string) {
     /** Leaves unchanged files alone, because their times are evidence for paws-top. */
     save(): void {
       const files = renderFiles(design, project.name, registry);
-      for (const [file, content] of Object.entries(files)) if (written[file] !== content) project.write(file, content);
+      for (const [file, content] of Object.entries(files)) {
+        if (written[file] === content) continue;
+        project.write(file, content);
+        // BuildKit would reuse the other twin's file if it had the same path, size and modification time.
+        writeCount += 1;
+        utimesSync(join(project.folder, file), writeCount, Date.now() / 1_000 - writeCount);
+      }
       written = files;
     },
     /** Waits for the jobs first. */
