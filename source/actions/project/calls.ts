@@ -160,11 +160,11 @@ const toStartCall = (call: ComposeCall): ComposeCall => ({
   args: call.args.with(1, '--detach'),
 });
 
-type Work = Readonly<Record<'created' | 'resumed' | 'started' | 'restarted', Services>>;
+type Work = Readonly<Record<'resumed' | 'started' | 'restarted', Services> & { needsCreation: boolean }>;
 
 /** Adds the starts to the calls that create containers. */
 export function completeCalls(draft: Draft, creations: readonly ComposeCall[], work: Work): readonly ComposeCall[] {
-  const { created, resumed, started, restarted } = work;
+  const { needsCreation, resumed, started, restarted } = work;
   function startsExactly(call: ComposeCall): boolean {
     const loaded = listLoaded(draft, call);
     const runsOn = (service: ServiceFacts): boolean => !service.isJob && service.containers.every(isAlive);
@@ -173,7 +173,7 @@ export function completeCalls(draft: Draft, creations: readonly ComposeCall[], w
   }
 
   const isOneCommand = creations.length === 1 && creations.every(startsExactly);
-  const separate = [...(created.length > 0 ? creations : []), ...listStartCalls(draft, started)];
+  const separate = [...(needsCreation ? creations : []), ...listStartCalls(draft, started)];
   return [
     ...splitByInput(resumed).map((group) => createCall(draft, 'resume', ['unpause'], group)),
     ...(isOneCommand ? creations.map(toStartCall) : separate),

@@ -23,12 +23,14 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'hasWa
     [...changes, ...possibleChanges].some(({ service }) => service === name),
   );
   const resources = previews.flatMap(({ steps }) => steps?.deletedResources ?? []);
+  const added = changes.length > 0 ? [] : previews.flatMap(({ steps }) => steps?.createdResources ?? []);
   const losses = describeLosses(draft);
   const sentences = [
     ...facts.notices,
     ...describeWarnings(draft),
     ...describeImages(draft),
     ...resources.map((resource) => `Replaces the ${resource}.`),
+    ...added.map((resource) => `Creates the ${resource}.`),
     ...describeChanges(changes),
     ...describeFollowers(draft),
     ...describePossibleChanges(possibleChanges),
@@ -326,6 +328,6 @@ export function summariseChanges(changes: readonly PlannedChange[]): string {
   const nameOf = ({ kind, container, service }: PlannedChange): string => (kind === 'remove' ? container : service);
   return (
     [...groups].map(([participle, group]) => `${formatUnique(group.map(nameOf))} ${participle}`).join('; ') ||
-    'nothing was changed'
+    'no container was changed'
   );
 }

@@ -97,14 +97,14 @@ function listContainerCalls(
   const stopped = previews.flatMap(({ steps }) => steps?.stopped ?? []);
   const needsRestart = ({ kind, container }: PlannedChange): boolean =>
     kind === 'restart' && !stopped.includes(container);
+  const isByCreation = (change: PlannedChange): boolean =>
+    makesContainer(change) || change.kind === 'remove' || stopped.includes(change.container);
   const filterServices = (test: (change: PlannedChange) => boolean) => findServices(draft.facts, changes.filter(test));
   return completeCalls(
     draft,
     previews.map(({ call }) => call),
     {
-      created: filterServices(
-        (change) => makesContainer(change) || change.kind === 'remove' || stopped.includes(change.container),
-      ),
+      needsCreation: changes.some(isByCreation) || previews.some(({ steps }) => steps?.createdResources.length),
       resumed: filterServices(({ kind }) => kind === 'resume'),
       started: filterServices(
         (change) => change.outcome !== 'stopped' && change.kind !== 'resume' && !needsRestart(change),
@@ -160,7 +160,7 @@ function listChanges(draft: Draft, service: ServiceFacts, answer: ComposeSteps |
 function predictSteps(
   { facts, selection }: Draft,
   service: ServiceFacts,
-): Omit<ComposeSteps, 'deletedResources' | 'warnings'> {
+): Pick<ComposeSteps, 'created' | 'replaced' | 'removed' | 'stopped'> {
   const { name, containers, containerName } = service;
   const names = containers.map((container) => container.name);
   const scale = selection.running.has(service) ? selection.scaleOf(service) : containers.length;

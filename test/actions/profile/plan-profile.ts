@@ -16,7 +16,7 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
   const facts = projectWith(names.map((name) => serviceWith(name, [])));
   const request = { services: names, starts: 'all', replaces: 'none' } as const;
   const draft = { facts, request, selection: selectServices(facts, request) };
-  const work = { created: facts.services, started: facts.services, resumed: [], restarted: [] };
+  const work = { needsCreation: true, started: facts.services, resumed: [], restarted: [] };
   const calls = completeCalls(draft, writeExplicitCalls(draft), work);
   const changes = names.map(
     (service) => ({ container: service, service, kind: 'create', outcome: 'runs', differences: [] }) as const,

@@ -8,7 +8,8 @@ export type ComposeSteps = {
   readonly removed: readonly string[];
   /** Stopped, but neither replaced nor removed. */
   readonly stopped: readonly string[];
-  /** The networks and volumes that it deletes, such as `network shop_default`. */
+  /** The networks and volumes that it creates and deletes, such as `network shop_default`. */
+  readonly createdResources: readonly string[];
   readonly deletedResources: readonly string[];
   readonly warnings: readonly string[];
 };
@@ -26,6 +27,8 @@ export function parseComposeSteps(output: string): ComposeSteps {
     const matching = steps.filter((step) => step.type === type && statuses.includes(step.status));
     return [...new Set(matching.map(({ name }) => name))].sort();
   };
+  const listResources = (statuses: readonly string[]): readonly string[] =>
+    ['Network', 'Volume'].flatMap((type) => listNames(type, statuses).map((name) => `${type.toLowerCase()} ${name}`));
 
   const removal = ['Removing', 'Removed'];
   const replaced = listNames('Container', ['Recreate']);
@@ -36,9 +39,8 @@ export function parseComposeSteps(output: string): ComposeSteps {
     removed,
     stopped: listNames('Container', ['Stopping']).filter((name) => !replaced.includes(name) && !removed.includes(name)),
     warnings: parseComposeWarnings(output),
-    deletedResources: ['Network', 'Volume'].flatMap((type) =>
-      listNames(type, removal).map((name) => `${type.toLowerCase()} ${name}`),
-    ),
+    createdResources: listResources(['Creating']),
+    deletedResources: listResources(removal),
   };
 }
 
