@@ -9,7 +9,7 @@ import { createProject, server } from '../actions/project/own-project.ts';
 import { database, dockerfile } from '../actions/project/shop.ts';
 import { openTerminal } from '../helpers/pty.ts';
 
-const rounds = 5;
+const rounds = 3;
 const idleMs = 20_000;
 
 async function measure(serviceCount: number): Promise<void> {
