@@ -141,6 +141,15 @@ test.each<[Server, Partial<Server>, number]>([
   expect(findDataInUse([second], [inspect(first)], [])).toHaveLength(count);
 });
 
+test.each([
+  [postgres, 1],
+  [{ ...postgres, mount: ':/pg' }, 0],
+  [app, 0],
+])('two replicas of %j have %d conflicts', (server, count) => {
+  const service = define(server);
+  expect(findDataInUse([{ ...service, declared: { ...service.declared, scale: 2 } }], [], [])).toHaveLength(count);
+});
+
 test.each([onMac, inWsl])('a renamed service does not start while its old container mounts $mount', (server) => {
   const orphans = [inspect(server)];
   const blockers = findDataInUse([define({ ...server, mount: '/shop/pg:/pg' })], orphans, orphans);

@@ -87,6 +87,10 @@ export function findDataInUse(
       const problem = `cannot start ${rival.name} and ${user.name}: both keep their data in ${formatPlace(rival.place)}`;
       blockers.push(toBlocker(problem, 'give each its own volume or directory'));
     }
+    if (user.place !== null && service.declared.scale > Math.max(1, service.containers.length)) {
+      const problem = `cannot start replicas of ${user.name}: all keep their data in ${formatPlace(user.place)}`;
+      blockers.push(toBlocker(problem, 'make each a service with its own volume'));
+    }
     earlier.push(user);
   }
   return blockers;
