@@ -1,9 +1,8 @@
 /** Where does a container keep data, judging only by how it is started? That can also be asked of a future one. Pure. */
 
 import { posix } from 'node:path';
-import { isAnonymousVolume } from '../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../platform/container.ts';
-import { isWithinFolder } from '../platform/storage.ts';
+import { isAnonymousVolume, isWithinFolder } from '../platform/storage.ts';
 import { extractCommands, optionValue } from '../systems/find/command.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import type { DataRules, ServerSettings } from '../systems/kit/data-rules.ts';

@@ -38,3 +38,5 @@ export const findStorageArea = (areas: readonly StorageArea[], path: string): St
     .filter((area) => isWithinFolder(path, area.path))
     .toSorted((a, b) => b.path.length - a.path.length)
     .at(0);
+
+export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);

@@ -16,10 +16,10 @@ import {
 import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts';
 import { findComposeProject, type ProjectQuery } from '../../platform/compose/project/find.ts';
 import { type ProjectLaunch, readLaunch, toRemovalInput } from '../../platform/compose/project/launch.ts';
-import { isAnonymousVolume } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
+import { isAnonymousVolume } from '../../platform/storage.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { listMovableSystems } from '../operable-systems.ts';
 import { remember } from './apply.ts';

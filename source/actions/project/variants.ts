@@ -1,8 +1,8 @@
 /** The choices of a dialog that lead to another plan. They are what the flags and the questions of `up` are. Pure. */
 
 import { formatList } from '../../base/format.ts';
-import { isAnonymousVolume } from '../../platform/compose/project/mounts.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
+import { isAnonymousVolume } from '../../platform/storage.ts';
 import { createActionPreview } from '../../systems/kit/preview.ts';
 import type { ActionChoice, ActionPreview } from '../../systems/kit/types.ts';
 import { describeUnclearValue } from './describe.ts';

@@ -92,7 +92,10 @@ test('P switches two profiles on, and one off', async () => {
 test('U applies a changed variable', async () => {
   shop.edit('compose.override.yaml', 'MODE: dev', 'MODE: test');
   await press('U', /variable MODE[\s\S]*› apply/);
-  expect(await confirm()).toEqual({ 'web-1': replaced });
+  // Older versions of Compose also replace the dependents.
+  const { stdout, stderr } = await shop.compose('--profile tools --dry-run up --no-start');
+  const dependents = /admin-1 +Recreate/.test(stdout + stderr) ? { 'admin-1': replaced } : {};
+  expect(await confirm()).toEqual({ 'web-1': replaced, ...dependents });
   expect(await shop.variablesOf('web')).toContain('MODE=test');
 });
 

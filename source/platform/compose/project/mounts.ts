@@ -1,12 +1,11 @@
 /** Compares a container's mounts with those of its definition. */
+
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../container.ts';
 import { isOpaquePath, isSamePath } from '../../host-paths.ts';
-import { isWithinFolder, type Remount } from '../../storage.ts';
+import { isAnonymousVolume, isWithinFolder, type Remount } from '../../storage.ts';
 import type { ResolvedConfig, ResolvedService } from './config.ts';
 import { unescapeDollars } from './config.ts';
-
-export const isAnonymousVolume = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
 /** `source` is a volume's name or a path of the host. A tmpfs has none, nor has an anonymous volume that is yet to be made. */
 type Mount = { readonly type: string; readonly source: string; readonly subpath: string };

@@ -1,7 +1,7 @@
+import { isAnonymousVolume } from '../../storage.ts';
 import { areSameFiles, type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 import { type LastStart, type RememberedService, saveLastStart } from './last-start.ts';
 import { type LaunchedService, listReplicaNumbers, type ProjectLaunch } from './launch.ts';
-import { isAnonymousVolume } from './mounts.ts';
 import { listConfiguredProfiles } from './profiles.ts';
 import { traitsOf } from './traits.ts';
 
