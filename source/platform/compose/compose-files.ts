@@ -203,3 +203,10 @@ export async function readComposeFiles(
   const texts = await Promise.all([path, ...overrides].map((file) => readText(file, maxComposeBytes)));
   return { texts, envFiles: envFilePaths, defaults: await readEnvFiles(envFilePaths, env) };
 }
+
+/** Keeps the recorded spelling of the same files, because Compose takes another one for a change of each bind mount. */
+export function applyExplicitFiles(recorded: ComposeFilePaths, explicit: Partial<ComposeFilePaths>): ComposeFilePaths {
+  const existing = omitDeletedFiles(recorded);
+  const wanted = { ...existing, ...explicit };
+  return areSameFiles(existing, wanted) ? existing : wanted;
+}

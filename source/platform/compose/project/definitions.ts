@@ -1,7 +1,13 @@
 import { type ComposeProject, loadComposeProject } from '../compose.ts';
-import { type ComposeFilePaths, listComposePaths, listNamedEnvFiles, readComposeChoice } from '../compose-files.ts';
+import {
+  applyExplicitFiles,
+  type ComposeFilePaths,
+  listComposePaths,
+  listNamedEnvFiles,
+  readComposeChoice,
+} from '../compose-files.ts';
 import { type ProjectEngine, readTemplates, type Templates } from './config.ts';
-import { addDefaultOverrides, applyExplicitFiles } from './select.ts';
+import { addDefaultOverrides } from './select.ts';
 
 /**
  * Which files apply to an existing container. `labels`: its own, and a default override that was written since.

@@ -1,4 +1,5 @@
 /** Which project, and which files? The screen and every command ask here. manual/discovery.md describes the rule. */
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
@@ -7,7 +8,7 @@ import type { ContainerDetails } from '../../container.ts';
 import { isSamePath } from '../../host-paths.ts';
 import { readProjectName } from '../compose.ts';
 import {
-  areSameFiles,
+  applyExplicitFiles,
   areSamePaths,
   type ComposeChoice,
   type ComposeFilePaths,
@@ -209,13 +210,6 @@ function listExplicitParts({ flags, choice }: Evidence, local: Start | undefined
   const keepsEnvFiles =
     !flags.composeFile && !flags.resetFiles && explicitEnvFiles === null && hasSameMainFile(local, choice);
   return keepsEnvFiles ? { overrides: files.overrides, path: files.path, folder: files.folder } : files;
-}
-
-/** Keeps the recorded spelling of the same files, because Compose takes another one for a change of each bind mount. */
-export function applyExplicitFiles(recorded: ComposeFilePaths, explicit: Partial<ComposeFilePaths>): ComposeFilePaths {
-  const existing = omitDeletedFiles(recorded);
-  const wanted = { ...existing, ...explicit };
-  return areSameFiles(existing, wanted) ? existing : wanted;
 }
 
 /** Adds the overrides that Compose would use, if they were written after `since`, and no others were chosen instead. */

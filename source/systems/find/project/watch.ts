@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import {
+  applyExplicitFiles,
   areSameFiles,
   listComposePaths,
   omitDeletedFiles,
@@ -10,7 +11,7 @@ import {
 } from '../../../platform/compose/compose-files.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import type { FileTimes } from '../../../platform/compose/project/file-times.ts';
-import { applyExplicitFiles, type Selection } from '../../../platform/compose/project/select.ts';
+import type { Selection } from '../../../platform/compose/project/select.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
 
