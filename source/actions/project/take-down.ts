@@ -180,7 +180,7 @@ async function planDeletion(
     if (!isOnlyNamed(query) && labelled.length > 0)
       throw new StackError(
         'precondition.invalid-compose-file',
-        `cannot tell which volumes to delete, because Compose cannot read the files; correct them, or go by the labels with down --project ${name} --volumes`,
+        'cannot tell which volumes to delete, because Compose cannot read the files; correct them, or leave out --volumes',
       );
     return labelled.filter((volume) => containers.length === 0 || mounted.includes(volume));
   }
