@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 
 type Env = Readonly<Record<string, string | undefined>>;
+type Command = readonly [program: string, ...args: string[]];
 
 /** Maximum base64 length of one OSC 52 sequence. xterm and hterm allow 100 000 bytes; this leaves a margin for others. */
 const maxBase64Length = 74_000;
@@ -43,27 +44,37 @@ export function wrapForMultiplexer(plain: string, env: Env): string {
 }
 
 /**
- * Sets the terminal's clipboard. Inside tmux, runs the `tmux` command, which works regardless of options (by default,
- * tmux 3.3 ignores OSC 52 from programs, plain or wrapped). If that fails, or outside tmux, sends OSC 52.
+ * Sets the terminal's clipboard, and the system's too, because Apple's Terminal ignores OSC 52 and iTerm2 does by
+ * default. tmux 3.3 also ignores it by default, whereas `load-buffer -w` (tmux 3.2+) works regardless of options.
  */
 export async function setClipboard(text: string, env: Env, write: (sequence: string) => void): Promise<void> {
-  if (env.TMUX && (await loadBuffer(text, env))) return;
-  write(clipboardSequence(text, env));
+  const isInBuffer = Boolean(env.TMUX) && (await pipeTo(['tmux', 'load-buffer', '-w', '-'], text, env));
+  if (!isInBuffer) write(clipboardSequence(text, env));
+
+  for (const command of listCopyCommands(env)) {
+    // pbcopy(1) takes the encoding from the locale.
+    if (await pipeTo(command, text, { ...env, LC_ALL: 'en_US.UTF-8' })) return;
+  }
 }
 
-/** Runs `tmux load-buffer -w` (tmux 3.2+), which also sets the clipboard. Resolves to whether it succeeded within 1 s. */
-function loadBuffer(text: string, env: Env): Promise<boolean> {
-  return new Promise((resolve) => {
-    const tmux = spawn('tmux', ['load-buffer', '-w', '-'], {
-      env: { ...env },
-      stdio: ['pipe', 'ignore', 'ignore'],
-      timeout: 1_000,
-    });
-    tmux.on('error', () => resolve(false));
-    tmux.on('close', (code) => resolve(code === 0));
+/** Returns none over SSH: this machine's clipboard is then not the user's, and must not get a password. */
+function listCopyCommands(env: Env): Command[] {
+  if (env.SSH_CONNECTION || env.SSH_CLIENT || env.SSH_TTY || !env.PATH) return [];
+  const commands: Command[] = [['pbcopy']];
+  if (env.WAYLAND_DISPLAY) commands.push(['wl-copy']);
+  if (env.DISPLAY) commands.push(['xclip', '-selection', 'clipboard'], ['xsel', '--clipboard', '--input']);
+  return commands;
+}
 
-    // tmux may exit before reading its input.
-    tmux.stdin.on('error', () => {});
-    tmux.stdin.end(text);
+/** Resolves to whether the program exists, and succeeded within 1 s. */
+function pipeTo([program, ...args]: Command, text: string, env: Env): Promise<boolean> {
+  return new Promise((resolve) => {
+    const child = spawn(program, args, { env: { ...env }, stdio: ['pipe', 'ignore', 'ignore'], timeout: 1_000 });
+    child.on('error', () => resolve(false));
+    child.on('close', (code) => resolve(code === 0));
+
+    // The program may exit before reading its input.
+    child.stdin.on('error', () => {});
+    child.stdin.end(text);
   });
 }

@@ -1,4 +1,4 @@
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -42,22 +42,49 @@ test('oversized text is cut at a line boundary, or at a character boundary if it
   }
 });
 
-/** Creates a fake tmux that records its arguments and input and exits with `status`. */
-function fakeTmux(status: number) {
+/** Creates a PATH with only these programs. Each records its arguments and input, and exits with its status. */
+function fakePrograms(statuses: Record<string, number>) {
   const folder = mkdtempSync(join(tmpdir(), 'paws-clipboard-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const kept = join(folder, 'kept');
-  writeFileSync(join(folder, 'tmux'), `#!/bin/sh\necho "$@" > ${kept}\ncat >> ${kept}\nexit ${status}\n`);
-  chmodSync(join(folder, 'tmux'), 0o755);
-  const env = { TMUX: '/tmp/tmux-0/default,1,0', PATH: `${folder}:${process.env.PATH}` };
-  return { env, kept: () => readFileSync(kept, 'utf8') };
+  writeFileSync(kept, '');
+  for (const [name, status] of Object.entries(statuses)) {
+    const script = `#!/bin/sh\necho ${name} "$@" >> ${kept}\n/bin/cat >> ${kept}\nexit ${status}\n`;
+    writeFileSync(join(folder, name), script, { mode: 0o755 });
+  }
+  return { PATH: folder, kept: () => readFileSync(kept, 'utf8') };
 }
+
+function fakeTmux(status: number) {
+  const { PATH, kept } = fakePrograms({ tmux: status });
+  return { env: { TMUX: '/tmp/tmux-0/default,1,0', PATH }, kept };
+}
+
+test.each([
+  ['on a Mac', { pbcopy: 0, xclip: 0 }, { DISPLAY: ':0' }, 'pbcopy\né✓'],
+  ['on Wayland', { 'wl-copy': 0, xclip: 0 }, { WAYLAND_DISPLAY: 'wayland-0', DISPLAY: ':0' }, 'wl-copy\né✓'],
+  ['on X11', { 'wl-copy': 0, xsel: 0 }, { DISPLAY: ':0' }, 'xsel --clipboard --input\né✓'],
+  ['without a display', { xclip: 0 }, {}, ''],
+  ['over SSH', { pbcopy: 0 }, { SSH_CONNECTION: '192.0.2.1 50000 192.0.2.2 22' }, ''],
+])("the system's clipboard gets the text only if it is the user's: %s", async (_name, programs, env, expected) => {
+  const { PATH, kept } = fakePrograms(programs);
+  const written: string[] = [];
+  await setClipboard('é✓', { ...env, PATH }, (sequence) => written.push(sequence));
+  expect(kept()).toBe(expected);
+  expect(written).toEqual([plain('é✓')]);
+});
+
+test("inside tmux on a Mac, both its buffer and the system's clipboard are set", async () => {
+  const { PATH, kept } = fakePrograms({ tmux: 0, pbcopy: 0 });
+  await setClipboard('text\n', { TMUX: 'x', PATH }, () => {});
+  expect(kept()).toBe('tmux load-buffer -w -\ntext\npbcopy\ntext\n');
+});
 
 test('inside tmux, the clipboard is set by running tmux', async () => {
   const tmux = fakeTmux(0);
   const written: string[] = [];
   await setClipboard('two\nlines', tmux.env, (sequence) => written.push(sequence));
-  expect(tmux.kept()).toBe('load-buffer -w -\ntwo\nlines');
+  expect(tmux.kept()).toBe('tmux load-buffer -w -\ntwo\nlines');
   expect(written).toEqual([]);
 });
 
