@@ -4,6 +4,7 @@ import { findWorstLevel } from '../base/levels.ts';
 import type { Container, ProjectStatus } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
+import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 
 /** Exit 0, and 128 plus SIGINT or SIGTERM. */
@@ -52,6 +53,12 @@ export const hasFailed = ({ state, health, exitCode }: Pick<Container, 'state' |
 /** Returns the reason for a project that has no containers. Nothing can be checked, so its health is unknown. */
 export const createStoppedReason = ({ stack }: Snapshot): Finding =>
   createReason('containers.project-stopped', 'unknown', null, `the project ${sanitizeLine(stack)} is not running`);
+
+/** Whether people are shown "stopped" in place of the verdict's level. Scripts still get the level. */
+export const isKnownStopped = ({ project, engine, verdict }: Report): boolean =>
+  project?.state === 'stopped' &&
+  engine.state === 'connected' &&
+  verdict.reasons.some(({ code }) => code === 'containers.project-stopped');
 
 /** Makes a project's stop the cause of its problems. Their levels stay, because its clients are not served. */
 export function attributeToStop(findings: readonly Finding[], snapshot: Snapshot): readonly Finding[] {

@@ -5,6 +5,7 @@ import type { Report } from '../../model/report.ts';
 import type { StackView } from '../../model/view.ts';
 import { orderByCause, textWithEvidence } from '../../stack/causes.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
+import { isKnownStopped } from '../../stack/project-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { levelMark, levelSpans, viewAgeMs } from '../../systems/kit/pane.ts';
 import type { System } from '../../systems/system.ts';
@@ -27,6 +28,8 @@ export type HeaderOptions = {
   /** Status of a running or finished drill or action, as alternative wordings, longest first. Empty if there is none. */
   readonly activity: readonly Spans[];
 };
+
+const stoppedMark = span('–', 'faint');
 
 /**
  * Draws the first line: verdict, stack, remaining tolerance, resource usage and time. Most parts have several wordings,
@@ -62,7 +65,7 @@ export function drawHeader(view: StackView | null, options: HeaderOptions, theme
   const shorterMarks = marksWith((wordings) => wordings[1] ?? wordings[0]);
   const shortestMarks = marksWith((wordings) => wordings.at(-1));
 
-  const verdict = levelSpans(report.verdict.level);
+  const verdict = isKnownStopped(report) ? [stoppedMark, span(' STOPPED', 'strong')] : levelSpans(report.verdict.level);
   const stack: Spans = [span(sanitizeText(options.title ?? report.stack), 'strong')];
   const profile: Spans = [span(sanitizeText(nameProfiles(report)))];
   const fullLabel = joinSpans([stack, profile, [span(describeStackSize(report))]], ' · ');
@@ -113,6 +116,8 @@ export function drawHeader(view: StackView | null, options: HeaderOptions, theme
  * lose 1`, then `can lose: etcd 1  pg 1`. A count of 0 is highlighted only if the system is not ok.
  */
 function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readonly Spans[] {
+  if (isKnownStopped(report)) return [[]];
+
   const entriesBySystem = systemNames.map((system) => {
     const { shortTitle: name = system, canLose }: System = systems[system];
     const clusters = clustersIn(report, system).map((cluster) => cluster.report);
@@ -180,15 +185,19 @@ export function drawVerdictReasons(
     // The footer has this key too, so the reason is cut for it only where the panes repeat its details.
     const hasRoom =
       (columns >= 100 && isSmallStack(view.report)) || spansWidth(line) + fixHint.length + more.length <= columns - 2;
-    const hints = index === 0 && reason.level !== 'ok' && hasRoom ? fixHint + more : more;
+    const hints = index === 0 && reason.level !== 'ok' && !isProjectStop(reason) && hasRoom ? fixHint + more : more;
     const width = columns - 2 - hints.length;
     return ` ${paintLine(line, width, theme)}${theme.paint.faint(hints)} `;
   });
 }
 
 /** A consequence is indented under its cause. */
-export const reasonMarkSpans = ({ level, cause }: Finding): Spans =>
-  cause === undefined ? [levelMark(level), span(' ')] : [span('  '), levelMark(level), span(' ')];
+export function reasonMarkSpans(reason: Finding): Spans {
+  const mark = isProjectStop(reason) ? stoppedMark : levelMark(reason.level);
+  return reason.cause === undefined ? [mark, span(' ')] : [span('  '), mark, span(' ')];
+}
+
+const isProjectStop = ({ code }: Finding): boolean => code === 'containers.project-stopped';
 
 export const reasonSpans = (reason: Finding): Spans => [
   ...reasonMarkSpans(reason),
