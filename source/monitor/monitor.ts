@@ -39,7 +39,7 @@ import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';
 import { createSnapshotHistory } from './recording/snapshot-history.ts';
 import { createRequestTimeLookup } from './request-times.ts';
-import { createResourceUsageTracker } from './resource-usage.ts';
+import { createResourceUsageTracker, type SamplePurpose } from './resource-usage.ts';
 import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';
 import type { CreateInspector, Inspector, Monitor, MonitorOptions } from './types.ts';
@@ -64,6 +64,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     listProjectCommands: () => monitor.listProjectCommands(),
     slowDownWhen: monitor.idle.slowDownWhen,
     sampleOnly: (names) => monitor.sampleOnly(names),
+    restartUsageRates: () => monitor.restartUsageRates(),
     addEvent: (event) => monitor.addEvent(event),
     addPastEvents: (events, incidentsAmong) => monitor.addPastEvents(events, incidentsAmong),
     stop: () => monitor.stop(),
@@ -198,6 +199,11 @@ class StackMonitor {
 
   sampleOnly(names: ReadonlySet<string> | null): void {
     this.#sampledContainers = names;
+  }
+
+  restartUsageRates(): void {
+    const platform = this.#watch?.platform;
+    if (platform) void this.#sampleUsage(platform, 'baseline');
   }
 
   addEvent(event: EventInput): void {
@@ -449,9 +455,9 @@ class StackMonitor {
       if (kind === 'partial') this.#publish([], kind);
       else this.#publishLate.schedule(latePublishDelayMs);
     };
+    const sampled = platform ? this.#sampleUsage(platform, 'reading') : null;
     const polled = this.#members.poll(isDue, onResponse, kind === 'partial');
 
-    const sampled = platform ? this.#sampleUsage(platform) : null;
     const stack = this.#discovered?.topology.stack;
     if (platform && stack) this.#unhealed = (await this.#options.readUnhealed?.(stack, platform.address)) ?? [];
 
@@ -463,13 +469,13 @@ class StackMonitor {
   }
 
   /** Starts reading the containers' resource usage. Returns null while the engine is disconnected. */
-  #sampleUsage(platform: Platform): Promise<unknown> | null {
+  #sampleUsage(platform: Platform, purpose: SamplePurpose): Promise<unknown> | null {
     if (this.#watch?.view.state !== 'connected') return null;
 
     const isSampled = (name: string): boolean =>
       this.#containers.has(name) && (this.#sampledContainers === null || this.#sampledContainers.has(name));
     // Sampling errors are ignored, because the engine watch reports a lost connection.
-    return this.#usage.sample(platform, this.#watch.details, isSampled).catch(() => {});
+    return this.#usage.sample(platform, this.#watch.details, isSampled, purpose).catch(() => {});
   }
 
   #settleIfAllPolled(): void {

@@ -6,6 +6,9 @@ import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform, UsageSampler } from '../platform/platform.ts';
 import type { SkippedTime } from './idle-polling.ts';
 
+/** A baseline is never shown. The rates of the next reading count from it. */
+export type SamplePurpose = 'reading' | 'baseline';
+
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
 export function createResourceUsageTracker(now: () => number, skippedTime: SkippedTime) {
   const lastResults = new Map<string, LastProbeResult<ResourceUsageSample>>();
@@ -33,7 +36,12 @@ export function createResourceUsageTracker(now: () => number, skippedTime: Skipp
   }
 
   return {
-    async sample(platform: Platform, details: readonly ContainerDetails[], isWanted: (name: string) => boolean) {
+    async sample(
+      platform: Platform,
+      details: readonly ContainerDetails[],
+      isWanted: (name: string) => boolean,
+      purpose: SamplePurpose = 'reading',
+    ) {
       if (platform.usage === undefined) return;
 
       if (active?.platform !== platform) active = { platform, sampler: platform.usage() };
@@ -45,6 +53,8 @@ export function createResourceUsageTracker(now: () => number, skippedTime: Skipp
       sampledAt = performance.now();
       const startedAt = now();
       const sampled = await active.sampler.sample(running.map(({ container, pid }) => ({ id: container.id, pid })));
+      if (purpose === 'baseline') return;
+
       for (const { container } of running) {
         const result = sampled.get(container.id);
         if (result === undefined) continue;

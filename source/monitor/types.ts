@@ -106,6 +106,8 @@ export type Monitor = {
   listProjectCommands(): readonly ProjectCommand[];
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
+  /** Makes the next poll measure the containers' CPU and traffic from now on. */
+  restartUsageRates(): void;
   /** Polls a healthy stack less often under these conditions. Without a call, it never does. */
   slowDownWhen(conditions: SlowDownConditions): void;
   /** The snapshots retained since the start. */

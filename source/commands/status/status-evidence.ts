@@ -70,16 +70,17 @@ function formatErrors(errors: readonly ErrorRow[], now: number, options: TextOpt
   return formatTable(columns, rows, options);
 }
 
+export const fullnessOf = ({ used, limit }: LimitRow): number => used / (limit || Number.MAX_SAFE_INTEGER);
+
 /**
  * Keeps the fullest row per system and resource, and omits what is both unused and unlimited. `--json` has all rows.
  */
 function fullestOfEachKind(limits: readonly LimitRow[]): readonly LimitRow[] {
-  const fullness = ({ used, limit }: LimitRow): number => used / (limit ?? Number.MAX_SAFE_INTEGER);
   const kinds = Map.groupBy(
     limits.filter(({ used, limit }) => used > 0 || limit !== null),
     ({ system, name }) => `${system} ${name}`,
   );
-  return [...kinds.values()].flatMap((rows) => rows.toSorted((a, b) => fullness(b) - fullness(a)).slice(0, 1));
+  return [...kinds.values()].flatMap((rows) => rows.toSorted((a, b) => fullnessOf(b) - fullnessOf(a)).slice(0, 1));
 }
 
 function formatLinks(links: readonly Link[], options: TextOptions): readonly string[] {

@@ -8,10 +8,10 @@ import { problemsOf } from '../../model/finding.ts';
 import { describeLinkState, isOwnClient, type Link } from '../../model/link.ts';
 import type { Report } from '../../model/report.ts';
 import { colourize, formatHeading, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
-import { evidenceBlocks } from './status-evidence.ts';
+import { evidenceBlocks, fullnessOf } from './status-evidence.ts';
 
 /** A heading and its table. */
-export type StatusSection = { readonly lines: readonly string[]; readonly isAffected: boolean };
+type StatusSection = { readonly lines: readonly string[]; readonly isAffected: boolean };
 
 /** Keeps a healthy stack with six systems within 24 lines. */
 const maxUncheckedLines = 3;
@@ -25,6 +25,7 @@ export function summarizeStatus(report: Report, sections: readonly StatusSection
     ...healthy.map(({ lines }) => lines[0] ?? ''),
     ...summarizeLinks(report.evidence?.links ?? [], options),
     ...summarizeEntryPoints(entryPoints, options),
+    ...summarizeLimits(report.evidence?.limits ?? [], options),
     ...summarizeErrors(report.evidence?.errors ?? [], at, options),
     ...summarizeFailovers(failovers, at, options),
     ...summarizeUnchecked(unchecked, options),
@@ -74,6 +75,14 @@ function summarizeEntryPoints(rows: readonly EntryPointRow[], options: TextOptio
   return [formatHeading('entry points', null, counts, options)];
 }
 
+function summarizeLimits(rows: readonly LimitRow[], options: TextOptions): string[] {
+  const [fullest] = rows.filter(({ limit }) => limit !== null).toSorted((a, b) => fullnessOf(b) - fullnessOf(a));
+  if (fullest === undefined) return [];
+
+  const text = `at most ${Math.ceil(100 * fullnessOf(fullest))} % used (${fullest.member}, ${fullest.name})`;
+  return [formatHeading('limits', null, [sanitizeLine(text)], options)];
+}
+
 /** Shows the latest error that is still going on, or else a client's recent one, which may have stopped only with its requests. */
 function summarizeErrors(rows: readonly ErrorRow[], at: number, options: TextOptions): string[] {
   const ongoing = rows.filter(({ isOngoing, text }) => isOngoing && text.trim() !== '');
@@ -90,7 +99,7 @@ function summarizeErrors(rows: readonly ErrorRow[], at: number, options: TextOpt
 }
 
 function summarizeFailovers(rows: readonly FailoverRow[], now: number, options: TextOptions): string[] {
-  const byText = Map.groupBy(rows, (row) => describeFailoverTest(row, now));
+  const byText = Map.groupBy(rows, (row) => describeFailoverTest(row, now, { isBrief: true }));
   const texts = [...byText].map(([text, group]) => {
     const systems = new Set(group.map(({ system }) => system));
     // A system's name is not enough if another of its clusters has a different result.

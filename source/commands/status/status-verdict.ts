@@ -5,9 +5,17 @@ import type { Report } from '../../model/report.ts';
 import { type CauseGroup, groupByCause, kindOf, listContext } from '../../stack/causes.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
+import { isKnownStopped } from '../../stack/project-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { systemByName } from '../../systems/systems.ts';
-import { type Colour, colourize, levelColours, type TextOptions, wrapWords } from '../../text/plain-table.ts';
+import {
+  type Colour,
+  colourize,
+  levelColours,
+  type TextOptions,
+  wrapWithHangingIndent,
+  wrapWords,
+} from '../../text/plain-table.ts';
 
 /** Scripts read piped output, so only a terminal gets the root causes first. */
 export type VerdictOptions = TextOptions & { readonly isTerminal?: boolean };
@@ -20,14 +28,18 @@ const maxEvidenceLines = 2;
 const maxContextLines = 3;
 /** How many quotes and other facts one cause may show while another is still to come. */
 const maxFactsBeforeOthers = 2;
+/** With the headline and the tolerances, the first cause and its fix end within eight lines. */
+const maxCauseLines = 6;
 
 /** Formats the block at the top of `status`: the level, the findings and the tolerances. */
 export function verdictLines(report: Report, options: VerdictOptions): string[] {
   const { level, reasons } = report.verdict;
   const titleParts = [report.stack, report.profile ?? '', describeStackSize(report)];
-  const title = clip(titleParts.filter((part) => part !== '').join(' · '), options.width - level.length - 2);
-  const headline = `${colourize(level.toUpperCase(), levelColours[level], options.color)}  ${title}`;
-  const tolerances = toleranceLines(report, options);
+  const isStopped = options.isTerminal === true && isKnownStopped(report);
+  const state = isStopped ? 'STOPPED' : level.toUpperCase();
+  const title = clip(titleParts.filter((part) => part !== '').join(' · '), options.width - state.length - 2);
+  const headline = `${colourize(state, isStopped ? 'bold' : levelColours[level], options.color)}  ${title}`;
+  const tolerances = isStopped ? [] : toleranceLines(report, options);
   const problems = reasons.filter((reason) => reason.level !== 'ok');
   const notes = reasons.filter((reason) => reason.level === 'ok');
   const groups = groupByCause(problems);
@@ -100,9 +112,22 @@ function toleranceLines(report: Report, { width }: TextOptions): string[] {
 /** Formats a finding under a single label. A note's fix is shown only if there is evidence that it follows from. */
 function plainLines({ level, text, evidence = [], fix }: Finding, options: TextOptions): string[] {
   const fixes = level === 'ok' && evidence.length === 0 ? [] : (fix?.split('\n') ?? []);
-  const lines = [text, ...evidence, ...fixes].flatMap((part) => wrap(part, options));
+  const facts = evidence.map((part) => wrap(part, options));
+  const fixLines = fixes.flatMap((part) => wrap(part, options));
+  const lines = placeFix(wrap(text, options), facts, fixLines);
   if (level === 'ok') return labelled('note', 'dim', lines, options);
   return labelled(level, levelColours[level], lines, options);
+}
+
+/** Puts a fix after the first fact, and after as many others as leave it room in the first lines. */
+function placeFix(cause: readonly string[], facts: readonly string[][], fix: readonly string[]): string[] {
+  const lines = [...cause];
+  for (const [index, fact] of facts.entries()) {
+    const hasRoom = index === 0 || lines.length + fact.length + fix.length <= maxCauseLines;
+    if (!hasRoom) return [...lines, ...fix, ...facts.slice(index).flat()];
+    lines.push(...fact);
+  }
+  return [...lines, ...fix];
 }
 
 /** A root cause is labelled with the worst level that it leads to. */
@@ -112,19 +137,19 @@ function groupLines(
   report: Report,
   options: TextOptions,
 ): string[] {
+  // That each member of a stopped project is stopped goes without saying.
+  const stop = roots.find(({ code }) => code === 'containers.project-stopped');
+  if (stop !== undefined)
+    return [stop.text, fixOf(stop)].flatMap((text) => wrapWithHangingIndent('  ', text, options.width));
+
   const lines: string[] = [];
   const shownFixes = new Set<string>();
   for (const root of roots) {
-    lines.push(...labelled(level, levelColours[level], wrap(root.text, options), options));
-    for (const line of root.evidence ?? [])
-      lines.push(
-        ...labelled(
-          'found',
-          'dim',
-          wrapEvidence(line, options, root.fix === undefined ? maxContextLines : maxEvidenceLines),
-          options,
-        ),
-      );
+    const cause = labelled(level, levelColours[level], wrap(root.text, options), options);
+    const maxLines = root.fix === undefined ? maxContextLines : maxEvidenceLines;
+    const found = (root.evidence ?? []).map((text) =>
+      labelled('found', 'dim', wrapEvidence(text, options, maxLines), options),
+    );
 
     const fix = chooseFix(root, report);
     const fixParts = fix === '' || shownFixes.has(fix) ? [] : fix.split('\n');
@@ -139,21 +164,13 @@ function groupLines(
       root === roots[0]
         ? context.map((text) => labelled('context', 'dim', wrapEvidence(text, options, maxContextLines), options))
         : [];
-    const before = facts.splice(0, countFactsBeforeFix(root));
-    lines.push(...before.flat(), ...fixLines, ...facts.flat());
+    // The facts say more than a code's general fix, and less than a fix that follows from evidence.
+    if (root.fix === undefined) lines.push(...cause, ...found.flat(), ...facts.flat(), ...fixLines);
+    else lines.push(...placeFix(cause, [...found, ...facts], fixLines));
   }
-
-  // That each member of a stopped project is stopped goes without saying.
-  if (roots[0]?.code === 'containers.project-stopped') return lines;
 
   const effects = consequences.flatMap(({ text }) => labelled('effect', 'dim', wrap(text, options), options));
   return [...lines, ...effects];
-}
-
-/** The context says more than a code's general fix, and less than a fix that follows from evidence. */
-function countFactsBeforeFix({ fix, evidence = [] }: Finding): number {
-  if (fix === undefined) return Infinity;
-  return evidence.length === 0 ? 1 : 0;
 }
 
 /**

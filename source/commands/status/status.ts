@@ -84,14 +84,22 @@ function isUnknownForLackOfAnswers({ store }: Monitor): boolean {
 }
 
 async function inspectAndPoll(monitor: Monitor): Promise<void> {
-  await Promise.all([sleep(rateSampleMs), monitor.sendTestWrites(), monitor.inspect()]);
+  await Promise.all([sleep(rateSampleMs), inspectAndRest(monitor)]);
   // Do not wait again for members that already timed out. A slow engine must not use up this time either, or the
   // members would be reported as silent without having been polled.
   const timeoutMs = secondPollTimeoutMs * timeoutMultiplier();
   await Promise.race([monitor.refresh({ membersOnly: true }), sleep(timeoutMs, undefined, { ref: false })]);
 }
 
+/** The checks cost an idle server far more CPU than its own work, so its usage is measured after them. */
+async function inspectAndRest(monitor: Monitor): Promise<void> {
+  await Promise.all([monitor.sendTestWrites(), monitor.inspect()]);
+  monitor.restartUsageRates();
+  await sleep(minUsageSampleMs);
+}
+
 const rateSampleMs = 250;
+const minUsageSampleMs = 40;
 const secondPollTimeoutMs = 900;
 
 /** Resolves with the first report that is ok after a full poll, a test write and an inspection, or with the latest report on timeout. */

@@ -2,13 +2,13 @@ import { formatDuration } from '../../base/format.ts';
 import type { FailoverRow } from '../../model/evidence.ts';
 import { describeLostWrites, formatDrillDuration } from './format-durations.ts';
 
-export function describeFailoverTest(row: FailoverRow, now: number): string {
+export function describeFailoverTest(row: FailoverRow, now: number, { isBrief = false } = {}): string {
   const { result, drill, at } = row;
   const cost = describeCost(row);
   const ago = `${formatDuration(Math.max(0, now - (at ?? now)))} ago`;
 
   return {
-    verified: `verified by ${drill} ${ago}${cost}`,
+    verified: isBrief ? `verified ${ago}${cost}` : `verified by ${drill} ${ago}${cost}`,
     failed: `failed in ${drill} ${ago}${cost}`,
     'configuration-changed': `not verified: the configuration has changed since ${drill} passed ${ago}`,
     'configuration-unknown': `${drill} passed ${ago}${cost}, but the configuration cannot be compared`,

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
 import { displayWidth } from '../../../source/base/format.ts';
 import { formatStatusReport } from '../../../source/commands/status/status-text.ts';
+import { createReason } from '../../../source/model/member-reasons.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { proxySnapshot } from '../../helpers/proxies.ts';
 import * as h from '../../helpers/snapshots.ts';
+import { primary, snapshotOf } from '../../systems/postgres/servers.ts';
 
 const members = [
   { system: 'etcd', member: 'etcd2' },
@@ -60,6 +62,51 @@ test('only the affected system, its containers and its fuller limits are shown i
   expect(text).toMatch(/^ {2}patroni2 +connections +90 /m);
   expect(text).toMatch(/^redis {2}ok /m);
   expect(text).not.toMatch(/^ {2}(redis|etcd|sentinel)\d|^ {2}patroni1 +running|memory/m);
+});
+
+const project = { profiles: [], inactiveServices: [] };
+const terminal = { color: false, width: 80, isBrief: true, isTerminal: true };
+
+function reportWithApplications(count: number): Report {
+  const snapshot = snapshotOf(primary('db'));
+  const applications = snapshot.containers.flatMap((container) =>
+    Array.from({ length: count }, (_, index) => ({
+      ...container,
+      name: `shop-app${index}-1`,
+      service: `app${index}`,
+      role: null,
+      ports: [{ hostIp: null, hostPort: 3000 + index, port: 80 }],
+    })),
+  );
+  return assessSnapshot({ ...snapshot, project, containers: [...snapshot.containers, ...applications] });
+}
+
+test('five services come with their ports before the clusters, and fit in 24 lines', async () => {
+  const text = await formatStatusReport({ ...reportWithApplications(4), evidence }, terminal);
+  expect(text).toMatch(/^ {2}app0 +\w+ +3000 .*^ {2}app3 +\w+ +3003 .*^ {2}db .*^postgres .*^limits /ms);
+  expect(text.split('\n').length).toBeLessThan(24);
+});
+
+test('sixty services do not scroll the verdict away, and piped output lists them all', async () => {
+  const report = reportWithApplications(60);
+  expect((await formatStatusReport(report, terminal)).split('\n').length).toBeLessThan(24);
+  const piped = await formatStatusReport(report, { color: false, width: 80 });
+  expect(piped.match(/^ {2}app\d+ .* 30\d\d$/gm)).toHaveLength(60);
+});
+
+test('a stopped project is called stopped on a terminal, and keeps its level for scripts', async () => {
+  const report = assessSnapshot({ ...snapshotOf(), project });
+  expect(await formatStatusReport(report, terminal)).toMatch(/^STOPPED /);
+  expect(await formatStatusReport(report, { color: false, width: 80 })).toMatch(/^UNKNOWN /);
+});
+
+test.each([true, false])('many quotes leave the fix in the first eight lines (terminal: %s)', async (isTerminal) => {
+  const quotes = ['first', 'second', 'third', 'fourth'].map((word) => `${word} `.repeat(15));
+  const reason = { ...createReason('containers.unhealthy', 'down', 'app0', 'broken', 'Repair it.'), evidence: quotes };
+  const report: Report = { ...reportWithApplications(1), verdict: { level: 'down', reasons: [reason] } };
+  const text = await formatStatusReport(report, { ...terminal, isTerminal });
+  expect(text.split('\n').slice(0, 8).join(' ')).toMatch(/broken.*first.*Repair it/);
+  expect(text).toContain('fourth');
 });
 
 test('a failed entry point is shown with its error', async () => {

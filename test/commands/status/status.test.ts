@@ -97,6 +97,19 @@ test('status does not report ok before it has inspected a member that missed the
   expect(inspectedLevels).toEqual(['degraded', 'ok']);
 });
 
+test('status measures the usage of the containers after its own checks', async () => {
+  const steps: string[] = [];
+  const monitor = {
+    ...monitorWith(fakeEngine([]).connect),
+    store: { get: () => viewOf(healthySnapshot()), subscribe: () => () => {} },
+    refresh: async () => void steps.push('poll'),
+    inspect: async () => void steps.push(await Promise.resolve('inspected')),
+    restartUsageRates: () => void steps.push('baseline'),
+  };
+  await printLiveStatus({ ...options, monitor, write: async () => {} });
+  expect(steps).toEqual(['poll', 'inspected', 'baseline', 'poll']);
+});
+
 test.each([
   { latePolls: 1, code: 0 },
   { latePolls: Number.POSITIVE_INFINITY, code: 3 },
