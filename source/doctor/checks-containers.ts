@@ -208,7 +208,7 @@ function findStopped(details: ContainerDetails, { lastLogLines, stackState }: Do
 
   const crash = findCrashCause(lastLogLines[name] ?? [], knownCrashCauses, findCopySource(stackState?.report, name));
   const text = crash?.cause === undefined ? summary : `${summary}: ${crash.cause}`;
-  return [createFinding('containers.not-running', 'bad', name, text, exitEvidence, crash?.fix ?? fix)];
+  return [createFinding('containers.not-running', 'bad', name, text, exitEvidence, crash ?? fix)];
 }
 
 /** The included stack's health checks pass within a minute; a custom stack's first start may take longer. */

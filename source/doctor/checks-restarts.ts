@@ -40,7 +40,7 @@ function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts)
     const causeSuffix = cause === null ? '' : `: ${cause}`;
     const text = `the container keeps restarting (${plural(restarts, 'restart')})${causeSuffix}`;
     const how = line === undefined ? noLogText : `log line: ${clip(line.trim(), 200)}`;
-    const fix = crash?.fix ?? `Read the container’s log: paws-top logs ${replica ?? service ?? name}`;
+    const fix = crash ?? `Read the container’s log: paws-top logs ${replica ?? service ?? name}`;
     return [{ ...createFinding('containers.crash-loop', 'bad', name, text, how, fix), quotesLog: line !== undefined }];
   });
 }

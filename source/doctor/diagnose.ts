@@ -90,7 +90,8 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
     const toEffect = (entry: DoctorEntry, cause: Finding['cause']): DoctorEntry => ({
       ...entry,
       ...(cause && { cause }),
-      mend: causes[0]?.mend ?? entry.mend,
+      mend: (causes[0] ?? entry).mend,
+      risk: (causes[0] ?? entry).risk,
     });
     const effects = consequences.flatMap((finding) =>
       takeEntries(finding).map((entry) => toEffect(entry, finding.cause)),
@@ -139,7 +140,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   const { evidence = [], quotesLog } = finding;
   const verdictEvidence = quotesLog ? [] : reasons.flatMap((other) => other.evidence ?? []);
   const defaultFix = isCustomStack(facts) ? (check.customStackFix ?? check.fix) : check.fix;
-  const fix = stopped?.fix ?? finding.fix ?? defaultFix;
+  const { fix = defaultFix, risk } = stopped?.fix === undefined ? finding : stopped;
 
   return {
     check: id,
@@ -154,6 +155,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     how: [...new Set([...evidence, ...verdictEvidence, ...listContext(reasons)])].join('; '),
     why,
     mend: facts.stackState === null ? fix : locateSettingsInFix(fix, finding, facts.stackState.snapshot),
+    risk,
     source,
   };
 }
@@ -172,6 +174,7 @@ function toVerdictEntry({ check, finding }: Result): DoctorEntry {
     how: [`paws-top status: ${code}`, ...evidence, ...listContext([finding])].join('; '),
     why: describeCode(code).meaning,
     mend: fixOf(finding),
+    risk: finding.risk,
     source: check.source,
   };
 }

@@ -2,7 +2,6 @@ import type { Finding } from '../model/finding.ts';
 import type { ContainerRow, MemberRowBase, Report } from '../model/report.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { DoctorEntry } from '../systems/kit/check.ts';
-import { isRiskyFix } from '../systems/kit/risky-fixes/risky-fix.ts';
 
 /** `allowsActions` is true if keyboard shortcuts may change the stack. */
 type HintContext = {
@@ -27,7 +26,8 @@ export function suggestFixForReason(reason: Finding, { report, findings, allowsA
   const finding =
     related.find(({ codes }) => codes.includes(reason.code)) ?? related.find(({ codes }) => codes.length === 0);
   if (finding !== undefined) {
-    if (isRiskyFix(finding.mend)) return 'press D for the fix and its risk';
+    // A command alone does not say what it costs.
+    if (finding.risk !== undefined) return 'press D for the fix and its risk';
 
     const lastFixLine = finding.mend.split('\n').at(-1)?.trim();
     return `${lastFixLine} (D)`; // D is the key that opens the doctor

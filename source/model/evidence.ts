@@ -63,6 +63,7 @@ export type Explanation = FindingId & {
   readonly otherQuotes?: readonly string[];
   /** Present if the quoted error is a known one. */
   readonly fix?: string;
+  readonly risk?: string;
   /** Present if it explains an exit of the member's container. */
   readonly exitCode?: number | null;
 };

@@ -1,3 +1,4 @@
+import { adviceOf, type Fix, withFix } from '../base/finding.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import type { Container, SystemName } from '../base/topology.ts';
@@ -9,16 +10,10 @@ import type { Snapshot } from './snapshot.ts';
 type AnyMember = MemberWithAvailability<ProbedMember<unknown>>;
 
 /** Creates a finding. Pass `fix` if more can be said than the code's row in manual/codes.md does. */
-export function createReason(
-  code: FindingCode,
-  level: Level,
-  member: string | null,
-  text: string,
-  fix?: string,
-): Finding {
+export function createReason(code: FindingCode, level: Level, member: string | null, text: string, fix?: Fix): Finding {
   const system = code.split('.', 1)[0] as Finding['system'];
   const finding = { system, ...(member === null ? {} : { member }), level, code, text };
-  return fix === undefined ? finding : { ...finding, fix };
+  return withFix(finding, fix);
 }
 
 /**
@@ -49,7 +44,9 @@ export type MemberReasonOptions<M> = {
   /** Collective name for members that do not form a cluster, such as `the Sentinels`. */
   readonly groupName?: string;
   /** Returns a custom level, message ending, code and fix for a member such as the leader; null to use the defaults. */
-  readonly override?: (member: M) => (Pick<Finding, 'level' | 'fix'> & { ending: string; code?: FindingCode }) | null;
+  readonly override?: (
+    member: M,
+  ) => (Pick<Finding, 'level' | 'fix' | 'risk'> & { ending: string; code?: FindingCode }) | null;
 };
 
 /** Returns one verdict reason for each member that does not respond normally. */
@@ -74,7 +71,7 @@ export function memberProblemReasons<M extends AnyMember>(
           custom.level,
           member.name,
           text + custom.ending,
-          custom.fix ?? adviseIfMissing(member.containerInfo),
+          adviceOf(custom) ?? adviseIfMissing(member.containerInfo),
         ),
       );
       continue;

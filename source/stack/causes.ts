@@ -1,5 +1,6 @@
 /** Links each finding to the one that explains it, along the dependencies between containers, members and systems. */
 
+import { adviceOf, withFix, withoutFix } from '../base/finding.ts';
 import { formatDuration } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
@@ -219,8 +220,7 @@ export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, r
 
 /** A consequence gives no fix: that of its cause repairs both, and its own could do harm. */
 function withoutOwnFix(finding: Finding, problems: readonly Finding[]): Finding {
-  const { fix: _, ...consequence } = finding;
-  return problems.some((other) => finding.cause && isSameFinding(other, finding.cause)) ? consequence : finding;
+  return problems.some((other) => finding.cause && isSameFinding(other, finding.cause)) ? withoutFix(finding) : finding;
 }
 
 /** The findings about a server that show paws-top failing at the same step as one of its clients. */
@@ -275,7 +275,7 @@ function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
   if (explanation === undefined) return finding;
 
   const evidence = [explanation.quote, ...(explanation.otherQuotes ?? []), ...(finding.evidence ?? [])];
-  return { ...finding, evidence, ...(explanation.fix !== undefined && { fix: explanation.fix }) };
+  return withFix({ ...finding, evidence }, adviceOf(explanation));
 }
 
 /**
@@ -442,10 +442,10 @@ export const orderByCause = (findings: readonly Finding[]): readonly Finding[] =
 export const withFixesOfCauses = (findings: readonly Finding[]): readonly Finding[] =>
   findings.map((finding) => {
     const { root } = traceRootCause(finding, findings);
-    if (root === finding) return finding;
+    if (root === finding || finding.fix !== undefined) return finding;
 
     // A fix such as "start it" must not seem to be about the consequence's member.
-    return { ...finding, fix: finding.fix ?? `The cause: ${root.text}\n${fixOf(root)}` };
+    return { ...finding, ...adviceOf(root), fix: `The cause: ${root.text}\n${fixOf(root)}` };
   });
 
 /** Whether a recurring line, which the doctor lists even if the verdict does not, belongs to a problem that has a quote. */

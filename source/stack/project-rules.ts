@@ -1,4 +1,5 @@
 /** Judges a Compose project as a whole: whether it runs, and what the user should know although nothing is wrong. */
+import { withoutFix } from '../base/finding.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
 import type { Container, ProjectStatus } from '../base/topology.ts';
@@ -73,7 +74,7 @@ export function attributeToStop(findings: readonly Finding[], snapshot: Snapshot
   if (effects.length === 0) return findings;
 
   const text = `the project ${sanitizeLine(snapshot.stack)} is ${state}`;
-  const toEffect = ({ fix: _, ...finding }: Finding): Finding => ({ cause: { code }, ...finding });
+  const toEffect = (finding: Finding): Finding => ({ cause: { code }, ...withoutFix(finding) });
   return [
     createReason(code, findWorstLevel(effects), null, text),
     ...findings.map((finding) => (effects.includes(finding) ? toEffect(finding) : finding)),

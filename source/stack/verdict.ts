@@ -1,3 +1,4 @@
+import { adviceOf, withFix } from '../base/finding.ts';
 import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
 import type { FoundCause } from '../model/evidence.ts';
@@ -42,9 +43,9 @@ function addCause(sorted: readonly Finding[], found: FoundCause): readonly Findi
 
   const { explains: _, ...cause } = found;
   if (worst.code === cause.code) {
-    const { evidence = [], fix } = cause;
+    const { evidence = [] } = cause;
     return sorted.map((finding) =>
-      effects.includes(finding) ? { ...finding, evidence, ...(fix && { fix }) } : finding,
+      effects.includes(finding) ? withFix({ ...finding, evidence }, adviceOf(cause)) : finding,
     );
   }
 

@@ -4,7 +4,7 @@ import { runCli } from '../helpers/cli.ts';
 import { eventually } from '../helpers/stack.ts';
 import { riskyFixes } from './tables.ts';
 
-type Printed = { readonly code: string; readonly text: string; readonly mend?: string };
+type Printed = { readonly code: string; readonly text: string; readonly mend?: string; readonly risk?: string };
 /** `commands` are the lines after the cost. */
 type PrintedFix = { readonly text: string; readonly commands: readonly string[] };
 /** Runs `status` or `doctor` with these arguments until it prints the fix under test. */
@@ -41,6 +41,7 @@ export function testRiskyFix(id: string, title: string, follow: (waitForFix: Wai
         const text = findings.flatMap(({ mend = '', text }) => [mend, text]).find((part) => part.includes(cost));
         if (text === undefined) throw new Error(`${id} is not advised: ${JSON.stringify(findings)}`);
 
+        for (const { code, mend = '', risk } of findings) expect(risk === cost, code).toBe(mend.includes(cost));
         wasPrinted = true;
         return { text, commands: text.slice(text.indexOf(cost)).split('\n').slice(1) };
       }, timeoutMs),

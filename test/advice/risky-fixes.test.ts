@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { findCopySource } from '../../source/systems/kit/copy-source.ts';
 import { findCrashCause } from '../../source/systems/kit/restart-causes.ts';
-import { defineRiskyFix, isRiskyFix } from '../../source/systems/kit/risky-fixes/risky-fix.ts';
+import { defineRiskyFix } from '../../source/systems/kit/risky-fixes/risky-fix.ts';
 import { findSuiteOf, listLiveFiles } from '../setup/suites.ts';
 import { primary, silent, snapshotOf, standby, stopped } from '../systems/postgres/servers.ts';
 import { riskyFixes } from './tables.ts';
@@ -35,7 +35,7 @@ test.each([
     command: () => 'act',
     otherwise: () => 'Look.',
   });
-  expect(fix.advise(observed)).toBe(expected);
+  expect(fix.advise(observed)).toEqual({ fix: expected, risk: observed ? 'a loss' : undefined });
 });
 
 test.each([
@@ -44,7 +44,7 @@ test.each([
   ['walpb: crc mismatch', null, false],
   ['request cluster ID mismatch', 'e1', false],
 ])('after "%s" with the leader %s, the data may be replaced: %s', (line, source, isRisky) => {
-  expect(isRiskyFix(findCrashCause([line], undefined, source)?.fix ?? '')).toBe(isRisky);
+  expect(findCrashCause([line], undefined, source)?.risk !== undefined).toBe(isRisky);
 });
 
 test.each([
@@ -66,5 +66,5 @@ test.each([
   ['two primaries on one timeline', [primary('a', { timeline: 2 }), primary('b', { timeline: 2 })], false],
 ])('whether a risky fix is advised for %s', (_, servers, isAdvised) => {
   const { reasons } = assessSnapshot(snapshotOf(...servers)).verdict;
-  expect(reasons.some(({ fix = '' }) => isRiskyFix(fix))).toBe(isAdvised);
+  expect(reasons.some(({ risk }) => risk !== undefined)).toBe(isAdvised);
 });

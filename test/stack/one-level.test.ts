@@ -71,6 +71,7 @@ function runStatus(polled: StackView, inspected: StackView, waitMs: number | nul
     start() {},
     async refresh() {},
     async sendTestWrites() {},
+    restartUsageRates() {},
     async inspect() {
       view = inspected;
     },

@@ -1,3 +1,4 @@
+import { toAdvice } from '../../base/finding.ts';
 import type { Explanation } from '../../model/evidence.ts';
 import { findCopySource } from '../../systems/kit/copy-source.ts';
 import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/kit/restart-causes.ts';
@@ -15,5 +16,5 @@ export function findKnownFix(
   const systemCauses = inspections.get(system)?.log.knownCauses ?? [];
   const source = findCopySource(report, details.container.name);
   const cause = findCrashCause([line], [...systemCauses, ...knownCrashCauses], source);
-  return cause === null ? findStalePidFix(line, details) : { fix: cause.fix };
+  return cause === null ? findStalePidFix(line, details) : toAdvice(cause);
 }

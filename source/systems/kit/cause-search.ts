@@ -1,3 +1,4 @@
+import { adviceOf, toAdvice } from '../../base/finding.ts';
 import { formatList } from '../../base/format.ts';
 import type { Finding, FindingCode } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -20,7 +21,7 @@ export type CauseSearch = {
 };
 
 /** Without `member` or `members`, it is about the whole cluster. */
-export type Cause = Pick<Finding, 'code' | 'member' | 'members' | 'text' | 'evidence' | 'fix'>;
+export type Cause = Pick<Finding, 'code' | 'member' | 'members' | 'text' | 'evidence' | 'fix' | 'risk'>;
 
 export type CauseContext = Omit<InspectionContext, 'members' | 'checksCandidates'> & {
   /** The cluster's unexplained problems that the cause would explain. There is at least one. */
@@ -55,10 +56,11 @@ export function toCauses(findings: readonly Finding[], defaultFix?: string): rea
     const [first] = group;
     if (first === undefined) continue;
 
-    const { code, text, evidence = [], fix = defaultFix } = first;
+    const { code, text, evidence = [] } = first;
+    const advice = adviceOf(first) ?? (defaultFix === undefined ? undefined : toAdvice(defaultFix));
     const members = group.map(({ member }) => member).filter((member) => member !== undefined);
-    if (members.length === 0) causes.push({ code, text, evidence, ...(fix && { fix }) });
-    else causes.push({ code, members, text: `${formatList(members)}: ${text}`, evidence, ...(fix && { fix }) });
+    if (members.length === 0) causes.push({ code, text, evidence, ...advice });
+    else causes.push({ code, members, text: `${formatList(members)}: ${text}`, evidence, ...advice });
   }
   return causes;
 }

@@ -1,3 +1,4 @@
+import type { Fix } from '../../base/finding.ts';
 import type { Level } from '../../base/levels.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { Finding, FindingCode, FindingId } from '../../model/finding.ts';
@@ -38,7 +39,7 @@ export function createFinding(
   member: string | null,
   text: string,
   evidence: string,
-  fix?: string,
+  fix?: Fix,
 ): Finding {
   const level = severity === 'bad' ? 'down' : 'degraded';
   const finding = { ...createReason(code, level, member, text, fix), evidence: [evidence] };
@@ -61,6 +62,8 @@ export type DoctorEntry = Pick<DoctorCheck, 'area' | 'what' | 'why' | 'source'> 
   readonly how: string;
   /** How to fix the problem. */
   readonly mend: string;
+  /** What that may lose or endanger. */
+  readonly risk?: string | undefined;
 };
 
 /** The output format of `doctor --json`. */

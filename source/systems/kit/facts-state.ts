@@ -39,7 +39,7 @@ export function diagnoseReplicationFromLog(
 ): readonly Finding[] {
   const match = findCrashCause(lastLogLines[container ?? ''] ?? [], causes, source);
   if (match === null) return [];
-  const { cause, fix, line } = match;
-  const finding = createFinding(code, 'bad', name, `${summary}: ${cause}`, `log: ${clip(line.trim(), 200)}`, fix);
+  const { cause, line } = match;
+  const finding = createFinding(code, 'bad', name, `${summary}: ${cause}`, `log: ${clip(line.trim(), 200)}`, match);
   return [{ ...finding, quotesLog: true }];
 }

@@ -1,3 +1,4 @@
+import { type Advice, toAdvice } from '../../base/finding.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { quoteForShell } from '../../base/shell.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -10,7 +11,7 @@ export type CrashCause = {
   /** A sentence fragment, such as `the disk is full`. `$1` is replaced by the first capture group that matched. */
   readonly cause: string;
   /** A fix that replaces the member's data comes from a table of risky fixes. */
-  readonly fix: string | ((observed: CopySource) => string);
+  readonly fix: string | ((observed: CopySource) => Advice);
   readonly source: string;
 };
 
@@ -182,13 +183,13 @@ export function findCrashCause(
   lines: readonly string[],
   causes: readonly CrashCause[] = knownCrashCauses,
   source: CopySource['source'] = null,
-): { readonly cause: string; readonly fix: string; readonly line: string } | null {
+): (Advice & { readonly cause: string; readonly line: string }) | null {
   for (const { pattern, cause, fix } of causes) {
     const line = lines.findLast((candidate) => pattern.test(candidate));
     if (line === undefined) continue;
 
     const advice = typeof fix === 'string' ? fillPlaceholder(fix, pattern, line) : fix({ source });
-    return { cause: fillPlaceholder(cause, pattern, line), fix: advice, line };
+    return { cause: fillPlaceholder(cause, pattern, line), ...toAdvice(advice), line };
   }
   return null;
 }

@@ -4,6 +4,7 @@
  * holds the leader key.
  */
 
+import type { Advice } from '../../base/finding.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason, noCandidateReasons } from '../../model/member-reasons.ts';
@@ -174,7 +175,7 @@ export function noFailoverCandidateReason(
   if (replicas.every(({ row }) => hasNofailoverTag(row)))
     return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
 
-  const remedy = `start the last leader. ${adviseFailover(replicas, nodes)}`;
+  const remedy = `start the last leader. ${adviseFailover(replicas, nodes).fix}`;
   const exclusions = replicas.map((replica) => findExclusion(replica, maximumLagBytes));
   if (exclusions.every((exclusion) => exclusion !== null)) {
     const isAnyLagging = exclusions.some(({ cause }) => cause === 'lag');
@@ -188,7 +189,7 @@ export function noFailoverCandidateReason(
   return `only the last leader or its sync standby can be promoted, not ${names}; ${remedy}`;
 }
 
-function adviseFailover(replicas: readonly NodeWithRow[], nodes: readonly PatroniNode[]): string {
+function adviseFailover(replicas: readonly NodeWithRow[], nodes: readonly PatroniNode[]): Advice {
   const [best] = replicas
     .filter(({ node, row }) => !hasNofailoverTag(row) && !node.status?.isWatchdogFailed)
     .toSorted((a, b) => (a.row?.lagBytes ?? Infinity) - (b.row?.lagBytes ?? Infinity));

@@ -1,3 +1,4 @@
+import type { Fix } from '../../base/finding.ts';
 import { formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import {
@@ -156,7 +157,7 @@ export type Writability = {
 };
 
 /** A verdict reason about one member. `text` is worded to follow the member's name. */
-export type PatroniMemberProblem = { readonly code: `patroni.${string}`; readonly text: string; readonly fix?: string };
+export type PatroniMemberProblem = { readonly code: `patroni.${string}`; readonly text: string; readonly fix?: Fix };
 
 const writable: Writability = { value: true };
 

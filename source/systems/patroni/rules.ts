@@ -53,7 +53,7 @@ const defaultMaximumLag = 2 ** 20;
 function problemReason(name: string, role: string | null, level: Level, problem: PatroniMemberProblem): Finding {
   const { code, text, fix } = problem;
   const subject = nameWithRole(name, formatRole(role));
-  return { ...createReason(code, level, name, `${subject} ${text}`), ...(fix === undefined ? {} : { fix }) };
+  return createReason(code, level, name, `${subject} ${text}`, fix);
 }
 
 /** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the quorum state of a monitored etcd. */

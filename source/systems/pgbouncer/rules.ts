@@ -1,3 +1,4 @@
+import { type Fix, prefixFix } from '../../base/finding.ts';
 import { formatDuration, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
@@ -123,7 +124,7 @@ const withCause = (finding: Finding, cause: FindingId | undefined): Finding =>
 
 type HolderExplanation = {
   readonly text: string;
-  readonly fix: string;
+  readonly fix: Fix;
   readonly level: Level;
   readonly cause?: FindingId;
 };
@@ -162,7 +163,7 @@ function explainHolders({ holders = [], servers }: PgbouncerPool, snapshot: Snap
   const level = waits?.isByDesign ? 'ok' : problemLevel;
   const held = {
     text: `${describeShare(pids.length, servers)} held by ${text}`,
-    fix: `On ${largest.name}: ${fix}`,
+    fix: prefixFix(`On ${largest.name}:`, fix),
     level,
   } as const;
 

@@ -1,3 +1,4 @@
+import type { Fix } from '../../base/finding.ts';
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { conditionOf } from '../../model/finding.ts';
 import { postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
@@ -13,7 +14,7 @@ import type {
 } from './types.ts';
 
 /** A problem of one server. `code` lacks the system's prefix, and `text` is worded to follow the server's name. */
-export type ServerProblem = { readonly code: string; readonly text: string; readonly fix?: string };
+export type ServerProblem = { readonly code: string; readonly text: string; readonly fix?: Fix };
 
 /** A problem makes the server degraded, unless it has the level `ok`, which makes it a mere note. */
 type ClientProblem = ServerProblem & { readonly level?: 'ok' };
@@ -149,7 +150,7 @@ function describeWaits({ locks, replication, expected }: ServerWaits, containers
 export function explainStalledSessions(
   { session, pids, waits }: StalledSessions,
   containers: ContainerNames,
-): { readonly text: string; readonly fix: string } {
+): { readonly text: string; readonly fix: Fix } {
   const name = formatClientName(session, containers) || 'clients without a name';
   if (waits === undefined)
     return { text: `${name}, ${describeState(session)}`, fix: adviseOn({ by: session }, containers, pids) };
@@ -197,7 +198,7 @@ function describeBlockage({ by, head }: Blockage, containers: ContainerNames): s
 const quoteLiteral = (text: string): string => `'${sanitizeLine(text).replaceAll("'", "''")}'`;
 
 /** Says how to end a blockage. `pids` are the holder's sessions, if there are several. */
-function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: readonly number[]): string {
+function adviseOn({ by, head }: Blockage, containers: ContainerNames, pids?: readonly number[]): Fix {
   if (by === null) return 'Find the blocking sessions: select pid, pg_blocking_pids(pid), query from pg_stat_activity';
 
   if (by.prepared !== undefined) {

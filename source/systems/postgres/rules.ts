@@ -79,8 +79,7 @@ export function assessPostgres(
 
   function toReason(node: PostgresNode, { code, level, text, fix }: Problem): Finding {
     const message = sanitizeLine(`${nameWithRole(node.name, roleOf(node))} ${text}`);
-    const reason = createReason(`postgres.${code}`, level, node.name, message);
-    return fix === undefined ? reason : { ...reason, fix };
+    return createReason(`postgres.${code}`, level, node.name, message, fix);
   }
 
   const { blocker, acceptsWrites } = assessWrites(primary, nodes, snapshot);

@@ -3,6 +3,7 @@
  * the server was. Its `status` is the same result, but null once that is too old to be trusted. Its `presence` is
  * `current` if it answers, and `gone` if its container is stopped or paused. `status.full` says why it rejects writes.
  */
+import { type Advice, prefixFix, withFix } from '../../base/finding.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel } from '../../base/levels.ts';
@@ -203,7 +204,7 @@ function warnOfUnrecognisedMaster(
   const replicas = nodes.filter(({ presence }) => presence !== 'gone');
   const haveLostMaster = replicas.length > 0 && replicas.every(({ status }) => status?.link === 'down');
   if (!mayBeMaster || !haveLostMaster) return finding;
-  return { ...finding, fix: `It may have been the master. ${advisePromotion(sentinels, replicas, snapshot)}` };
+  return withFix(finding, prefixFix('It may have been the master.', advisePromotion(sentinels, replicas, snapshot)));
 }
 
 /** Whether Redis is down for lack of this node: it should be master, and no node reports being master. */
@@ -347,7 +348,7 @@ function advisePromotion(
   sentinels: SentinelConsensus | null,
   replicas: readonly RedisNode[],
   snapshot: Snapshot,
-): string {
+): Advice {
   if (sentinels !== null) {
     const masterName = sanitizeLine(sentinels.masterName ?? 'NAME');
     return redisRiskyFixes.forceFailover.advise({ masterName, survivor: sentinels.survivor });
@@ -371,7 +372,7 @@ function masterDownReason(
 ) {
   const hasEnded = node.presence === 'gone' && node.containerInfo?.state !== 'paused';
   const replicas = nodes.filter((other) => other !== node && other.presence !== 'gone');
-  const advice = hasEnded && replicas.length > 0 ? { fix: advisePromotion(sentinels, replicas, snapshot) } : {};
+  const advice = hasEnded && replicas.length > 0 ? advisePromotion(sentinels, replicas, snapshot) : {};
   const down = (detail: string) =>
     ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}`, ...advice }) as const;
 

@@ -3,6 +3,7 @@
  * a safeguard. The first two kinds are plain strings. A risky fix is an entry in its system's table in this folder, and
  * has a live test in test/advice/.
  */
+import type { Advice } from '../../../base/finding.ts';
 
 type Definition<Facts> = {
   /** Whether the observed facts justify the fix. Null and undefined mean that this could not be checked, which is a no. */
@@ -20,26 +21,22 @@ type Definition<Facts> = {
 export type RiskyFix<Facts> = {
   readonly cost: string;
   /** Returns the advice with its cost if the precondition holds, and otherwise the alternative that only looks. */
-  readonly advise: (facts: Facts) => string;
+  readonly advise: (facts: Facts) => Advice;
 };
-
-const costLabel = 'Risk:';
 
 export function defineRiskyFix<Facts>(definition: Definition<Facts>): RiskyFix<Facts> {
   const { precondition, advice, cost, command, otherwise } = definition;
 
-  function advise(facts: Facts): string {
-    if (precondition(facts) !== true) return otherwise(facts);
+  function advise(facts: Facts): Advice {
+    if (precondition(facts) !== true) return { fix: otherwise(facts) };
 
-    const text = `${advice(facts)} ${costLabel} ${cost}.`;
-    return command === undefined ? text : `${text}\n${command(facts)}`;
+    // The text repeats the risk, so that no output can show the command without it.
+    const text = `${advice(facts)} Risk: ${cost}.`;
+    return { fix: command === undefined ? text : `${text}\n${command(facts)}`, risk: cost };
   }
 
   return { cost, advise };
 }
-
-/** A risky fix must be shown whole, because its command alone does not say what it costs. */
-export const isRiskyFix = (fix: string): boolean => fix.includes(` ${costLabel} `);
 
 /** What a fix that replaces a member's data must know. `source` is another member that leads its cluster and answers. */
 export type CopySource = { readonly source: string | null };

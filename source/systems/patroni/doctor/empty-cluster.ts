@@ -32,7 +32,7 @@ export const emptyClusterSearch: CauseSearch = {
     const memory = hasInitializeKey
       ? `etcd keeps the initialize key of ${scope}`
       : `the DCS still knows the cluster ${scope}`;
-    const fix = patroniRiskyFixes.forgetCluster.advise({
+    const advice = patroniRiskyFixes.forgetCluster.advise({
       quotedScope: quoteForShell(scope),
       hasInitializeKey,
       stopped,
@@ -43,7 +43,7 @@ export const emptyClusterSearch: CauseSearch = {
         members,
         text: `${subject} has data, but ${memory}, so none runs initdb`,
         evidence: [`${first.access.member.name} logs: ${waitingMessage}`],
-        fix,
+        ...advice,
       },
     ];
   },

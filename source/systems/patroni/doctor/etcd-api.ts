@@ -1,4 +1,5 @@
 /** Patroni's `etcd` section uses the v2 API. etcd has it off by default since 3.4, and lacks it since 3.6 (etcd's changelog). */
+import { type Fix, toAdvice } from '../../../base/finding.ts';
 import { formatList } from '../../../base/format.ts';
 import { readMemberConfig } from '../../find/config.ts';
 import type { CauseSearch } from '../../kit/cause-search.ts';
@@ -42,7 +43,7 @@ export const etcdApiSearch: CauseSearch = {
       memberNames.includes(cluster.members[0]?.name ?? ''),
     )?.writable;
 
-    function chooseFix(): string {
+    function chooseFix(): Fix {
       // The two APIs have separate keys, so members that use different ones would each elect a leader.
       if (members.length < running.length)
         return `Rename the \`etcd\` settings of ${formatList(members)} to \`etcd3\`, as on the other members, and restart Patroni there.`;
@@ -55,7 +56,7 @@ export const etcdApiSearch: CauseSearch = {
         members,
         text: `etcd has its v2 API off, but Patroni on ${formatList(members)} uses it (\`etcd\` in place of \`etcd3\`)`,
         evidence: [`GET ${membersPath} on ${formatList(servers)} returns 404`],
-        fix: chooseFix(),
+        ...toAdvice(chooseFix()),
       },
     ];
   },

@@ -2,6 +2,7 @@
  * A replay pauses for three reasons, and resuming it does something else for each (src/backend/access/transam/xlogrecovery.c).
  * After a request, it continues. At a recovery target, it promotes. With a setting below the primary's, it shuts down.
  */
+import { toAdvice } from '../../../base/finding.ts';
 import { formatList } from '../../../base/format.ts';
 import { readLogLines } from '../../../platform/log-lines.ts';
 import type { Cause, CauseContext, CauseSearch } from '../../kit/cause-search.ts';
@@ -40,19 +41,20 @@ async function explainPause(standby: ExaminedMember, context: CauseContext): Pro
   if (low.length > 0) return describeLowSettings(member, low);
 
   const [hint, effect] = resumeHintPattern.exec(line ?? '') ?? [];
+  const fix =
+    effect === 'promote'
+      ? `${member} has reached its recovery target. To make it follow the primary, remove its recovery_target settings, and restart it.`
+      : postgresRiskyFixes.resumeReplay.advise({
+          member,
+          wasRequested: effect === 'continue',
+          hasPrimarySettings: compared !== null,
+        });
   return {
     code: 'postgres.replay-paused',
     member,
     text: `${member} has paused its replay`,
     evidence: hint === undefined ? [] : [`${member} logs: ${hint}`],
-    fix:
-      effect === 'promote'
-        ? `${member} has reached its recovery target. To make it follow the primary, remove its recovery_target settings, and restart it.`
-        : postgresRiskyFixes.resumeReplay.advise({
-            member,
-            wasRequested: effect === 'continue',
-            hasPrimarySettings: compared !== null,
-          }),
+    ...toAdvice(fix),
   };
 }
 

@@ -1,3 +1,4 @@
+import { type Fix, prefixFix } from '../../../base/finding.ts';
 import { formatBytes, formatDuration } from '../../../base/format.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
@@ -19,7 +20,7 @@ type ExaminedServer = {
   /** Returns the member that a slot is kept for. */
   readonly ownerOf?: (slot: string) => string | null;
   /** Returns advice for a slot that SQL alone cannot drop. */
-  readonly howToDrop?: (slot: SlotUse) => string | null;
+  readonly howToDrop?: (slot: SlotUse) => Fix | null;
 };
 
 /** The check reports each slot once, on the primary if possible, because a slot may be kept on the standbys too. */
@@ -68,7 +69,7 @@ function findSlotProblems(
   const fix = owner === null ? drop : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
   if (walStatus === 'lost' || walStatus === 'unreserved') {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;
-    const resyncFix = owner === null ? `Its consumer must start over from a new snapshot. ${fix}` : fix;
+    const resyncFix = owner === null ? prefixFix('Its consumer must start over from a new snapshot.', fix) : fix;
     return [createFinding(`${system}.slot-lost`, 'bad', member, text, query, resyncFix)];
   }
 

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { prefixFix } from '../../../base/finding.ts';
 import { formatDuration, formatList } from '../../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { Finding } from '../../../model/finding.ts';
@@ -268,7 +269,10 @@ function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Find
     const text = `this ${kind} of ${first?.name} has been down for ${formatDuration(longestMs)} but is still listed by ${reporters}`;
     const evidence = 'SENTINEL REPLICAS, SENTINEL SENTINELS: s-down-time';
     const reset = redisRiskyFixes.resetSentinels.advise({ masterName: first?.name ?? 'NAME', isMasterUp });
-    const fix = `Start the missing member again. If it is gone for good, the Sentinels must forget it. ${reset}`;
+    const fix = prefixFix(
+      'Start the missing member again. If it is gone for good, the Sentinels must forget it.',
+      reset,
+    );
     return createFinding('sentinel.stale', 'warning', first?.address ?? null, text, evidence, fix);
   });
 }

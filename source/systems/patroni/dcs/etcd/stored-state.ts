@@ -71,7 +71,7 @@ export function requiredPatroniMembers(
   }
   if (withData.length === 0) {
     const staying = members.find(({ isInProfile }) => isInProfile)?.service;
-    const fix = patroniRiskyFixes.failOver.advise({ candidate: staying, areOthersDown: withData.length === 0 });
+    const { fix } = patroniRiskyFixes.failOver.advise({ candidate: staying, areOthersDown: withData.length === 0 });
     return {
       services: [],
       why: `Patroni can promote only ${formatList(promotableNames)}, whose data is gone. ${fix}`,
