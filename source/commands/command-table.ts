@@ -428,13 +428,13 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     argsUsage: 'FILE',
     maxArgs: 1,
     completion: 'file',
-    flags: ['yes', 'inPlace'],
-    description: 'restore all PostgreSQL databases from a backup to the primary',
+    flags: ['yes', 'database', 'verify', 'inPlace'],
+    description: 'restore PostgreSQL databases from a backup or a file of pg_dump',
     details: [
       'Lists the databases that will be replaced and asks for confirmation. Loads the backup alongside the old data and switches to it only at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
     ],
     exitCodes: mutatingExitCodes,
-    examples: ['paws-top restore stack.sql.gz'],
+    examples: ['paws-top restore stack.sql.gz', 'paws-top restore shop.dump --database shop'],
   },
   keys: {
     argsUsage: '',

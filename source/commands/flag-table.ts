@@ -176,6 +176,12 @@ export const flagTable = {
     default: false,
     description: 'drop the old data first; use this if the disk cannot hold both copies',
   },
+  database: {
+    type: 'string',
+    placeholder: 'NAME',
+    description: 'replace or create only this database; required for a file of pg_dump',
+  },
+  verify: { type: 'boolean', default: false, description: 'test whether the file loads, and keep the old data' },
   allowDataLoss: {
     type: 'boolean',
     default: false,

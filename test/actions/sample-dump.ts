@@ -2,7 +2,8 @@
 const role = (name: string, more = 'NOSUPERUSER') =>
   `CREATE ROLE ${name};\nALTER ROLE ${name} WITH ${more} LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-${name.replaceAll('"', '')}';\n`;
 
-const database = (text: string) => `--
+/** What pg_dump writes around the objects of one database. */
+export const databaseDump = (text: string) => `--
 -- PostgreSQL database dump
 --
 
@@ -45,12 +46,12 @@ GRANT paws TO "Odd one" GRANTED BY postgres;
 
 \\connect template1
 
-${database('')}
+${databaseDump('')}
 --
 -- Database "paws" dump
 --
 
-${database(`
+${databaseDump(`
 CREATE DATABASE paws WITH TEMPLATE = template0 ENCODING = 'UTF8';
 ALTER DATABASE paws OWNER TO paws;
 ALTER DATABASE paws CONNECTION LIMIT = 7;
@@ -74,7 +75,7 @@ ${rows}\\.
 
 \\connect postgres
 
-${database('CREATE SCHEMA mine;')}
+${databaseDump('CREATE SCHEMA mine;')}
 --
 -- PostgreSQL database cluster dump complete
 --

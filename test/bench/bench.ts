@@ -27,6 +27,7 @@ const names = [
   'clients',
   'rehearse',
   'rows',
+  'restore',
   'gitea',
   'trace',
 ];

@@ -2,6 +2,7 @@ import process from 'node:process';
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
+import { backupScopeNote } from '../../systems/kit/actions/operations.ts';
 import { checkOutputPath, resolveUserPath } from '../../systems/kit/atomic-file.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
@@ -48,6 +49,7 @@ export async function backupCommand(context: CommandDependencies): Promise<numbe
       progress.done(`from ${member}`);
       progress.close('done');
       await stdout.write(`${written}\n`);
+      stderr.write(`${backupScopeNote}\n`);
       return 0;
     } catch (error) {
       progress.close('failed');

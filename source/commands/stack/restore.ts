@@ -17,6 +17,11 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
   const { flags, args, stderr } = context;
   const [file] = args;
   if (file === undefined) throw new StackError('usage.missing-argument', 'restore requires a backup FILE to read');
+  if (flags.verify && flags.inPlace)
+    throw new StackError(
+      'usage.conflicting-flags',
+      '--verify keeps the old data, so it cannot be used with --in-place',
+    );
 
   const signal = context.createMutationSignal();
   const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
@@ -25,7 +30,7 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
 
   const { check } = await loadDumpOperations();
   try {
-    await runUntilAborted(signal, () => check(file, signal));
+    await runUntilAborted(signal, () => check(file, flags.database, signal));
   } catch (error) {
     if (!signal.aborted) throw error;
     stderr.write('interrupted; nothing was changed\n');
@@ -48,7 +53,11 @@ async function confirmAndRestore(
     dependencies.stackState(),
     flags.cluster,
   );
-  const restoreAction = createRestoreAction({ isAlwaysInPlace: flags.inPlace });
+  const restoreAction = createRestoreAction({
+    isAlwaysInPlace: flags.inPlace,
+    database: flags.database,
+    isVerifyOnly: flags.verify,
+  });
   // The result is not needed. This call waits for a primary, and throws if there is none.
   await selectSource(dependencies);
   const stackState = dependencies.stackState();

@@ -37,7 +37,8 @@ export function findPostgresClientProblems(
 
   if (partlyRestored !== undefined) {
     const text = `has incomplete data in ${formatList(partlyRestored.map(sanitizeLine))}: an in-place restore has not completed`;
-    const fix = 'Unless the restore is still running, run it again: paws-top restore FILE';
+    const fix =
+      'Unless the restore is still running, repeat it, with another file if that one failed to load: paws-top restore FILE';
     problems.push({ code: 'partial-restore', text, fix });
   }
 

@@ -44,6 +44,10 @@ export type SystemOperations = {
 export type RestoreSettings = {
   /** Drops the old data first, even if there seems to be room for both copies. */
   readonly isAlwaysInPlace: boolean;
+  /** The only database to restore. A dump of one database needs it. */
+  readonly database?: string | undefined;
+  /** Loads the dump beside the old data, and then discards it. */
+  readonly isVerifyOnly?: boolean;
 };
 
 export type DumpOperations = {
@@ -59,9 +63,11 @@ export type DumpOperations = {
     ) => Promise<string>;
   }>;
   /** Validates a file before any connection is made. @throws StackError `precondition` unless it is a complete dump */
-  readonly check: (file: string, signal: AbortSignal) => Promise<unknown>;
+  readonly check: (file: string, database: string | undefined, signal: AbortSignal) => Promise<unknown>;
   readonly createRestoreAction: (settings: RestoreSettings) => Action;
 };
+
+export const backupScopeNote = 'Only PostgreSQL is backed up, not the data of Redis or other services.';
 
 /** The restore option that drops the old data before loading the new data. */
 export const inPlaceChoice: ActionChoice = { id: 'in-place', label: 'drop the old data, then restore' };

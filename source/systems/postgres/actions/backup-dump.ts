@@ -1,10 +1,13 @@
+import { addAbortSignal } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
 import type { StackState } from '../../../model/view.ts';
 import { writeFileAtomically } from '../../kit/atomic-file.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
-import { createDumpScanner, type DumpSummary } from '../backup/dump-summary.ts';
+import { formatSettingsSection } from '../backup/dump-settings.ts';
+import { DumpScanner, type DumpSummary, footerBytes } from '../backup/dump-summary.ts';
 import {
   execInPostgresContainer,
   lastErrorLine,
@@ -43,7 +46,8 @@ exit $code`;
 export const startDumpInContainer = (
   dependencies: ActionDependencies,
   target: PostgresExecTarget,
-): Promise<PostgresExecProcess> => execInPostgresContainer(dependencies, target, killOnDisconnectScript, pgDumpallArgv);
+  argv: readonly string[],
+): Promise<PostgresExecProcess> => execInPostgresContainer(dependencies, target, killOnDisconnectScript, argv);
 
 type DumpLeaderOptions = {
   readonly system: PostgresSystemName;
@@ -51,6 +55,8 @@ type DumpLeaderOptions = {
   readonly leader: { readonly member: string };
   /** Starts pg_dumpall. */
   readonly start: () => Promise<PostgresExecProcess>;
+  /** Starts `settingsDumpArgv` for the database `postgres`. */
+  readonly startSettings: () => Promise<PostgresExecProcess>;
   readonly path: string;
   readonly signal: AbortSignal;
   readonly onBytes?: (bytes: number) => void;
@@ -64,19 +70,25 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
   const { leader, path, signal, onBytes } = options;
   return writeFileAtomically(path, async (file) => {
     const process = await options.start();
-    const scanner = createDumpScanner();
+    const scanner = new DumpScanner();
     const idleTimeout = new AbortController();
     const timer = setTimeout(() => idleTimeout.abort(), idleTimeoutMs);
     let bytes = 0;
 
     async function* scanChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+      let tail = Buffer.alloc(0);
       for await (const chunk of chunks) {
         timer.refresh();
         scanner.push(chunk);
         bytes += chunk.length;
         onBytes?.(bytes);
-        yield chunk;
+        const unwritten = Buffer.concat([tail, chunk]);
+        tail = unwritten.subarray(-footerBytes);
+        yield unwritten.subarray(0, -tail.length);
       }
+      const { complete, databases } = scanner.summary();
+      const hasPostgres = complete && process.exitCode() === 0 && databases.some(({ name }) => name === 'postgres');
+      yield hasPostgres ? await insertSettings(tail, options) : tail;
     }
 
     try {
@@ -85,6 +97,7 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
       else await pipeline(process.stdio, scanChunks, file, pipelineOptions);
     } catch (error) {
       if (signal.aborted) throw interruptedError(error);
+      if (error instanceof StackError && error.code === 'closed.dump-failed') throw error;
       if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // a file system error
       const reason = idleTimeout.signal.aborted ? `sent no data for ${idleTimeoutMs / 1_000} s` : 'was disconnected';
       throw await incompleteDumpError(options, reason, error);
@@ -102,6 +115,18 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
     if (currentLeader !== leader.member) throw leaderChangedError(leader, currentLeader);
     return summary;
   });
+}
+
+/** Returns the end of a dump with the settings of `postgres` before its footer. */
+async function insertSettings(tail: Buffer, options: DumpLeaderOptions): Promise<Buffer> {
+  const { stdio, exitCode, stderrTail } = await options.startSettings();
+  addAbortSignal(AbortSignal.any([options.signal, AbortSignal.timeout(idleTimeoutMs)]), stdio);
+  const databaseDump = await buffer(stdio);
+  if (exitCode() !== 0) throw await incompleteDumpError(options, `failed: ${lastErrorLine(stderrTail())}`);
+
+  const section = formatSettingsSection(databaseDump, options.dependencies.project);
+  const footerStart = tail.lastIndexOf('--\n-- PostgreSQL database cluster dump complete');
+  return Buffer.concat([tail.subarray(0, footerStart), section, tail.subarray(footerStart)]);
 }
 
 /** Returns the next leader that a snapshot shows, or null. A server that is busy with the dump can miss a poll. */

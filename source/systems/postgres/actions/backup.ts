@@ -3,11 +3,12 @@ import { StackError } from '../../../base/errors.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
 import { withLocalClient } from '../../kit/actions/local-client.ts';
-import type { DumpOperations } from '../../kit/actions/operations.ts';
+import { backupScopeNote, type DumpOperations } from '../../kit/actions/operations.ts';
 import { findMemberAccess } from '../../kit/actions/targets.ts';
 import { checkOutputPath, resolveUserPath } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionChoice, ActionDependencies } from '../../kit/types.ts';
+import { settingsDumpArgv } from '../backup/dump-settings.ts';
 import type { DumpSummary } from '../backup/dump-summary.ts';
 import { type LocalDumpPlan, planLocalDump, spawnLocalDump } from '../backup/local-dump.ts';
 import { prepareLibpqClient } from '../local-client.ts';
@@ -42,7 +43,13 @@ export async function selectDumpSource(
   if (isPrimaryListed(system, dependencies.stackState())) return selectLocalDumpSource(system, dependencies, primary);
 
   const leader = await findPostgresPrimary(system, dependencies);
-  const source = { system: system.name, dependencies, leader, start: () => startDumpInContainer(dependencies, leader) };
+  const source = {
+    system: system.name,
+    dependencies,
+    leader,
+    start: () => startDumpInContainer(dependencies, leader, pgDumpallArgv),
+    startSettings: () => startDumpInContainer(dependencies, leader, [...settingsDumpArgv, '--dbname=postgres']),
+  };
   return {
     member: leader.member,
     async write(path, options) {
@@ -65,7 +72,11 @@ function selectLocalDumpSource(
       const plan = await planLocalDump(access, env);
       const summary = await withLocalClient(prepareLibpqClient, { access, env }, (setup) => {
         const start = async () => spawnLocalDump([...pgDumpallArgv, ...plan.args, ...setup.args], setup.env);
-        return dumpLeaderToFile({ system: system.name, dependencies, leader: { member }, start, path, ...options });
+        // Of a repeated keyword, libpq takes the last value (manual, "Connection Strings").
+        const inPostgres = setup.args.map((connection) => `${connection} dbname=postgres`);
+        const startSettings = async () => spawnLocalDump([...settingsDumpArgv, ...inPostgres], setup.env);
+        const source = { system: system.name, dependencies, leader: { member }, start, startSettings };
+        return dumpLeaderToFile({ ...source, path, ...options });
       });
       return [describeDump(path, summary, member), ...describeOmissions(plan)].join('. ');
     },
@@ -105,6 +116,7 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
     return createActionPreview({
       effects: [
         `The backup is read from ${leader}, which keeps serving clients without blocking them.`,
+        backupScopeNote,
         ...(localPlan === null ? [] : describeOmissions(localPlan)),
         ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),
       ],

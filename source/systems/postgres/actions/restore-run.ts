@@ -5,15 +5,23 @@ import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
+import { convertArchive } from '../backup/dump-archive.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
 import { fileFingerprint, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
 import { newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
 import { type PsqlTarget, runPsql } from '../backup/restore-psql.ts';
-import { createDumpRewriter } from '../backup/restore-rewrite.ts';
-import { minFreeDiskBytes, readFreeDiskBytes, readRestoreServerInfo } from '../backup/restore-server.ts';
+import { DumpRewriter } from '../backup/restore-rewrite.ts';
+import { selectFromDump } from '../backup/restore-selection.ts';
+import {
+  minFreeDiskBytes,
+  type RestoreServerInfo,
+  readFreeDiskBytes,
+  readRestoreServerInfo,
+} from '../backup/restore-server.ts';
 import {
   finishInPlaceRestoreSql,
   type RestorePlan,
+  restartSchedulersSql,
   restoreSetupSql,
   swapDatabasesSql,
   terminateSessionsSql,
@@ -24,7 +32,8 @@ import { incompleteRestoreMessage, listPartlyRestoredDatabases, restoreUndoStep 
 const loadTimeoutMs = 3_600_000;
 /** The watchdog must not undo a long restore that is still running. */
 const watchdogTimeoutMs = 7 * 24 * 3_600_000;
-const spaceCheckMs = 1_000;
+/** A check starts three processes, so the next one is due only when a load at 1 GB/s could have filled the disk. */
+const spaceCheck = { minMs: 1_000, maxMs: 30_000, bytesPerMs: 1_000_000 };
 const swapAttempts = 3;
 
 type RestoreStage = 'loading' | 'swapping' | 'swapped';
@@ -33,9 +42,11 @@ type RestoreOptions = {
   readonly system: SystemName;
   readonly journalUndo: ActionDependencies['journalUndo'];
   readonly server: PsqlTarget;
-  readonly systemId: string;
+  readonly info: RestoreServerInfo;
   readonly dump: ScannedDump;
-  readonly inPlace: boolean;
+  readonly database: string | undefined;
+  /** `verify` drops the new databases instead of swapping them in. */
+  readonly mode: 'swap' | 'in-place' | 'verify';
   readonly signal: AbortSignal;
   readonly log: (text: string) => void;
 };
@@ -45,39 +56,36 @@ type RestoreOptions = {
  * and drops the old databases before loading. @throws StackError with the cause and the state of the data
  */
 export async function restoreDump(restore: RestoreOptions): Promise<void> {
-  const { journalUndo, server, systemId, dump, inPlace, signal, log } = restore;
+  const { journalUndo, server, dump, mode, signal, log } = restore;
+  const inPlace = mode === 'in-place';
   const runId = newRestoreRunId();
   const { run: runName } = temporaryRestoreNames(runId);
   const file = sanitizeLine(basename(dump.path));
   const description = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
-  const undoStep = restoreUndoStep(restore.system, runId, systemId);
+  const undoStep = restoreUndoStep(restore.system, runId, restore.info.systemId);
   // If this process dies, the journal entry lets a watchdog or `paws-top heal` clean up. `release` removes the entry.
   const release = await journalUndo(description, [undoStep], { maxMs: watchdogTimeoutMs });
   let stage: RestoreStage = 'loading';
 
   try {
     // Without a run id, this removes what any earlier restore has left behind.
-    await removeRestoreLeftovers(server);
-    const plan: RestorePlan = { runId, dump, inPlace, server: await readRestoreServerInfo(server, signal) };
-    const session = { applicationName: runName, signal };
+    const earlierStage = await removeRestoreLeftovers(server);
+    const info = earlierStage === null ? restore.info : await readRestoreServerInfo(server, signal);
+    const plan: RestorePlan = { runId, selection: selectFromDump(dump, restore.database, info), inPlace, server: info };
 
-    // The role groups the roles that the dump adds, so that a cleanup can find them. The swap connects to the empty
-    // database, because a session cannot rename the one that it is connected to.
-    await runPsql(
-      server,
-      `CREATE ROLE ${runName}; CREATE DATABASE ${runName} TEMPLATE template0 CONNECTION LIMIT 0;`,
-      session,
-    );
-    // Create the dump's new roles, and an empty database with a temporary name for each of its databases.
-    await runPsql(server, restoreSetupSql(plan), { ...session, database: runName });
+    await runPsql(server, restoreSetupSql(plan), { applicationName: runName, signal });
     if (!inPlace) await load(restore, plan);
     if (signal.aborted) throw new StackError('precondition.interrupted', 'interrupted');
 
-    log('swapping the databases');
-    stage = 'swapping';
-    await swap(server, plan);
-    stage = 'swapped';
-    log('removing the old databases');
+    if (mode !== 'verify') {
+      log('swapping the databases');
+      stage = 'swapping';
+      await swap(server, plan);
+      stage = 'swapped';
+      const restart = restartSchedulersSql(plan);
+      if (!inPlace && restart.length > 0) await runPsql(server, restart);
+      log('removing the old databases');
+    }
     await removeRestoreLeftovers(server, runId);
     if (inPlace) {
       await load(restore, plan);
@@ -87,19 +95,49 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
     const { state, keepEntry } = await recover(restore, runId, stage);
     await release({ keepEntry });
     if (!(error instanceof StackError)) throw error;
-    throw new StackError(error.code, `${error.message}; ${state}`, { cause: error.cause });
+    const advice = adviseAfterFailure(error, restore, stage);
+    throw new StackError(error.code, [error.message, state, ...advice].join('; '), { cause: error.cause });
   }
   await release();
 }
 
+/** Each step removes the cause that PostgreSQL's or TimescaleDB's message names. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [/extension ".*" is not available|extension control file/, 'use an image of PostgreSQL that has this extension'],
+  [
+    /must be preloaded|shared_preload_libraries/,
+    'add the extension to shared_preload_libraries, and restart the server',
+  ],
+  [/catalog version mismatch/, 'use an image with the version of TimescaleDB that the file is from'],
+  [/(role|tablespace) ".*" does not exist/, 'create it on this server first'],
+  [/invalid byte sequence/, 'convert the file back to the encoding that its SET client_encoding names'],
+  [
+    /function [^.(]+\(.*\) does not exist|(relation|type) "[^.]+" does not exist/,
+    "if a function uses this name, add the schema to it in the file's SQL",
+  ],
+];
+
+/** Repeating a restore helps only if something else than the file has stopped it. */
+function adviseAfterFailure(error: StackError, { dump, mode }: RestoreOptions, stage: RestoreStage): readonly string[] {
+  const isDataGone = mode === 'in-place' && stage === 'swapped';
+  const isFileRejected = error.code === 'rejected.sql-error' && /: line \d+: ERROR/.test(error.message);
+  if (!isFileRejected) return isDataGone ? ['once the cause is gone, run restore again'] : [];
+
+  const remedy = remedies.find(([pattern]) => pattern.test(error.message))?.[1];
+  const advice = remedy === undefined ? [] : [remedy];
+  if (dump.format === 'archive') advice.push('pg_restore --create --file=FILE writes the SQL that has this line');
+  if (isDataGone)
+    advice.push('this file cannot be loaded until the error is corrected, but another backup can be restored');
+  return advice;
+}
+
 /** Cleans up after a failure. `state` says which data the server has; `keepEntry` is true if the journal entry must stay. */
-async function recover({ server, inPlace }: RestoreOptions, runId: string, stage: RestoreStage) {
+async function recover({ server, mode }: RestoreOptions, runId: string, stage: RestoreStage) {
+  const inPlace = mode === 'in-place';
   const states = {
     loading: 'the old data is unchanged',
     swapping: `it is unknown whether the old ${inPlace ? 'data was dropped' : 'or the new data is in place'}`,
-    swapped: inPlace
-      ? 'the old data is gone and the restore is incomplete; run restore again'
-      : 'the new data is in place',
+    swapped: inPlace ? 'the old data is gone and the restore is incomplete' : 'the new data is in place',
   };
   try {
     // The cleanup also tells from the leftovers whether the swap had committed. It returns null if it found none.
@@ -115,37 +153,42 @@ async function recover({ server, inPlace }: RestoreOptions, runId: string, stage
   }
 }
 
-async function load({ server, dump, inPlace, signal, log }: RestoreOptions, { runId }: RestorePlan): Promise<void> {
-  const { run, staged } = temporaryRestoreNames(runId);
-  const targets = new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)]));
-  const rewriter = createDumpRewriter(targets);
+async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
+  const { server, dump, signal, log } = restore;
+  const { inPlace } = plan;
+  const { run } = temporaryRestoreNames(plan.runId);
+  const stop = new AbortController();
+  const stopped = AbortSignal.any([signal, stop.signal]);
 
   async function* rewritten(): AsyncGenerator<Buffer> {
-    // Discards the output of queries. There is no newline, so that psql's line numbers match the file.
-    yield Buffer.from('\\o /dev/null \\\\ ');
-    for await (const chunk of readDumpChunks(dump.path)) yield Buffer.concat([...rewriter.push(chunk)]);
+    const rewriter = new DumpRewriter(plan);
+    const file = readDumpChunks(dump.path);
+    const chunks = dump.format === 'archive' ? convertArchive(server, file, { signal: stopped }) : file;
+    yield rewriter.start();
+    for await (const chunk of chunks) yield* rewriter.push(chunk);
+    yield rewriter.end();
   }
 
   log(inPlace ? 'loading the backup' : 'loading the backup alongside the old data');
-  const stop = new AbortController();
-  const stopped = AbortSignal.any([signal, stop.signal]);
-  void stopBeforeDiskIsFull(server, inPlace, stop);
+  void stopBeforeDiskIsFull(restore, stop);
 
   // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
   const session = { ...(inPlace ? {} : { applicationName: run, database: run }), timeoutMs: loadTimeoutMs };
-  await runPsql(server, rewritten(), { ...session, signal: stopped }).finally(() => stop.abort());
+  await runPsql(server, rewritten(), { ...session, isAsynchronous: true, signal: stopped }).finally(() => stop.abort());
   if ((await fileFingerprint(dump.path)) !== dump.fileVersion)
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
 }
 
 /** Aborts the load when disk space runs low. An in-place load continues longer, as there is no old data to keep. */
-async function stopBeforeDiskIsFull(server: PsqlTarget, inPlace: boolean, stop: AbortController): Promise<void> {
-  const requiredBytes = inPlace ? minFreeDiskBytes / 2 : minFreeDiskBytes;
-  while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
+async function stopBeforeDiskIsFull({ server, mode }: RestoreOptions, stop: AbortController): Promise<void> {
+  let pauseMs = spaceCheck.minMs;
+  const requiredBytes = mode === 'in-place' ? minFreeDiskBytes / 2 : minFreeDiskBytes;
+  while (await sleep(pauseMs, true, { signal: stop.signal }).catch(() => false)) {
     const free = await readFreeDiskBytes(server);
+    pauseMs = Math.min(spaceCheck.maxMs, Math.max(spaceCheck.minMs, (free ?? 0) / spaceCheck.bytesPerMs));
     if (free === null || free >= requiredBytes) continue;
 
-    const advice = inPlace ? 'free up space' : 'free up space, or restore with --in-place';
+    const advice = mode === 'swap' ? 'free up space, or restore with --in-place' : 'free up space';
     const reason = `stopped because ${server.leader.member} has only ${formatBytes(free)} of disk space left: ${advice}`;
     stop.abort(new StackError('precondition.disk-full', reason));
   }

@@ -35,7 +35,7 @@ export const listPartlyRestoredDatabases = (server: PsqlTarget, runId: string): 
 
 export const incompleteRestoreMessage = (databases: readonly string[]): string =>
   `the old data is gone and the restore of ${formatList(databases)} is incomplete; ` +
-  'each incomplete database except postgres is closed to clients (CONNECTION LIMIT 0); run restore again';
+  'each incomplete database except postgres is closed to clients (CONNECTION LIMIT 0)';
 
 const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
   from pg_control_system()`;
@@ -72,7 +72,10 @@ export const cleanUpInterruptedRestore: RunUndo = async ({ system, data }, { pla
   // The cleanup also tells from the leftovers whether the swap had committed. It returns null if it found none.
   const stageOnServer = await removeRestoreLeftovers(primary.server, runId);
   const incomplete = await listPartlyRestoredDatabases(primary.server, runId);
-  if (incomplete.length > 0) throw new StackError('precondition.partial-restore', incompleteRestoreMessage(incomplete));
+  if (incomplete.length > 0) {
+    const hint = 'if the restore was interrupted, repeat it; if its file failed to load, restore another one';
+    throw new StackError('precondition.partial-restore', `${incompleteRestoreMessage(incomplete)}; ${hint}`);
+  }
   if (stageOnServer === null) return null;
 
   return stageOnServer === 'swapped'

@@ -5,14 +5,15 @@
 
 import { basename } from 'node:path';
 import { StackError, toProblem } from '../../../base/errors.ts';
-import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
+import { formatBytes, formatList } from '../../../base/format.ts';
 import { waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { inPlaceChoice, type RestoreSettings, type SystemOperations } from '../../kit/actions/operations.ts';
 import { resolveUserPath } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies } from '../../kit/types.ts';
-import { restoreVersionProblem, type ScannedDump, scanDumpFile } from '../backup/restore-file.ts';
-import { restorePsqlArgv } from '../backup/restore-psql.ts';
+import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../kit/types.ts';
+import { restoreVersionProblem, type ScannedDump, scanArchive, scanDumpFile } from '../backup/restore-file.ts';
+import { type PsqlTarget, restorePsqlArgv } from '../backup/restore-psql.ts';
+import { findSelectionProblem, type RestoreSelection, selectFromDump } from '../backup/restore-selection.ts';
 import {
   estimateRestoreBytes,
   type RestoreServerInfo,
@@ -22,33 +23,43 @@ import {
 import type { PostgresSystem } from '../servers.ts';
 import { backupUnavailableReason } from './backup.ts';
 import { findPostgresPrimary, isPrimaryListed, postgresExecTargets } from './primary.ts';
+import { describeRestore, listAffected, listRestoredNames } from './restore-effects.ts';
 import { restoreDump } from './restore-run.ts';
 
-/** Returns `names` without `template1` and without those in `others`, sanitised for display. */
-const namesNotIn = (names: readonly string[], others: readonly string[]): readonly string[] =>
-  names.filter((name) => !others.includes(name) && name !== 'template1').map(sanitizeLine);
+type Inspection = {
+  readonly server: PsqlTarget;
+  readonly info: RestoreServerInfo;
+  readonly dump: ScannedDump;
+  readonly selection: RestoreSelection;
+  /** Why the dump cannot be restored on that server, or null. */
+  readonly obstacle: string | null;
+};
 
-const databaseNames = (dump: ScannedDump): readonly string[] => dump.databases.map(({ name }) => name);
+function describeFileProblem(dump: ScannedDump, database: string | undefined): string | null {
+  const problem = dump.problem ?? findSelectionProblem(dump, database);
+  return problem === null ? null : `${dump.path} ${problem}`;
+}
 
-/** Lists the objects in databases that the dump replaces, formatted like `sub1 in shop`. */
-const affectedObjects = (objects: RestoreServerInfo['subscriptions'], dump: ScannedDump): readonly string[] =>
-  objects
-    .filter(({ database }) => databaseNames(dump).includes(database))
-    .map(({ name, database }) => sanitizeLine(`${name} in ${database}`));
-
-/** Checks the dump against the leader. `obstacle` is why it cannot be restored there, or null. @throws StackError */
+/** Checks the file against the leader. An archive is read to its end only if the old data is to be dropped first. */
 async function inspectServer(
   system: PostgresSystem,
-  dependencies: ActionDependencies,
-  dump: ScannedDump,
-  signal?: AbortSignal,
-) {
+  { dependencies, signal }: { readonly dependencies: ActionDependencies; readonly signal?: AbortSignal },
+  file: ScannedDump,
+  { database, isAlwaysInPlace }: RestoreSettings,
+): Promise<Inspection> {
   const server = { platform: dependencies.platform, leader: await findPostgresPrimary(system, dependencies) };
-  const info = await readRestoreServerInfo(server, signal);
-  const prepared = affectedObjects(info.preparedTransactions, dump);
+  const [info, dump] = await Promise.all([
+    readRestoreServerInfo(server, signal),
+    file.format === 'archive' ? scanArchive(server, file.path, { isSchemaOnly: !isAlwaysInPlace, signal }) : file,
+  ]);
+  const selection = selectFromDump(dump, database, info);
+  const prepared = listAffected(info.preparedTransactions, selection);
   const blocked = `cannot replace a database that has prepared transactions: ${formatList(prepared)}; commit or roll them back first`;
-  const obstacle = restoreVersionProblem(dump.path, dump, info.version) ?? (prepared.length > 0 ? blocked : null);
-  return { server, info, obstacle };
+  const obstacle =
+    describeFileProblem(dump, database) ??
+    restoreVersionProblem(dump.path, dump, info.version) ??
+    (prepared.length > 0 ? blocked : null);
+  return { server, info, dump, selection, obstacle };
 }
 
 /**
@@ -58,10 +69,11 @@ async function inspectServer(
 async function inPlaceReason(
   system: PostgresSystem,
   dependencies: ActionDependencies,
-  dump: ScannedDump,
-  info: RestoreServerInfo,
-) {
-  if (dump.hasPgCron) return 'pg_cron cannot be created in a temporary database';
+  { dump, info, selection }: Inspection,
+): Promise<string | null> {
+  // It can be created only in the database that `cron.database_name` names.
+  if (selection.databases.some(({ contents }) => contents.extensions.has('pg_cron')))
+    return 'pg_cron cannot be created in a temporary database';
 
   const required = estimateRestoreBytes(dump, info);
   // Replicas also need room for both copies.
@@ -77,40 +89,49 @@ async function inPlaceReason(
   return `Keeping the old data during the restore needs about ${formatBytes(required)}, more than is free on ${fullNames}`;
 }
 
-function describeEffects(dump: ScannedDump, info: RestoreServerInfo, member: string): readonly string[] {
-  const sentenceIfAny = (start: string, names: readonly string[], end = ''): readonly string[] =>
-    names.length === 0 ? [] : [`${start}${formatList(names)}${end}.`];
-  const replaced = `Databases on ${member} that are replaced with those in ${basename(dump.path)}: `;
-  return [
-    ...sentenceIfAny(replaced, namesNotIn(databaseNames(dump), []), '. Their clients are disconnected'),
-    ...sentenceIfAny(
-      'Databases that are not in the file and stay unchanged: ',
-      namesNotIn(info.databases, databaseNames(dump)),
-    ),
-    ...sentenceIfAny('Roles that are added: ', namesNotIn(dump.roles, info.roles)),
-    ...sentenceIfAny(
-      'Subscriptions that are dropped: ',
-      affectedObjects(info.subscriptions, dump),
-      '. Their slots stay on the publishers and retain WAL; subscriptions in the file are restored but left disabled',
-    ),
-    ...sentenceIfAny(
-      'Logical replication slots that are dropped: ',
-      affectedObjects(info.logicalSlots, dump),
-      '. Their consumers must be synchronised again',
-    ),
-    'Existing roles keep their passwords. The replicas receive the changes automatically.',
-  ];
-}
-
 const swapEffect =
   'The old data stays in use until the new data is complete; any writes made in the meantime are lost.';
 const inPlaceEffect =
   'The restore runs in place: the old data is dropped first, and is lost if the restore fails or is interrupted.';
 
+const verifyEffect = 'The file is loaded into temporary databases, which are then dropped. The old data stays.';
+
+async function previewRestore(
+  system: PostgresSystem,
+  settings: RestoreSettings,
+  context: ActionContext,
+): Promise<ActionPreview> {
+  const { dependencies, input } = context;
+  if (input.trim() === '') return refusedPreview('enter a file name');
+
+  const file = await scanDumpFile(resolveUserPath(input.trim()));
+  const problem = describeFileProblem(file, settings.database);
+  if (problem !== null) return refusedPreview(problem);
+
+  const inspection = await inspectServer(system, context, file, settings);
+  if (inspection.obstacle !== null) return refusedPreview(inspection.obstacle);
+
+  const reason = settings.isAlwaysInPlace ? null : await inPlaceReason(system, dependencies, inspection);
+  if (settings.isVerifyOnly && reason !== null) return refusedPreview(`cannot verify the file. ${reason}`);
+  const inPlace = settings.isAlwaysInPlace || reason !== null;
+  const { member } = inspection.server.leader;
+  const effects = [
+    ...describeRestore(inspection, member, dependencies.project),
+    ...(reason === null ? [] : [`${reason}.`]),
+    inPlace ? inPlaceEffect : swapEffect,
+  ];
+
+  return createActionPreview({
+    effects: settings.isVerifyOnly ? [verifyEffect] : effects,
+    commands: [`${restorePsqlArgv.join(' ')} < ${file.path}   # on ${member}, rewritten to load into new databases`],
+    choices: inPlace ? [cancelChoice, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
+  });
+}
+
 export const createRestoreAction = (
   system: PostgresSystem,
   isStable: SystemOperations['isStable'],
-  { isAlwaysInPlace }: RestoreSettings,
+  settings: RestoreSettings,
 ): Action => ({
   id: `${system.name}.restore`,
   label: 'Restore database',
@@ -128,52 +149,30 @@ export const createRestoreAction = (
       return `the ${system.leaderRole} is known only by its address; load the file with psql`;
     return state.report[system.name]?.writable === false ? 'no member accepts writes' : null;
   },
-  async preview({ dependencies, input }) {
-    if (input.trim() === '') return refusedPreview('enter a file name');
-
-    const dump = await scanDumpFile(resolveUserPath(input.trim()));
-    if (dump.problem !== null) return refusedPreview(`${dump.path} ${dump.problem}`);
-
-    const { server, info, obstacle } = await inspectServer(system, dependencies, dump);
-    if (obstacle !== null) return refusedPreview(obstacle);
-
-    const reason = isAlwaysInPlace ? null : await inPlaceReason(system, dependencies, dump, info);
-    const inPlace = isAlwaysInPlace || reason !== null;
-    const { member } = server.leader;
-
-    return createActionPreview({
-      effects: [
-        ...describeEffects(dump, info, member),
-        ...(reason === null ? [] : [`${reason}.`]),
-        inPlace ? inPlaceEffect : swapEffect,
-      ],
-      commands: [`${restorePsqlArgv.join(' ')} < ${dump.path}   # on ${member}, rewritten to load into new databases`],
-      choices: inPlace ? [cancelChoice, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
-    });
-  },
+  preview: (context) => previewRestore(system, settings, context),
   async run(context) {
     const { dependencies, stackState, input, choice, signal, log } = context;
     if (choice === cancelChoice.id) return cancelledMessage;
 
     const before = dependencies.stackState() ?? stackState;
-    const dump = await scanRestorableDump(input, signal);
-    const { server, info, obstacle } = await inspectServer(system, dependencies, dump, signal);
+    const { database, isVerifyOnly } = settings;
+    const file = await scanRestorableDump(input, database, signal);
+    const inPlace = choice === inPlaceChoice.id;
+    const { server, info, dump, selection, obstacle } = await inspectServer(system, context, file, {
+      database,
+      isAlwaysInPlace: inPlace,
+    });
     if (obstacle !== null) throw new StackError('precondition.cannot-restore', obstacle);
 
-    const inPlace = choice === inPlaceChoice.id;
     const { journalUndo } = dependencies;
-    await restoreDump({
-      system: system.name,
-      journalUndo,
-      server,
-      systemId: info.systemId,
-      dump,
-      inPlace,
-      signal,
-      log,
-    });
+    const restore = { system: system.name, journalUndo, server, info, dump, database, signal, log };
+    if (isVerifyOnly) {
+      await restoreDump({ ...restore, mode: 'verify' });
+      return `${basename(dump.path)} loads on ${server.leader.member}; the old data is unchanged`;
+    }
+    await restoreDump({ ...restore, mode: inPlace ? 'in-place' : 'swap' });
 
-    const restored = dump.databases.length === 0 ? 'roles' : formatList(namesNotIn(databaseNames(dump), []));
+    const restored = formatList(listRestoredNames(selection)) || 'roles';
     const result = `${restored} restored from ${basename(dump.path)} on ${server.leader.member}`;
     log('waiting for the replicas');
 
@@ -192,8 +191,13 @@ export const createRestoreAction = (
 });
 
 /** @throws StackError `precondition` unless the file is a complete dump */
-export async function scanRestorableDump(file: string, signal: AbortSignal): Promise<ScannedDump> {
+export async function scanRestorableDump(
+  file: string,
+  database: string | undefined,
+  signal: AbortSignal,
+): Promise<ScannedDump> {
   const dump = await scanDumpFile(resolveUserPath(file.trim()), signal);
-  if (dump.problem !== null) throw new StackError('precondition.invalid-dump', `${dump.path} ${dump.problem}`);
+  const problem = describeFileProblem(dump, database);
+  if (problem !== null) throw new StackError('precondition.invalid-dump', problem);
   return dump;
 }

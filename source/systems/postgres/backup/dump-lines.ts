@@ -18,6 +18,7 @@ export const maxDumpLineBytes = 16 * 1024 * 1024;
 /** A dump is refused if the quoted text of one statement has more lines. */
 const maxQuotedNewlines = 200_000;
 
+const byteOrderMark = /^\xef\xbb\xbf/;
 const newline = 10;
 const copyTerminator = Buffer.from('\n\\.\n');
 const terminatorLine = copyTerminator.subarray(1);
@@ -25,7 +26,7 @@ const terminatorLine = copyTerminator.subarray(1);
 /** Creates the error for an invalid dump. Its message is worded to follow the file name in a sentence. */
 export const invalidDumpError = (reason: string): StackError => new StackError('garbage.invalid-dump', reason);
 
-/** Splits the output of pg_dumpall, chunk by chunk. @throws StackError `garbage` for content that pg_dumpall never writes */
+/** Splits a dump, chunk by chunk. @throws StackError `garbage` for content that pg_dump never writes */
 export function createDumpSplitter() {
   /** The bytes that have been received but not consumed yet. */
   let pending: Buffer = Buffer.alloc(0);
@@ -46,9 +47,10 @@ export function createDumpSplitter() {
     const terminatorIndex = startsWithTerminator ? -1 : pending.indexOf(copyTerminator);
     isInRows = !startsWithTerminator && terminatorIndex < 0;
 
-    // If the rows continue, hold back the last few bytes. Otherwise take everything up to and including the terminator.
+    // If the rows continue, hold back what may begin the terminator. Otherwise take everything up to and including it.
     const rowsEnd = startsWithTerminator ? 0 : terminatorIndex + 1;
-    const length = isInRows ? Math.max(0, pending.length - copyTerminator.length) : rowsEnd + terminatorLine.length;
+    const heldBack = pending.includes('\\', -2) ? copyTerminator.length : 0;
+    const length = isInRows ? Math.max(0, pending.length - heldBack) : rowsEnd + terminatorLine.length;
     const bytes = pending.subarray(0, length);
     pending = pending.subarray(bytes.length);
     if (bytes.length > 0) isMidRow = isInRows && bytes.at(-1) !== newline;
@@ -78,7 +80,7 @@ export function createDumpSplitter() {
       if (quote === null) {
         scanned = '';
         quotedNewlines = 0;
-        return text;
+        return text.replace(byteOrderMark, '');
       }
 
       scanned = `${text}\n`;
@@ -90,7 +92,7 @@ export function createDumpSplitter() {
   /** Appends a chunk to the pending bytes. */
   function receive(chunk: Buffer): void {
     // PostgreSQL's text types cannot hold a NUL byte, and bytea is written in hex.
-    if (chunk.includes(0)) throw invalidDumpError('contains NUL bytes, so it is damaged or not a pg_dumpall dump');
+    if (chunk.includes(0)) throw invalidDumpError('contains NUL bytes, so it is damaged or not a dump');
     pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
   }
 
@@ -135,7 +137,7 @@ function openQuoteAfter(text: string, openBefore: string | null): string | null 
     quoteOrCommentStart.lastIndex = at;
     open = quoteOrCommentStart.exec(text)?.[0] ?? null;
     if (open === null || open === '--') return null;
-    if (open === '\\') throw invalidDumpError('has a backslash outside quotes, which pg_dumpall does not write');
+    if (open === '\\') throw invalidDumpError('has a backslash outside quotes, which pg_dump does not write');
     at = quoteOrCommentStart.lastIndex;
   }
   return open;

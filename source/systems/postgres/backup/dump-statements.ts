@@ -1,9 +1,15 @@
 /** Parses the cluster-wide statements of a dump. The patterns follow pg_dumpall.c and pg_dump.c, dumpDatabase. */
 
+import { quoteIdentifier } from '../../kit/sql-identifier.ts';
 import { invalidDumpError } from './dump-lines.ts';
 
 /** Matches a SQL identifier. A name has at most 63 bytes, but each quote in it is written twice. */
-const identifier = String.raw`"(?:[^"]|""){1,200}"|[^\s";]{1,200}`;
+export const identifier = String.raw`"(?:[^"]|""){1,200}"|[^\s"';,.(]{1,200}`;
+export const qualifiedName = String.raw`(?:${identifier})\.(?:${identifier})`;
+
+/** Re-encodes a string as latin1 text of its UTF-8 bytes, the form in which dump lines are held. */
+export const utf8BytesAsLatin1 = (text: string): string => Buffer.from(text).toString('latin1');
+export const encodeName = (name: string): string => utf8BytesAsLatin1(quoteIdentifier(name));
 
 /** Decodes an identifier from a dump as UTF-8 and removes its quotes. */
 function unquoteIdentifier(rawName: string): string {
@@ -17,19 +23,25 @@ export const quoteSqlLiteral = (text: string): string => `E'${text.replace(/['\\
 export function parseConnectCommand(text: string): string | null {
   if (!text.startsWith('\\') || /^\\(restrict|unrestrict|encoding) \w+$/.test(text)) return null;
 
-  const plain = new RegExp(String.raw`^\\connect (${identifier})$`).exec(text)?.[1];
+  const plain = new RegExp(String.raw`^\\connect (${identifier}|[\w.]+)$`).exec(text)?.[1];
   if (plain !== undefined) return unquoteIdentifier(plain);
 
   // The form for names with special characters (string_utils.c, appendPsqlMetaConnect).
   const quoted = /^\\connect -reuse-previous=on "dbname='(.{1,400})'"$/.exec(text)?.[1];
-  if (quoted === undefined) throw invalidDumpError('has a psql command that pg_dumpall does not write');
+  if (quoted === undefined) throw invalidDumpError('has a psql command that pg_dump does not write; remove it');
   // The name is escaped twice: with doubled quotes for psql, and with backslashes for the connection string.
   return unquoteIdentifier(`"${quoted}"`).replace(/\\(.)/g, '$1');
 }
 
+/** Uses a connection string, because psql could misread a bare database name as one. */
+export function formatConnectCommand(database: string): string {
+  const escapedName = database.replace(/['\\]/g, '\\$&');
+  return `\\connect -reuse-previous=on ${encodeName(`dbname='${escapedName}'`)}`;
+}
+
 /** Captures the text before the name, and the name: `GRANT CONNECT ON DATABASE ` and `shop`, for example. */
 const databaseStatementPattern = new RegExp(
-  `^((?:CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR (?:${identifier}) ON|ALTER ROLE (?:${identifier}) IN|(?:GRANT|REVOKE) [A-Z, ]{1,100} ON) DATABASE )(${identifier})(?= )`,
+  `^((?:CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR (?:${identifier}) ON|ALTER ROLE (?:${identifier}) IN|(?:GRANT|REVOKE) [A-Z, ]{1,100} ON) DATABASE )(${identifier})(?= (?!RENAME ))`,
 );
 
 export type DatabaseStatement = {
@@ -58,6 +70,7 @@ function classifyStatement(before: string, after: string): DatabaseStatement['ki
 const globalPatterns = {
   createRole: new RegExp(`^CREATE ROLE (${identifier});$`),
   alterRole: new RegExp(`^ALTER ROLE (${identifier}) WITH `),
+  setRole: new RegExp(`^ALTER ROLE (${identifier}) SET (${identifier}) `),
   grantRole: new RegExp(`^GRANT (${identifier}) TO (${identifier})[ ;]`),
   createTablespace: new RegExp(`^CREATE TABLESPACE (${identifier}) `),
 };
@@ -65,3 +78,30 @@ const globalPatterns = {
 /** Returns the names in a statement of the given kind, or an empty array for any other line. */
 export const parseGlobalStatementNames = (kind: keyof typeof globalPatterns, text: string): readonly string[] =>
   globalPatterns[kind].exec(text)?.slice(1).map(unquoteIdentifier) ?? [];
+
+const ownerPattern = new RegExp(`^(ALTER .* OWNER TO )(${identifier})(?=;$)`);
+/** Each captures the text before a list of roles, and the list (pg_dump.c; dumputils.c, buildACLCommands). */
+const rolePatterns = [
+  ownerPattern,
+  new RegExp(
+    `^(ALTER DEFAULT PRIVILEGES FOR ROLE |ALTER ROLE |CREATE USER MAPPING FOR |SET SESSION AUTHORIZATION )(${identifier})`,
+  ),
+  new RegExp(`^((?:GRANT|REVOKE|ALTER DEFAULT PRIVILEGES) .* (?:TO|FROM) )(${identifier})(?=[A-Z ]*;$)`),
+  new RegExp(`^(CREATE POLICY (?:${identifier}) ON ${qualifiedName}[A-Z ]* TO )((?:(?:${identifier})(?:, )?){1,100})`),
+];
+const everyIdentifier = new RegExp(identifier, 'g');
+const roleKeyword = /^("?public"?|default|current_user|session_user)$/i;
+
+export function parseOwner(text: string): string | null {
+  const rawName = ownerPattern.exec(text)?.[2];
+  return rawName === undefined ? null : unquoteIdentifier(rawName);
+}
+
+/** Calls `replace` for each role that a line of a database names. It returns the SQL to write instead, if any. */
+export function replaceRoles(text: string, replace: (role: string) => string | undefined): string {
+  const replaceName = (rawName: string): string =>
+    roleKeyword.test(rawName) ? rawName : (replace(unquoteIdentifier(rawName)) ?? rawName);
+  const replaceList = (_: string, before: string, list: string): string =>
+    before + list.replace(everyIdentifier, replaceName);
+  return rolePatterns.reduce((replaced, pattern) => replaced.replace(pattern, replaceList), text);
+}

@@ -1,21 +1,27 @@
 import { StackError } from '../../../base/errors.ts';
+import { createConfiner } from './dump-confine.ts';
+import { ContentsCollector, type DatabaseContents } from './dump-contents.ts';
 import { createDumpSplitter, invalidDumpError, maxDumpLineBytes } from './dump-lines.ts';
+import { settingsTitle } from './dump-settings.ts';
 import { parseConnectCommand, parseDatabaseStatement, parseGlobalStatementNames } from './dump-statements.ts';
 import { isTemporaryRestoreName } from './restore-names.ts';
 
 export type DumpDatabase = {
   readonly name: string;
-  /** The text after the name in CREATE DATABASE; null for `postgres` and `template1`, which pg_dumpall expects to exist. */
+  /** The text after the name in CREATE DATABASE; null if the dump expects the database to exist. */
   readonly createOptions: string | null;
   /** The text after the name in the ALTER DATABASE statements that set the connection limit and the template flag. */
   readonly openStatements: readonly string[];
+  readonly contents: DatabaseContents;
 };
 
-/** A summary of a pg_dumpall dump. SQL text is decoded as latin1, as in `DumpPiece`. */
+/** A summary of a dump. SQL text is decoded as latin1, as in `DumpPiece`. */
 export type DumpSummary = {
+  /** `cluster` is from pg_dumpall. The others are from pg_dump, and have one database without a name. */
+  readonly format: 'cluster' | 'plain' | 'archive';
   /** Why the dump cannot be restored, worded to follow the file name in a sentence; null if it can be restored. */
   readonly problem: string | null;
-  /** Whether the dump ends with pg_dumpall's footer, which shows that it is not truncated. */
+  /** Whether the dump has its footer, which shows that it is not truncated. */
   readonly complete: boolean;
   readonly databases: readonly DumpDatabase[];
   readonly roles: readonly string[];
@@ -23,24 +29,26 @@ export type DumpSummary = {
   readonly globals: readonly string[];
   /** Version of the source server, such as `15.14`; null if the dump does not state it. */
   readonly version: string | null;
-  /** pg_cron can be created only in the database set in `cron.database_name`, and therefore not in a temporary one. */
-  readonly hasPgCron: boolean;
+  /** The percent-encoded project of a backup that has the settings of `postgres`; null for any other dump. */
+  readonly project: string | null;
   readonly bytes: number;
   readonly rows: number;
 };
 
-/** The title within the first five lines, after an optional UTF-8 byte order mark. Captures a Windows line ending. */
-const header = /^(?:\xef\xbb\xbf)?(?:.*\r?\n){0,4}-- PostgreSQL database cluster dump(\r?)\n/;
+/** The title, which may follow a byte order mark or a few other lines. Captures a Windows line ending. */
+const header = /^(?:\xef\xbb\xbf)?-- PostgreSQL database (cluster )?dump(\r?)\n/m;
+/** How the custom and tar formats begin (pg_backup_archiver.c, _discoverArchiveFormat). */
+const archiveHeader = /^(PGDMP|toc\.dat\0)/;
 const headerBytes = 1_024;
 const footer = /\n--\n-- PostgreSQL database cluster dump complete\n--\s*$/;
-const footerBytes = 400;
+export const footerBytes = 400;
 /** pg_dump never writes more than a few consecutive empty lines. */
 const maxEmptyLines = 1_000;
 
-const builtInDatabases: readonly string[] = ['postgres', 'template1'];
-const notADump = 'is not a pg_dumpall dump';
+export const builtInDatabases: readonly string[] = ['postgres', 'template1'];
+const notADump = 'is not a pg_dumpall dump or a file of pg_dump: their header is missing; load other SQL with psql';
 const reencodedMessage = (how: string): string =>
-  `was saved ${how}, which corrupts the data; create the dump with pg_dumpall --file`;
+  `was saved ${how}, which corrupts the data; convert it back, or create the dump again with --file`;
 
 function countNewlines(bytes: Buffer): number {
   const newline = 10;
@@ -49,113 +57,155 @@ function countNewlines(bytes: Buffer): number {
   return count;
 }
 
-/** Summarises a dump as it is streamed, in bounded memory. After the first problem it only checks for the footer. */
-export function createDumpScanner() {
-  const splitter = createDumpSplitter();
-  const databases = new Map<string, { name: string; createOptions: string | null; openStatements: string[] }>();
-  const globals: string[] = [];
-  let bytes = 0;
-  let rows = 0;
-  let globalBytes = 0;
-  let emptyLines = 0;
-  let head = '';
-  let tail = Buffer.alloc(0);
-  let hasHeader = false;
-  let hasPgCron = false;
-  let version: string | null = null;
-  let problem: string | null = null;
+/** Returns null if more of the file is needed to tell. @throws StackError `garbage` */
+function detectFormat(head: string): DumpSummary['format'] | null {
+  if (archiveHeader.test(head)) return 'archive';
+  // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
+  if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDumpError(reencodedMessage('in UTF-16'));
 
-  function readHeader(chunk: Buffer): void {
-    head += chunk.toString('latin1', 0, headerBytes);
-    // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
-    if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDumpError(reencodedMessage('in UTF-16'));
+  const match = header.exec(head);
+  if (match?.[2] === '\r') throw invalidDumpError(reencodedMessage('with Windows line endings'));
+  if (match !== null) return match[1] === undefined ? 'plain' : 'cluster';
+  if (head.length >= headerBytes) throw invalidDumpError(notADump);
+  return null;
+}
 
-    const match = header.exec(head);
-    if (match?.[1] === '\r') throw invalidDumpError(reencodedMessage('with Windows line endings'));
+type ScannedDatabase = { createOptions: string | null; openStatements: string[]; collector: ContentsCollector };
 
-    hasHeader = match !== null;
-    if (!hasHeader && head.length >= headerBytes) throw invalidDumpError(notADump);
+/** Summarises a dump as it is streamed, without keeping its rows. After the first problem it only checks for the footer. */
+export class DumpScanner {
+  readonly #splitter = createDumpSplitter();
+  readonly #confine = createConfiner();
+  readonly #databases = new Map<string, ScannedDatabase>();
+  readonly #names = new Set<string>();
+  readonly #globals: string[] = [];
+  #current: ScannedDatabase | null = null;
+  #bytes = 0;
+  #rows = 0;
+  #globalBytes = 0;
+  #emptyLines = 0;
+  /** The titles of pg_dump that still lack their footer. A file may be several dumps in a row. */
+  #openDumps = 0;
+  #head = Buffer.alloc(0);
+  #tail = Buffer.alloc(0);
+  #format: DumpSummary['format'] | null = null;
+  #version: string | null = null;
+  #project: string | null = null;
+  #problem: string | null = null;
+
+  /** Returns false once more input is of no use: the dump has a problem, or is an archive. */
+  push(chunk: Buffer): boolean {
+    this.#bytes += chunk.length;
+    this.#tail = Buffer.concat([this.#tail, chunk.subarray(-footerBytes)]).subarray(-footerBytes);
+    try {
+      if (this.#problem === null) this.#read(chunk);
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error;
+      this.#problem = error.message;
+    }
+    return this.#problem === null && this.#format !== 'archive';
   }
 
-  function readLine(text: string): void {
-    emptyLines = text === '' ? emptyLines + 1 : 0;
-    if (emptyLines > maxEmptyLines) throw invalidDumpError(`has more than ${maxEmptyLines} empty lines in a row`);
-    if (text === '') return;
-    if (/^DROP (DATABASE|ROLE|TABLESPACE) /.test(text)) {
+  summary(): DumpSummary {
+    const format = this.#format ?? 'cluster';
+    const complete = format === 'cluster' ? footer.test(this.#tail.toString('latin1')) : this.#openDumps === 0;
+    // A backup taken during a restore also contains the temporary objects of that restore.
+    const databases = [...this.#databases]
+      .filter(([name]) => !isTemporaryRestoreName(name))
+      .map(([name, { collector, ...database }]) => ({ ...database, name, contents: collector.result() }));
+    return {
+      format,
+      problem: this.#problem ?? this.#findFinalProblem(complete, databases),
+      complete,
+      databases,
+      roles: this.#globals
+        .flatMap((text) => parseGlobalStatementNames('createRole', text))
+        .filter((name) => !isTemporaryRestoreName(name)),
+      globals: this.#globals,
+      version: this.#version,
+      project: this.#project,
+      bytes: this.#bytes,
+      rows: this.#rows,
+    };
+  }
+
+  #read(chunk: Buffer): void {
+    let unread = chunk;
+    if (this.#format === null) {
+      this.#head = Buffer.concat([this.#head, chunk]);
+      this.#format = detectFormat(this.#head.toString('latin1', 0, headerBytes));
+      if (this.#format === 'plain') this.#current = this.#findOrAddDatabase('');
+      unread = this.#head;
+    }
+    if (this.#format === null || this.#format === 'archive') return;
+
+    for (const piece of this.#splitter.push(unread)) {
+      if (piece.kind === 'line') this.#readLine(piece.text);
+      else this.#rows += countNewlines(piece.bytes);
+    }
+  }
+
+  #readLine(line: string): void {
+    this.#emptyLines = line === '' ? this.#emptyLines + 1 : 0;
+    if (this.#emptyLines > maxEmptyLines) throw invalidDumpError(`has more than ${maxEmptyLines} empty lines in a row`);
+    if (this.#format === 'cluster' && /^DROP (DATABASE|ROLE|TABLESPACE) /.test(line)) {
       throw invalidDumpError(
         'was created with --clean, which would drop databases that are in use; create it again without --clean',
       );
     }
 
-    version ??= /^-- Dumped from database version (\S+)/.exec(text)?.[1] ?? null;
-    hasPgCron ||= text.startsWith('CREATE EXTENSION IF NOT EXISTS pg_cron ');
+    const text = this.#current === null ? line : this.#confine(line);
+    if (text.startsWith('--')) this.#readComment(text);
+    else if (text !== '') this.#readStatement(text);
+  }
 
+  #readComment(text: string): void {
+    this.#version ??= /^-- Dumped from database version (\S+)/.exec(text)?.[1] ?? null;
+    if (text === '-- PostgreSQL database dump') this.#openDumps += 1;
+    if (text === '-- PostgreSQL database dump complete') this.#openDumps -= 1;
+    if (text.startsWith(settingsTitle)) this.#project = text.slice(settingsTitle.length);
+  }
+
+  #readStatement(text: string): void {
     const statement = parseDatabaseStatement(text);
     const name = statement?.database ?? parseConnectCommand(text);
-    if (name !== null) recordDatabase(name, statement);
-    else if (databases.size === 0) recordGlobal(text);
-  }
-
-  function recordDatabase(name: string, statement: ReturnType<typeof parseDatabaseStatement>): void {
-    const database = databases.get(name) ?? { name, createOptions: null, openStatements: [] };
-    databases.set(name, database);
-    if (statement?.kind === 'creates') database.createOptions = statement.after;
-    if (statement?.kind === 'opens') database.openStatements.push(statement.after);
-  }
-
-  function recordGlobal(text: string): void {
-    // The 64 bytes account for the string's header and its array slot.
-    globalBytes += text.length + 64;
-    if (globalBytes > maxDumpLineBytes) throw invalidDumpError('has more than 16 MB of SQL before its first database');
-    globals.push(text);
-  }
-
-  function read(chunk: Buffer): void {
-    if (!hasHeader) readHeader(chunk);
-    for (const piece of splitter.push(chunk)) {
-      if (piece.kind === 'line') readLine(piece.text);
-      else rows += countNewlines(piece.bytes);
+    if (name !== null) {
+      this.#names.add(name);
+      this.#current = this.#findOrAddDatabase(this.#format === 'cluster' ? name : '');
+      if (statement?.kind === 'creates') this.#current.createOptions = statement.after;
+      if (statement?.kind === 'opens') this.#current.openStatements.push(statement.after);
     }
+    if (this.#current === null) this.#recordGlobal(text);
+    else this.#current.collector.add(text);
   }
 
-  function finalProblem(complete: boolean): string | null {
-    if (!hasHeader) return notADump;
-    if (!complete || !splitter.isBalanced()) return 'is truncated: the end of the dump is missing';
-    const missing = [...databases.values()].find(
-      ({ name, createOptions }) => createOptions === null && !builtInDatabases.includes(name),
+  #findOrAddDatabase(name: string): ScannedDatabase {
+    const empty = { createOptions: null, openStatements: [], collector: new ContentsCollector() };
+    const database = this.#databases.get(name) ?? empty;
+    this.#databases.set(name, database);
+    return database;
+  }
+
+  #recordGlobal(text: string): void {
+    // The 64 bytes account for the string's header and its array slot.
+    this.#globalBytes += text.length + 64;
+    if (this.#globalBytes > maxDumpLineBytes)
+      throw invalidDumpError('has more than 16 MB of SQL before its first database');
+    this.#globals.push(text);
+  }
+
+  #findFinalProblem(complete: boolean, databases: readonly DumpDatabase[]): string | null {
+    if (this.#format === null) return notADump;
+    if (!complete || !this.#splitter.isBalanced()) return 'is truncated: the end of the dump is missing';
+    if (this.#format === 'cluster') {
+      const missing = databases.find(({ name, createOptions }) => !createOptions && !builtInDatabases.includes(name));
+      return missing === undefined ? null : `uses the database ${JSON.stringify(missing.name)} but does not create it`;
+    }
+
+    if (this.#names.size > 1) return 'names several databases; make a file of each';
+    const isDataOnly = databases.some(
+      ({ contents }) => contents.hasRows && contents.tables === 0 && contents.extensions.size === 0,
     );
-    return missing === undefined ? null : `uses the database ${JSON.stringify(missing.name)} but does not create it`;
+    return isDataOnly ? 'has rows but no tables; create it again without --data-only, or load it with psql' : null;
   }
-
-  return {
-    /** Returns false once the dump is known to be unusable. */
-    push(chunk: Buffer): boolean {
-      bytes += chunk.length;
-      tail = Buffer.concat([tail, chunk.subarray(-footerBytes)]).subarray(-footerBytes);
-      try {
-        if (problem === null) read(chunk);
-      } catch (error) {
-        if (!(error instanceof StackError)) throw error;
-        problem = error.message;
-      }
-      return problem === null;
-    },
-    summary(): DumpSummary {
-      const complete = hasHeader && footer.test(tail.toString('latin1'));
-      return {
-        problem: problem ?? finalProblem(complete),
-        complete,
-        // A backup taken during a restore also contains the temporary objects of that restore.
-        databases: [...databases.values()].filter(({ name }) => !isTemporaryRestoreName(name)),
-        roles: globals
-          .flatMap((text) => parseGlobalStatementNames('createRole', text))
-          .filter((name) => !isTemporaryRestoreName(name)),
-        globals,
-        version,
-        hasPgCron,
-        bytes,
-        rows,
-      };
-    },
-  };
 }

@@ -3,9 +3,14 @@ import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
-import { createDumpScanner, type DumpSummary } from './dump-summary.ts';
+import { type ConversionOptions, convertArchive } from './dump-archive.ts';
+import { DumpScanner, type DumpSummary } from './dump-summary.ts';
+import type { PsqlTarget } from './restore-psql.ts';
 
 const gzipMagicNumber = 0x1f8b;
+const chunkBytes = 256 * 1024;
+/** About how much larger the SQL is than a compressed archive. */
+const archiveExpansion = 5;
 
 /** Opens a dump for reading, and decompresses it if it has a gzip header, regardless of the file name. */
 async function openDump(path: string): Promise<Readable> {
@@ -13,10 +18,10 @@ async function openDump(path: string): Promise<Readable> {
   const handle = await open(path);
   await handle.read(head, 0, 2, 0).finally(() => handle.close());
 
-  const file = createReadStream(path);
+  const file = createReadStream(path, { highWaterMark: chunkBytes });
   if (head.readUInt16BE() !== gzipMagicNumber) return file;
 
-  const gunzip = createGunzip({ chunkSize: 65_536 });
+  const gunzip = createGunzip({ chunkSize: chunkBytes });
   file.on('error', (error) => gunzip.destroy(error));
   gunzip.once('close', () => file.destroy());
   return file.pipe(gunzip);
@@ -27,6 +32,11 @@ export async function fileFingerprint(path: string): Promise<string> {
   const file = await stat(path).catch((error: unknown) => {
     throw new StackError('precondition.unreadable-file', `cannot read ${path}`, { cause: error });
   });
+  if (file.isDirectory())
+    throw new StackError(
+      'precondition.not-a-file',
+      `${path} is a folder; pg_restore --file=FILE turns a dump's folder into a file`,
+    );
   if (!file.isFile())
     throw new StackError('precondition.not-a-file', `${path} must be a regular file, because it is read twice`);
   return [path, file.ino, file.size, file.mtimeMs].join();
@@ -34,23 +44,46 @@ export async function fileFingerprint(path: string): Promise<string> {
 
 export type ScannedDump = DumpSummary & { readonly path: string; readonly fileVersion: string };
 
-/** Caches the last result, because the preview and the restore both check the same, possibly large, file. */
-let lastChecked: ScannedDump | null = null;
+/** Caches the scans of the last file, because the preview and the restore both check the same, possibly large, file. */
+const scans = new Map<'file' | 'schema' | 'archive', ScannedDump>();
 
-/** Scans a dump up to its end or first problem. @throws StackError `precondition` on a read error or interruption */
-export async function scanDumpFile(path: string, signal?: AbortSignal): Promise<ScannedDump> {
-  const version = await fileFingerprint(path);
-  if (lastChecked?.fileVersion === version) return lastChecked;
+async function scanOnce(
+  kind: 'file' | 'schema' | 'archive',
+  path: string,
+  chunks: AsyncIterable<Buffer>,
+  signal: AbortSignal | undefined,
+): Promise<ScannedDump> {
+  const fileVersion = await fileFingerprint(path);
+  const cached = scans.get(kind);
+  if (cached?.fileVersion === fileVersion) return cached;
 
-  const dump = createDumpScanner();
-  for await (const chunk of readDumpChunks(path)) {
+  const scanner = new DumpScanner();
+  for await (const chunk of chunks) {
     if (signal?.aborted) throw new StackError('precondition.interrupted', 'interrupted: nothing was changed');
-    // The scanner returns false once it has found a problem.
-    if (!dump.push(chunk)) break;
+    if (!scanner.push(chunk)) break;
   }
+  // An editor may have removed the last newline.
+  if (scanner.summary().complete) scanner.push(Buffer.from('\n'));
 
-  lastChecked = { ...dump.summary(), path, fileVersion: version };
-  return lastChecked;
+  const scanned = { ...scanner.summary(), path, fileVersion };
+  scans.set(kind, scanned);
+  return scanned;
+}
+
+/**
+ * Scans a dump up to its end or first problem. Of an archive, it finds only the format.
+ * @throws StackError `precondition` on a read error or interruption
+ */
+export const scanDumpFile = (path: string, signal?: AbortSignal): Promise<ScannedDump> =>
+  scanOnce('file', path, readDumpChunks(path), signal);
+
+/** With `isSchemaOnly`, the size is an estimate, and damaged rows go unnoticed. @throws StackError */
+export async function scanArchive(server: PsqlTarget, path: string, options: ConversionOptions): Promise<ScannedDump> {
+  const { isSchemaOnly, signal } = options;
+  const chunks = convertArchive(server, readDumpChunks(path), options);
+  const dump = await scanOnce(isSchemaOnly ? 'schema' : 'archive', path, chunks, signal);
+  const bytes = isSchemaOnly ? archiveExpansion * (await stat(path)).size : dump.bytes;
+  return { ...dump, format: 'archive', bytes };
 }
 
 export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {

@@ -39,6 +39,8 @@ export type PsqlTarget = { readonly platform: Platform; readonly leader: Postgre
 type PsqlOptions = {
   readonly database?: string;
   readonly applicationName?: string;
+  /** Commits do not wait for the disk or a standby. A later commit that does covers them too. */
+  readonly isAsynchronous?: boolean;
   /** How long psql may go without reading input or exiting. The default allows for the checkpoint of a DROP DATABASE. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
@@ -51,10 +53,17 @@ type PsqlOptions = {
 export async function runPsql(
   { platform, leader }: PsqlTarget,
   script: string | Buffer | AsyncIterable<Buffer>,
-  { database = 'postgres', applicationName = 'paws-top', timeoutMs = 120_000, signal }: PsqlOptions = {},
+  {
+    database = 'postgres',
+    applicationName = 'paws-top',
+    timeoutMs = 120_000,
+    isAsynchronous,
+    signal,
+  }: PsqlOptions = {},
 ): Promise<string> {
   const isInMemory = typeof script === 'string' || Buffer.isBuffer(script);
-  const env = { PGOPTIONS: pgOptions, PGAPPNAME: applicationName, PGDATABASE: database };
+  const options = isAsynchronous ? `${pgOptions} -c synchronous_commit=off` : pgOptions;
+  const env = { PGOPTIONS: options, PGAPPNAME: applicationName, PGDATABASE: database };
   const psql = await execInPostgresContainer({ platform }, leader, 'exec "$@"', restorePsqlArgv, env);
   const { output, failure, isStuck } = await feedScript(psql.stdio, isInMemory ? [script] : script, timeoutMs, signal);
 

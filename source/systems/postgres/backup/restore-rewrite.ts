@@ -1,92 +1,156 @@
 import { StackError } from '../../../base/errors.ts';
-import { quoteIdentifier } from '../../kit/sql-identifier.ts';
+import { createConfiner, keepOnlyNewlines } from './dump-confine.ts';
+import { extensionPattern } from './dump-contents.ts';
 import { createDumpSplitter } from './dump-lines.ts';
-import { parseConnectCommand, parseDatabaseStatement } from './dump-statements.ts';
-import { incompleteRestoreSetting, isTemporaryRestoreName } from './restore-names.ts';
+import {
+  encodeName,
+  formatConnectCommand,
+  parseConnectCommand,
+  parseDatabaseStatement,
+  quoteSqlLiteral,
+  replaceRoles,
+} from './dump-statements.ts';
+import { incompleteRestoreSetting } from './restore-names.ts';
+import type { RestoreSelection, SelectedDatabase } from './restore-selection.ts';
+import { finishLoadSql, loadedName, type RestorePlan } from './restore-sql.ts';
 
 /** pg_dump's comment on each object, between two lines of `--` (pg_backup_archiver.c, _printTocEntry). */
 const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); Owner: /;
 /** Earlier paws-top versions kept tables in this schema. A restore skips them, because they disturb publications. */
 const pawsTopSchema = 'paws_top';
 
-/** Re-encodes a string as latin1 text of its UTF-8 bytes, the form in which dump lines are held. */
-export const utf8BytesAsLatin1 = (text: string): string => Buffer.from(text).toString('latin1');
-
-const keepOnlyNewlines = (text: string): string => text.replace(/[^\n]+/g, '');
+/** The first release of each older major version whose psql has `\restrict` (CVE-2025-8714). */
+const firstWithRestrict: Readonly<Record<number, number>> = { 13: 22, 14: 19, 15: 14, 16: 10, 17: 6 };
 
 /**
- * Rewrites a dump so that it only loads data into existing databases. `targets` maps each database in the dump to the
- * database to load it into. `restore-sql.ts` handles roles, CREATE DATABASE and connection limits. Omitted SQL is
- * replaced by empty lines, so that psql's line numbers match the file.
+ * Rewrites a dump so that it only fills the plan's new databases. `restore-sql.ts` handles roles, CREATE DATABASE and
+ * connection limits. Omitted SQL is replaced by empty lines, so that psql's line numbers match the file.
  */
-export function createDumpRewriter(targets: ReadonlyMap<string, string>) {
-  const splitter = createDumpSplitter();
-  /** False before the first `\connect`, and inside a temporary database that the backup happened to include. */
-  let isConnected = false;
-  let isPawsTopObject = false;
-  let previousLine = '';
+export class DumpRewriter {
+  readonly #plan: RestorePlan;
+  readonly #splitter = createDumpSplitter();
+  readonly #confine = createConfiner();
+  /** Between these, psql refuses every other command. They replace the file's own, which an older psql would not know. */
+  readonly #restrict: string = '';
+  readonly #unrestrict: string = '';
+  /** Undefined before a cluster's first `\connect`, and inside a database that is not restored. */
+  #database: SelectedDatabase | undefined;
+  #isPawsTopObject = false;
+  #previousLine = '';
 
-  // Returns null for a temporary database of an earlier restore, which is skipped. `targets` comes from a scan of this
-  // same file, so any other unknown name means that the file has changed.
-  function findTarget(database: string): string | null {
-    const target = targets.get(database);
-    if (target !== undefined || isTemporaryRestoreName(database)) return target ?? null;
-    throw new StackError('precondition.file-changed', 'the file changed during the restore');
+  constructor(plan: RestorePlan) {
+    this.#plan = plan;
+    this.#database = this.#findDatabase('');
+    const { version } = plan.server;
+    if (version % 10_000 < (firstWithRestrict[Math.floor(version / 10_000)] ?? 0)) return;
+    this.#restrict = ` \\restrict ${plan.runId}`;
+    this.#unrestrict = `\\unrestrict ${plan.runId} `;
   }
 
-  // An object's SQL reaches from its comment to the next object's comment, a psql command or the end of the database.
-  function trackPawsTopObject(text: string): void {
-    const comment = previousLine === '--' ? objectComment.exec(text) : null;
+  /** Discards the output of queries. It has no newline, which would shift the line numbers. */
+  start(): Buffer {
+    const connect = this.#database === undefined ? '' : formatConnectCommand(loadedName(this.#plan, this.#database));
+    return Buffer.from(`\\o /dev/null ${connect}${this.#restrict} \\\\ `, 'latin1');
+  }
+
+  /** @throws StackError for a line that a scan would refuse, since an archive's rows are not scanned */
+  push(chunk: Buffer): Buffer[] {
+    const output: Buffer[] = [];
+    let lines = '';
+    try {
+      for (const piece of this.#splitter.push(chunk)) {
+        if (piece.kind === 'line') lines += `${this.#rewriteLine(piece.text) ?? keepOnlyNewlines(piece.text)}\n`;
+        else if (this.#database !== undefined && !this.#isPawsTopObject) {
+          output.push(Buffer.from(lines, 'latin1'), piece.bytes);
+          lines = '';
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error;
+      throw new StackError('precondition.invalid-dump', `the file ${error.message}`);
+    }
+    return [...output, Buffer.from(lines, 'latin1')].filter(({ length }) => length > 0);
+  }
+
+  /** Commits a transaction that an edit has left open, which would otherwise take the loaded data with it. */
+  end(): Buffer {
+    const last = Buffer.from(`; BEGIN; COMMIT;\n${this.#unrestrict}\n`);
+    return Buffer.concat([...this.push(Buffer.from('\n')), last, finishLoadSql(this.#plan)]);
+  }
+
+  /** In a file of pg_dump, every name stands for the one database. */
+  #findDatabase(name: string): SelectedDatabase | undefined {
+    const { format, databases } = this.#plan.selection;
+    return databases.find((database) => format !== 'cluster' || database.name === name);
+  }
+
+  /** An object's SQL reaches from its comment to the next object's comment, a psql command or the end of the database. */
+  #trackPawsTopObject(text: string): void {
+    const comment = this.#previousLine === '--' ? objectComment.exec(text) : null;
     if (comment !== null) {
       const [, name, type, schema] = comment;
-      isPawsTopObject =
+      this.#isPawsTopObject =
         schema === pawsTopSchema || name === `SCHEMA ${pawsTopSchema}` || (type === 'SCHEMA' && name === pawsTopSchema);
-    } else if (text.startsWith('\\') || text.startsWith('-- PostgreSQL database ')) isPawsTopObject = false;
-    previousLine = text;
+    } else if (text.startsWith('\\') || text.startsWith('-- PostgreSQL database ')) this.#isPawsTopObject = false;
+    this.#previousLine = text;
   }
 
   /** Returns null if the line must be omitted. */
-  function rewriteLine(text: string): string | null {
-    trackPawsTopObject(text);
-    const connectsTo = parseConnectCommand(text);
-    if (connectsTo !== null) {
-      const target = findTarget(connectsTo);
-      isConnected = target !== null;
-      return target === null ? null : utf8BytesAsLatin1(connectCommand(target));
-    }
-    // These commands come in pairs, and both halves must be kept.
-    if (/^\\(un)?restrict /.test(text)) return text;
+  #rewriteLine(line: string): string | null {
+    const text = this.#database === undefined ? line : replaceMissingOwners(this.#confine(line), this.#plan.selection);
+    this.#trackPawsTopObject(text);
+    if (text.startsWith('\\')) return this.#rewriteCommand(text);
 
     const statement = parseDatabaseStatement(text);
     if (statement !== null) {
-      const target = findTarget(statement.database);
-      // The statements that create a database or open it to clients run separately. The mark of an unfinished restore
-      // is not copied. Any `other` statement is kept, with the target's name in place of the database's.
-      if (target === null || statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting))
-        return null;
-      return statement.before + utf8BytesAsLatin1(quoteIdentifier(target)) + statement.after;
+      const database = this.#findDatabase(statement.database);
+      if (database === undefined || database.keeps === 'access-and-settings') return null;
+      // The statements that create a database or open it to clients run separately.
+      if (statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting)) return null;
+      return statement.before + encodeName(loadedName(this.#plan, database)) + statement.after;
     }
 
     // Keep a SET that follows an omitted object, because it applies to the objects after it.
-    return isConnected && (!isPawsTopObject || text.startsWith('SET ')) ? text : null;
+    if (this.#database === undefined || (this.#isPawsTopObject && !text.startsWith('SET '))) return null;
+    return adaptStatement(text, this.#database, this.#plan.server.version);
   }
 
-  return {
-    *push(chunk: Buffer): Generator<Buffer> {
-      // A piece is either a line of SQL or raw COPY rows, which need no rewriting.
-      for (const piece of splitter.push(chunk)) {
-        if (piece.kind === 'line') {
-          const text = rewriteLine(piece.text) ?? keepOnlyNewlines(piece.text);
-          yield Buffer.from(`${text}\n`, 'latin1');
-        } else if (isConnected && !isPawsTopObject) yield piece.bytes;
-      }
-    },
-  };
+  #rewriteCommand(text: string): string | null {
+    const name = parseConnectCommand(text);
+    if (name === null) return null;
+    this.#database = this.#findDatabase(name);
+    if (this.#database === undefined) return null;
+    return this.#unrestrict + formatConnectCommand(loadedName(this.#plan, this.#database)) + this.#restrict;
+  }
 }
 
-/** Builds `\connect` with a connection string, because psql could misread a bare database name as a connection string. */
-function connectCommand(database: string): string {
-  const escapedName = database.replace(/['\\]/g, '\\$&');
-  const connectionString = `dbname='${escapedName}'`;
-  return `\\connect -reuse-previous=on ${quoteIdentifier(connectionString)}`;
+function replaceMissingOwners(text: string, { heir }: RestoreSelection): string {
+  if (heir === null || heir.missingOwners.length === 0) return text;
+  const needsSuperuser = /^ALTER (EVENT TRIGGER|FOREIGN DATA WRAPPER|PUBLICATION|SUBSCRIPTION) /.test(text);
+  const replacement = needsSuperuser ? 'CURRENT_USER' : encodeName(heir.role);
+  return replaceRoles(text, (role) => (heir.missingOwners.includes(role) ? replacement : undefined));
+}
+
+/** Changes the statements with which a sound dump would fail to load. */
+function adaptStatement(text: string, { contents }: SelectedDatabase, version: number): string {
+  switch (text) {
+    // pg_dump qualifies every name, except within functions, which constraints and indexes call during the load.
+    case "SELECT pg_catalog.set_config('search_path', '', false);": {
+      const schemas = quoteSqlLiteral(contents.searchSchemas.join());
+      const path = `pg_catalog.concat_ws(',', 'pg_catalog', NULLIF(pg_catalog.current_setting('search_path'), ''), ${schemas})`;
+      return `SELECT pg_catalog.set_config('search_path', ${path}, false);`;
+    }
+    // pg_dump 17 writes this for an older server too.
+    case 'SET transaction_timeout = 0;':
+      return version < 170_000 ? '' : text;
+    // pg_dump --schema=public writes this, although a new database has that schema.
+    case 'CREATE SCHEMA public;':
+    case 'CREATE SCHEMA "public";':
+      return 'CREATE SCHEMA IF NOT EXISTS public;';
+    // TimescaleDB's hooks and jobs must be off while its catalog is loaded (timescaledb, sql/restoring.sql).
+    default: {
+      const [, extension, schema] = extensionPattern.exec(text) ?? [];
+      return extension === 'timescaledb' ? `${text} SELECT ${schema}.timescaledb_pre_restore();` : text;
+    }
+  }
 }

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { ignoreError } from '../../../base/debug.ts';
 import type { DumpSummary } from './dump-summary.ts';
 import { execInPostgresContainer } from './exec.ts';
-import { temporaryRestoreNamePattern } from './restore-names.ts';
+import { incompleteRestoreSetting, temporaryRestoreNamePattern } from './restore-names.ts';
 import { type PsqlTarget, queryJsonWithPsql } from './restore-psql.ts';
 
 type DatabaseObject = { readonly name: string; readonly database: string };
@@ -14,8 +14,12 @@ export type RestoreServerInfo = {
   /** PostgreSQL's system identifier, which is the same on all members of a cluster. */
   readonly systemId: string;
   readonly databases: readonly string[];
-  /** The CREATE DATABASE options that reproduce the encoding, locale and tablespace of `postgres` and `template1`. */
-  readonly createOptions: Readonly<Record<string, string>>;
+  /** `options` are those of CREATE DATABASE that reproduce the encoding, locale and tablespace. */
+  readonly properties: readonly Readonly<{ name: string; owner: string; connectionLimit: number; options: string }>[];
+  /** The role that restores. */
+  readonly login: string;
+  readonly memberships: readonly (readonly [role: string, member: string])[];
+  readonly roleSettings: readonly (readonly [role: string, setting: string])[];
   /** GRANT statements for system functions in `postgres`. Patroni grants them to its rewind user only at bootstrap. */
   readonly catalogGrants: readonly string[];
   readonly roles: readonly string[];
@@ -38,21 +42,28 @@ const databaseObjectSql = (name: string, database: string): string =>
 /**
  * Returns a `RestoreServerInfo` as JSON. `extra` is the pg_database row as JSON, in which a column that this version
  * lacks is null: PostgreSQL 15 added the locale provider and `daticulocale`, 16 added ICU rules, and 17 renamed
- * `daticulocale` to `datlocale`. OIDs below 16384 belong to built-in objects.
+ * `daticulocale` to `datlocale`. OIDs below 16384 belong to built-in objects. The connection limit of a database that
+ * an in-place restore has left incomplete is ours, and not one to keep.
  */
 const serverInfoQuery = `select json_build_object(
   'version', current_setting('server_version_num')::int,
   'systemId', (select system_identifier::text from pg_control_system()),
   'databases', ${jsonArraySql('datname', `pg_database where datallowconn and datname !~ '${temporaryRestoreNamePattern()}'`)},
-  'createOptions', (select json_object_agg(datname, concat_ws(' ',
+  'login', current_user,
+  'memberships', ${jsonArraySql('array[pg_get_userbyid(roleid), pg_get_userbyid(member)]', "pg_auth_members where pg_get_userbyid(member) !~ '^pg_'")},
+  'roleSettings', ${jsonArraySql("array[pg_get_userbyid(setrole)::text, split_part(item, '=', 1)]", 'pg_db_role_setting, unnest(setconfig) as item where setdatabase = 0 and setrole <> 0')},
+  'properties', (select json_agg(json_build_object('name', datname, 'owner', pg_get_userbyid(datdba),
+    'connectionLimit', case when exists (select from pg_db_role_setting where setdatabase = pg_database.oid
+      and setconfig::text like '%${incompleteRestoreSetting}=%') then -1 else greatest(datconnlimit, -1) end,
+    'options', concat_ws(' ',
       format('ENCODING %L LC_COLLATE %L LC_CTYPE %L', pg_encoding_to_char(encoding), datcollate, datctype),
       (select format('TABLESPACE %I', spcname) from pg_tablespace where oid = dattablespace),
       case extra ->> 'datlocprovider'
         when 'c' then 'LOCALE_PROVIDER libc'
         when 'i' then format('LOCALE_PROVIDER icu ICU_LOCALE %L', coalesce(extra ->> 'datlocale', extra ->> 'daticulocale'))
         when 'b' then format('LOCALE_PROVIDER builtin BUILTIN_LOCALE %L', extra ->> 'datlocale') end,
-      'ICU_RULES ' || quote_literal(extra ->> 'daticurules')))
-    from pg_database, to_jsonb(pg_database) as extra where datname in ('postgres', 'template1')),
+      'ICU_RULES ' || quote_literal(extra ->> 'daticurules'))))
+    from pg_database, to_jsonb(pg_database) as extra),
   'catalogGrants', (select coalesce(json_agg(format('GRANT EXECUTE ON FUNCTION %s TO %I;', proc.oid::regprocedure, rolname)), '[]')
     from pg_proc as proc, aclexplode(proacl) join pg_roles on pg_roles.oid = grantee
     where pronamespace = 'pg_catalog'::regnamespace and proc.oid < 16384 and grantee <> proowner and rolname !~ '^pg_'),

@@ -4,27 +4,33 @@
  * as latin1, like the dump's lines, and returned as bytes.
  */
 
-import { quoteIdentifier } from '../../kit/sql-identifier.ts';
-import { parseGlobalStatementNames, quoteSqlLiteral } from './dump-statements.ts';
-import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
+import {
+  encodeName,
+  formatConnectCommand,
+  parseGlobalStatementNames,
+  quoteSqlLiteral,
+  utf8BytesAsLatin1,
+} from './dump-statements.ts';
+import { builtInDatabases } from './dump-summary.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
-import { utf8BytesAsLatin1 } from './restore-rewrite.ts';
+import type { RestoreSelection, SelectedDatabase } from './restore-selection.ts';
 import type { RestoreServerInfo } from './restore-server.ts';
 
 export type RestorePlan = {
   readonly runId: string;
-  readonly dump: Pick<DumpSummary, 'databases' | 'globals'>;
-  readonly server: Pick<RestoreServerInfo, 'createOptions' | 'catalogGrants' | 'roles' | 'ownRoles' | 'tablespaces'>;
+  readonly selection: RestoreSelection;
+  readonly server: Pick<RestoreServerInfo, 'version' | 'catalogGrants' | 'roles' | 'ownRoles' | 'tablespaces'>;
   /** Whether to swap in empty databases first and load them afterwards. */
   readonly inPlace: boolean;
 };
 
 const toScript = (lines: readonly string[]): Buffer => Buffer.from(lines.join('\n'), 'latin1');
-const encodeName = (text: string): string => utf8BytesAsLatin1(quoteIdentifier(text));
 const quoteLiteral = (text: string): string => utf8BytesAsLatin1(quoteSqlLiteral(text));
 
-/** The first line of a dump may start with a UTF-8 byte order mark. */
-const commentLine = /^(\xef\xbb\xbf)?--/;
+/** Returns the name that a database has while it is loaded. */
+export const loadedName = ({ runId, selection, inPlace }: RestorePlan, database: SelectedDatabase): string =>
+  inPlace ? database.name : temporaryRestoreNames(runId).staged(selection.databases.indexOf(database));
+
 const passwordClause = / PASSWORD '(?:[^']|'')*'/;
 
 /**
@@ -34,10 +40,10 @@ const passwordClause = / PASSWORD '(?:[^']|'')*'/;
  */
 function splitGlobals(plan: RestorePlan): { early: string[]; late: string[] } {
   const existing = new Set([...plan.server.roles, ...plan.server.ownRoles]);
-  const scheduled = plan.dump.globals.map((text) => scheduleGlobal(text, plan, existing));
+  const scheduled = plan.selection.globals.map((text) => scheduleGlobal(text, plan, existing));
   return {
     early: scheduled.map(({ early }) => early).filter((text) => text !== undefined),
-    late: scheduled.map(({ late }) => late).filter((text) => text !== undefined),
+    late: plan.selection.isWholeCluster ? scheduled.map(({ late }) => late).filter((text) => text !== undefined) : [],
   };
 }
 
@@ -54,9 +60,11 @@ function scheduleGlobal(
   const roles = definedRole === undefined ? parseGlobalStatementNames('grantRole', text) : [definedRole];
 
   const isPsqlCommand = text.startsWith('\\');
-  if (commentLine.test(text) || isPsqlCommand || roles.some(isTemporaryRestoreName)) return {};
+  if (isPsqlCommand || roles.some(isTemporaryRestoreName)) return {};
   if (text.startsWith('SET ')) return { early: text, late: text };
   if (tablespace !== undefined) return server.tablespaces.includes(tablespace) ? {} : { early: text };
+  const [configured] = parseGlobalStatementNames('setRole', text);
+  if (configured !== undefined && !existing.has(configured)) return { early: text };
   if (roles.some((role) => !existing.has(role))) {
     // A new role joins the restore's temporary role, `run`, so that the cleanup can find it if the restore fails.
     const { run } = temporaryRestoreNames(runId);
@@ -69,25 +77,80 @@ function scheduleGlobal(
 
 /** Builds SQL that creates the new roles and, for each database in the dump, an empty one open only to superusers. */
 export function restoreSetupSql(plan: RestorePlan): Buffer {
-  const { staged } = temporaryRestoreNames(plan.runId);
+  const { run, staged } = temporaryRestoreNames(plan.runId);
+  // The role groups the roles that the dump adds, so that a cleanup can find them. The swap connects to the empty
+  // database, because a session cannot rename the one that it is connected to.
+  const start = [
+    `CREATE ROLE ${run};`,
+    `CREATE DATABASE ${run} TEMPLATE template0 CONNECTION LIMIT 0;`,
+    `\\connect ${run}`,
+  ];
+  const create = ({ createOptions }: SelectedDatabase, index: number): string =>
+    `CREATE DATABASE ${staged(index)} WITH CONNECTION LIMIT = 0${createOptions.replace(/^ WITH /, ' ')}`;
 
-  const create = (database: DumpDatabase, index: number): string => {
-    // A dump has no CREATE DATABASE for `postgres` and `template1`, so they get the options that they have now.
-    const options =
-      database.createOptions ??
-      utf8BytesAsLatin1(` TEMPLATE template0 ${plan.server.createOptions[database.name] ?? ''};`);
-    return `CREATE DATABASE ${staged(index)} WITH CONNECTION LIMIT = 0${options.replace(/^ WITH /, ' ')}`;
-  };
-
-  const postgresIndex = plan.dump.databases.findIndex((database) => database.name === 'postgres');
+  const postgresIndex = plan.selection.databases.findIndex((database) => database.name === 'postgres');
   const grants =
     postgresIndex < 0
       ? []
       : [`\\connect ${staged(postgresIndex)}`, ...plan.server.catalogGrants.map(utf8BytesAsLatin1)];
   const { early, late } = splitGlobals(plan);
   // Dry-run the late statements, so that an error in them shows up before the load.
-  return toScript([...early, 'BEGIN;', ...late, 'ROLLBACK;', ...plan.dump.databases.map(create), ...grants]);
+  return toScript([
+    ...start,
+    ...early,
+    'BEGIN;',
+    ...late,
+    'ROLLBACK;',
+    ...plan.selection.databases.map(create),
+    ...grants,
+  ]);
 }
+
+/** Builds SQL that follows the dump in psql's input. */
+export function finishLoadSql(plan: RestorePlan): Buffer {
+  const { databases, heir } = plan.selection;
+  return toScript(
+    databases.flatMap((database) => [
+      formatConnectCommand(loadedName(plan, database)),
+      'SET session_replication_role = replica; -- event triggers do not fire',
+      heir !== null && database.contents.owners.length === 0 ? assignObjectsSql(heir.role) : '',
+      resumeTimescaleSql(database),
+      // The data is complete without the planner's statistics.
+      '\\set ON_ERROR_STOP off',
+      "SELECT 'ANALYZE ' || relid::regclass FROM pg_stat_user_tables WHERE pg_relation_size(relid) > 0 \\gexec",
+      '\\set ON_ERROR_STOP on',
+    ]),
+  );
+}
+
+/**
+ * REASSIGN OWNED would take the superuser's other databases too. The parts of extensions and of other objects are left out,
+ * and sequences come last, because a column's sequence changes its owner only with its table.
+ */
+const assignObjectsSql = (role: string): string => `
+SELECT format('ALTER %s %s OWNER TO %I', replace(type, 'aggregate', 'routine'), identity, ${quoteLiteral(role)})
+FROM (SELECT tableoid, oid, relowner FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S')
+  UNION ALL SELECT tableoid, oid, proowner FROM pg_proc UNION ALL SELECT tableoid, oid, typowner FROM pg_type
+  UNION ALL SELECT tableoid, oid, nspowner FROM pg_namespace
+  UNION ALL SELECT 'pg_largeobject'::regclass, oid, lomowner FROM pg_largeobject_metadata
+) AS object (class, id, owner), pg_identify_object(class, id, 0)
+WHERE id >= 16384 AND pg_get_userbyid(owner) = current_user AND current_user <> ${quoteLiteral(role)}
+  AND NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, objsubid) = (class, id, 0) AND deptype IN ('e', 'i'))
+ORDER BY type = 'sequence' \\gexec`;
+
+/** This also refuses the catalog of another version, and starts the scheduler of jobs (timescaledb, sql/restoring.sql). */
+function resumeTimescaleSql({ contents }: SelectedDatabase): string {
+  const schema = contents.extensions.get('timescaledb');
+  return schema === undefined ? '' : `SELECT ${schema}.timescaledb_post_restore();`;
+}
+
+/** The swap ends TimescaleDB's schedulers, which do not return by themselves. The script is empty if there are none. */
+export const restartSchedulersSql = ({ selection }: RestorePlan): Buffer =>
+  toScript(
+    selection.databases
+      .filter(({ contents }) => contents.extensions.has('timescaledb'))
+      .flatMap((database) => [formatConnectCommand(database.name), resumeTimescaleSql(database)]),
+  );
 
 /**
  * Builds one transaction that gives every new database its real name and changes the existing roles. ALTER DATABASE …
@@ -97,7 +160,7 @@ export function restoreSetupSql(plan: RestorePlan): Buffer {
 export function swapDatabasesSql(plan: RestorePlan): Buffer {
   const { run, staged, replaced } = temporaryRestoreNames(plan.runId);
 
-  const swap = (database: DumpDatabase, index: number): readonly string[] => {
+  const swap = (database: SelectedDatabase, index: number): readonly string[] => {
     const lines = [
       // Check again, because the database may have been created or dropped during the load.
       `SELECT EXISTS (SELECT FROM pg_database WHERE datname = ${quoteLiteral(database.name)}) AS found \\gset`,
@@ -107,15 +170,14 @@ export function swapDatabasesSql(plan: RestorePlan): Buffer {
       `ALTER DATABASE ${staged(index)} RENAME TO ${encodeName(database.name)};`,
     ];
 
-    const isBuiltIn = database.createOptions === null;
-    if (isBuiltIn || !plan.inPlace) lines.push(...openToClientsSql(database));
-    if (isBuiltIn) lines.push(copyProperties(replaced(index), database.name));
+    if (isBuiltIn(database) || !plan.inPlace) lines.push(...openToClientsSql(database));
+    if (database.keeps !== 'nothing') lines.push(copyProperties(replaced(index), database));
     if (plan.inPlace)
       lines.push(`ALTER DATABASE ${encodeName(database.name)} SET ${incompleteRestoreSetting} = '${plan.runId}';`);
     return lines;
   };
 
-  const swaps = plan.dump.databases.map((database, index) => ({ database, lines: swap(database, index) }));
+  const swaps = plan.selection.databases.map((database, index) => ({ database, lines: swap(database, index) }));
   return toScript([
     'BEGIN;',
     // Patroni cannot connect while the locks are held, so this commit must not wait for a standby. The next one will.
@@ -149,43 +211,46 @@ END $$;`;
 }
 
 /** Builds SQL that lets clients connect to the databases again after an in-place restore. */
-export const finishInPlaceRestoreSql = ({ dump }: RestorePlan): Buffer =>
+export const finishInPlaceRestoreSql = ({ selection }: RestorePlan): Buffer =>
   toScript([
     'BEGIN;',
-    ...dump.databases.flatMap((database) => [
-      ...(database.createOptions === null ? [] : openToClientsSql(database)),
+    ...selection.databases.flatMap((database) => [
+      ...(isBuiltIn(database) ? [] : openToClientsSql(database)),
       `ALTER DATABASE ${encodeName(database.name)} RESET ${incompleteRestoreSetting};`,
     ]),
     'COMMIT;',
   ]);
 
-const openToClientsSql = (database: DumpDatabase): readonly string[] =>
+/** These stay open during an in-place restore, because the cluster's own programs connect to them. */
+const isBuiltIn = ({ name }: SelectedDatabase): boolean => builtInDatabases.includes(name);
+
+const openToClientsSql = (database: SelectedDatabase): readonly string[] =>
   [' CONNECTION LIMIT = -1;', ...database.openStatements].map(
     (rest) => `ALTER DATABASE ${encodeName(database.name)}${rest}`,
   );
 
-/**
- * A dump omits the properties of `postgres` and `template1`, so their owner, privileges, limit, comment and settings
- * are taken from the old databases. Settings are moved in the catalog, because SET would require each one's type.
- */
-const copyProperties = (from: string, to: string): string => `DO $$
+/** Gives a database what it keeps of the old one. Settings are moved in the catalog, because SET would require each one's type. */
+const copyProperties = (from: string, to: SelectedDatabase): string => `DO $paws_top$
 DECLARE old pg_database; new pg_database; item record;
 BEGIN
-  SELECT * INTO new FROM pg_database WHERE datname = '${to}';
+  SELECT * INTO new FROM pg_database WHERE datname = ${quoteLiteral(to.name)};
   SELECT * INTO old FROM pg_database WHERE datname = '${from}';
   IF NOT FOUND THEN RETURN; END IF;
-  EXECUTE format('ALTER DATABASE ${to} OWNER TO %s', old.datdba::regrole);
-  EXECUTE format('ALTER DATABASE ${to} CONNECTION LIMIT %s IS_TEMPLATE %L', old.datconnlimit, old.datistemplate::text);
-  EXECUTE format('COMMENT ON DATABASE ${to} IS %L', shobj_description(old.oid, 'pg_database'));
+  EXECUTE format('ALTER DATABASE %I OWNER TO %s', new.datname, old.datdba::regrole);
+  EXECUTE format('ALTER DATABASE %I CONNECTION LIMIT %s IS_TEMPLATE %L', new.datname,
+    ${isBuiltIn(to) ? 'old' : 'new'}.datconnlimit, old.datistemplate::text);
+  EXECUTE format('COMMENT ON DATABASE %I IS %L', new.datname, shobj_description(old.oid, 'pg_database'));
   IF old.datacl IS NOT NULL THEN
-    EXECUTE format('REVOKE ALL ON DATABASE ${to} FROM PUBLIC, %s', old.datdba::regrole);
+    EXECUTE format('REVOKE ALL ON DATABASE %I FROM PUBLIC, %s', new.datname, old.datdba::regrole);
     FOR item IN SELECT * FROM aclexplode(old.datacl) LOOP
-      EXECUTE format('GRANT %s ON DATABASE ${to} TO %s %s', item.privilege_type,
+      EXECUTE format('GRANT %s ON DATABASE %I TO %s %s', item.privilege_type, new.datname,
         CASE item.grantee WHEN 0 THEN 'PUBLIC' ELSE item.grantee::regrole::text END,
         CASE WHEN item.is_grantable THEN 'WITH GRANT OPTION' END);
     END LOOP;
   END IF;
-  DELETE FROM pg_db_role_setting WHERE setdatabase = new.oid;
-  UPDATE pg_db_role_setting SET setdatabase = new.oid WHERE setdatabase = old.oid;
-  ALTER DATABASE ${to} RESET ${incompleteRestoreSetting};
-END $$;`;
+  IF ${to.keeps === 'access-and-settings'} THEN
+    DELETE FROM pg_db_role_setting WHERE setdatabase = new.oid;
+    UPDATE pg_db_role_setting SET setdatabase = new.oid WHERE setdatabase = old.oid;
+    EXECUTE format('ALTER DATABASE %I RESET ${incompleteRestoreSetting}', new.datname);
+  END IF;
+END $paws_top$;`;

@@ -44,8 +44,22 @@ function setUp(act: (process: FakeProcess) => void) {
 }
 const patroni3Leads = healthySnapshot({}, { patroniLeader: 'patroni3' });
 
+const setting = "ALTER DATABASE postgres SET work_mem TO '7MB';";
+const backup = sampleDump().replace(
+  '--\n-- PostgreSQL database cluster dump complete',
+  `-- paws-top backup, version 1: settings of the database postgres in paws
+\\connect postgres
+SET default_transaction_read_only = off;
+SET client_encoding = 'UTF8';
+SET standard_conforming_strings = on;
+${setting}
+
+$&`,
+);
+
 const dumping = (process: FakeProcess) => {
-  process.writeStdout(sampleDump());
+  const isSettingsDump = process.argv.includes('pg_dump');
+  process.writeStdout(isSettingsDump ? `CREATE DATABASE postgres WITH x;\n${setting}\n` : sampleDump());
   process.exit(0);
 };
 
@@ -56,7 +70,7 @@ test('dumps the leader to a file and passes the password only through the enviro
     dumping(process);
   });
   expect(await run(backupAction, 'x.sql')).toMatch(/^x\.sql: paws and postgres, .* of SQL, from patroni2$/);
-  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe(sampleDump());
+  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe(backup);
   expect(readdirSync(folder)).toEqual(['x.sql']);
   expect(processes[0]?.argv.join(' ')).not.toContain('hush-hush');
   expect(processes[0]?.env).toMatchObject({ PGPASSWORD: 'hush-hush', PGUSER: 'postgres' });
@@ -64,7 +78,7 @@ test('dumps the leader to a file and passes the password only through the enviro
 
 test('compresses the dump if the file name ends in .gz', async () => {
   await setUp(dumping).run(backupAction, 'x.sql.gz');
-  expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).toString()).toBe(sampleDump());
+  expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).toString()).toBe(backup);
 });
 
 test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
@@ -130,7 +144,7 @@ test('keeps the dump if the leader misses a poll', async () => {
     return waiting;
   };
   await run(backupAction, 'x.sql');
-  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe(sampleDump());
+  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe(backup);
 });
 
 test('discards the dump if no leader answers afterwards', async () => {
@@ -181,6 +195,13 @@ const facts = {
   roles: ['postgres', 'paws', 'replicator', 'rewinder'],
   ownRoles: ['postgres', 'replicator'],
   subscriptions: [{ name: 'feed', database: 'other' }],
+  login: 'postgres',
+  properties: [],
+  memberships: [
+    ['paws', 'Odd one'],
+    ['paws', 'rewinder'],
+  ],
+  roleSettings: [['paws', 'work_mem']],
   logicalSlots: [],
   preparedTransactions: [],
   maxWalBytes: 2 ** 30,

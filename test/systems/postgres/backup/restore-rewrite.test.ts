@@ -1,14 +1,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createDumpScanner } from '../../../../source/systems/postgres/backup/dump-summary.ts';
+import { DumpScanner } from '../../../../source/systems/postgres/backup/dump-summary.ts';
 import { restoreVersionProblem } from '../../../../source/systems/postgres/backup/restore-file.ts';
-import { createDumpRewriter } from '../../../../source/systems/postgres/backup/restore-rewrite.ts';
+import { DumpRewriter } from '../../../../source/systems/postgres/backup/restore-rewrite.ts';
+import { findSelectionProblem, selectFromDump } from '../../../../source/systems/postgres/backup/restore-selection.ts';
 import {
   type RestorePlan,
   restoreSetupSql,
   swapDatabasesSql,
 } from '../../../../source/systems/postgres/backup/restore-sql.ts';
-import { sampleDump } from '../../../actions/sample-dump.ts';
+import { databaseDump, sampleDump } from '../../../actions/sample-dump.ts';
 
 function splitIntoChunks(text: string, sizes: readonly number[]): Buffer[] {
   const bytes = Buffer.from(text);
@@ -21,28 +22,29 @@ function splitIntoChunks(text: string, sizes: readonly number[]): Buffer[] {
   return pieces;
 }
 
-const targets = new Map(['template1', 'paws', 'postgres'].map((name) => [name, `new_${name}`]));
-
-function edited(text: string, sizes: readonly number[] = [1e9]): string {
-  const editor = createDumpRewriter(targets);
+function edited(text: string, sizes: readonly number[] = [1e9], plan = planFor(sampleDump())): string {
+  const editor = new DumpRewriter(plan);
   return Buffer.concat(splitIntoChunks(text, sizes).flatMap((piece) => [...editor.push(piece)])).toString();
 }
 const facts = (text: string, sizes: readonly number[] = [1e9]) => {
-  const dump = createDumpScanner();
+  const dump = new DumpScanner();
   for (const piece of splitIntoChunks(text, sizes)) dump.push(piece);
   return dump.summary();
 };
-const planFor = (text: string): RestorePlan => ({
+const server = {
+  version: 150_013,
+  login: 'postgres',
+  properties: [{ name: 'shop', owner: 'paws', connectionLimit: -1, options: '' }],
+  catalogGrants: [],
+  roles: ['postgres', 'replicator', 'paws'],
+  ownRoles: ['postgres', 'replicator'],
+  tablespaces: ['pg_default'],
+};
+const planFor = (text: string, database?: string): RestorePlan => ({
   runId: '0123abcd',
-  dump: facts(text),
+  selection: selectFromDump(facts(text), database, server),
   inPlace: false,
-  server: {
-    createOptions: {},
-    catalogGrants: [],
-    roles: ['postgres', 'replicator', 'paws'],
-    ownRoles: ['postgres', 'replicator'],
-    tablespaces: ['pg_default'],
-  },
+  server,
 });
 
 test('summarises a dump correctly for any chunk size', () => {
@@ -82,7 +84,7 @@ test.each([
 });
 
 test('rejects a UTF-16 dump and a dump from a newer server', () => {
-  const utf16 = createDumpScanner();
+  const utf16 = new DumpScanner();
   utf16.push(Buffer.from(`\uFEFF${sampleDump()}`, 'utf16le'));
   expect(utf16.summary().problem).toMatch(/UTF-16/);
   expect(restoreVersionProblem('x.sql', facts(sampleDump()), 150_001)).toBeNull();
@@ -96,6 +98,7 @@ test('creates new roles first, and alters existing ones in the swap without chan
       .replace(/BEGIN;.*ROLLBACK;/s, '')
       .match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
   expect(linesOf(restoreSetupSql(planFor(sampleDump())))).toEqual([
+    'CREATE ROLE paws_top_restore_0123abcd;',
     'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
     `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
@@ -110,10 +113,10 @@ test('creates new roles first, and alters existing ones in the swap without chan
 test('the edited dump names no live database and no role, and keeps its line numbers', () => {
   const text = edited(sampleDump());
   expect(text.match(/^(\\connect|.*(DATABASE|ROLE)).*$/gm)).toEqual([
-    `\\connect -reuse-previous=on "dbname='new_template1'"`,
-    'ALTER DATABASE "new_paws" OWNER TO paws;',
-    `\\connect -reuse-previous=on "dbname='new_paws'"`,
-    `\\connect -reuse-previous=on "dbname='new_postgres'"`,
+    `\\connect -reuse-previous=on "dbname='paws_top_restore_0123abcd_new0'"`,
+    'ALTER DATABASE "paws_top_restore_0123abcd_new1" OWNER TO paws;',
+    `\\connect -reuse-previous=on "dbname='paws_top_restore_0123abcd_new1'"`,
+    `\\connect -reuse-previous=on "dbname='paws_top_restore_0123abcd_new2'"`,
   ]);
   expect(text.split('\n')).toHaveLength(sampleDump().split('\n').length);
 });
@@ -195,3 +198,62 @@ test('omits the legacy paws_top schema and nothing else', () => {
   expect(out).toContain('SET default_tablespace = fast;');
   for (const object of theirs) expect(out).toContain(object.slice(object.indexOf('\n\n') + 2).trim());
 });
+
+test('a backup replaces the settings of postgres only if it has them, which earlier releases did not write', () => {
+  const title = '-- paws-top backup, version 1: settings of the database postgres in shop';
+  const current = sampleDump().replace('CREATE SCHEMA mine;', title);
+  expect(facts(current).project).toBe('shop');
+  expect(planFor(current).selection.databases.at(-1)?.keeps).toBe('access');
+  expect(planFor(sampleDump()).selection.databases.at(-1)?.keeps).toBe('access-and-settings');
+});
+
+const table = 'CREATE TABLE public.t (id integer);';
+function editSingle(sql: string): string {
+  const dump = databaseDump(sql);
+  expect(facts(dump).problem).toBeNull();
+  return edited(dump, [7], planFor(dump, 'shop'));
+}
+
+test('a file of pg_dump is refused wherever it is truncated before its footer', () => {
+  const text = databaseDump(`${table}\nCOPY public.t (id) FROM stdin;\n1\n\\.`);
+  for (let length = 0; length < text.indexOf('complete') + 8; length++)
+    expect(facts(text.slice(0, length)).problem).not.toBeNull();
+  expect(facts(`\uFEFF${text}${text}ANALYZE;\n`)).toMatchObject({ format: 'plain', problem: null });
+});
+
+test.each([
+  ['drop database live;', /drop database/],
+  ["SELECT 1; ALTER ROLE paws PASSWORD 'secret';", /"ALTER ROLE"/],
+  ['ALTER DATABASE live RENAME TO other;', /ALTER DATABASE/],
+  ['ALTER DATABASE live OWNER TO paws; DROP DATABASE live;', /DROP DATABASE/],
+  ['  ALTER SYSTEM RESET ALL;', /ALTER SYSTEM/],
+  ['REASSIGN OWNED BY paws TO postgres;', /REASSIGN/],
+  ['GRANT postgres TO paws;', /GRANT/],
+  ['\\c live', /psql command/],
+  ['\\connect one\n\\connect two', /several databases/],
+  ['CREATE FOREIGN TABLE public.far (\n) SERVER live;\nCOPY public.far (id) FROM stdin;\n\\.', /foreign table/],
+])('a file of pg_dump with %j is refused', (sql, cause) => {
+  expect(facts(databaseDump(`${table}\n${sql}`)).problem).toMatch(cause);
+});
+
+test('--clean and --create name no live database, and quoted commands are only text', () => {
+  const kept = `${table}\nCREATE FUNCTION public.f() AS $_$ BEGIN NULL; DROP ROLE x; END $_$;`;
+  const text = editSingle(`UPDATE pg_catalog.pg_database SET datistemplate = false WHERE datname = 'live';
+DROP DATABASE live;\nCREATE DATABASE live WITH TEMPLATE = template0;\n\\connect live\n${kept}`);
+  expect(text).not.toContain('live');
+  expect(text).toContain(kept);
+});
+
+test('the statements of a newer pg_dump are left out for an older server', () => {
+  expect(editSingle('SET transaction_timeout = 0;')).not.toMatch(/transaction_timeout|restrict/);
+});
+
+test('the search path has no schema whose function could be mistaken for that of another', () => {
+  const functions = ['util.f', 'one.g', 'two.g'].map((name) => `CREATE FUNCTION ${name}() AS '';`);
+  expect(facts(databaseDump(functions.join('\n'))).databases[0]?.contents.searchSchemas).toEqual(['public', 'util']);
+});
+
+test.each([undefined, '', 'template0', 'x'.repeat(64), 'a\nb', 'paws_top_restore_0123abcd'])(
+  'a file of pg_dump is not restored as %j',
+  (name) => expect(findSelectionProblem(facts(databaseDump(table)), name)).not.toBeNull(),
+);

@@ -1,0 +1,100 @@
+/** The sentences of a restore's plan. */
+import { basename } from 'node:path';
+import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
+import { parseGlobalStatementNames } from '../backup/dump-statements.ts';
+import type { ScannedDump } from '../backup/restore-file.ts';
+import type { RestoreSelection } from '../backup/restore-selection.ts';
+import type { RestoreServerInfo } from '../backup/restore-server.ts';
+
+type Restore = Readonly<{ dump: ScannedDump; selection: RestoreSelection; info: RestoreServerInfo }>;
+
+const sentenceIfAny = (start: string, names: readonly string[], end = ''): readonly string[] =>
+  names.length === 0 ? [] : [`${start}${formatList(names.map(sanitizeLine))}${end}.`];
+
+const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
+  names.filter((name) => !others.includes(name));
+
+export const listRestoredNames = ({ databases, isWholeCluster }: RestoreSelection): readonly string[] =>
+  databases.map(({ name }) => sanitizeLine(name)).filter((name) => !isWholeCluster || name !== 'template1');
+
+/** Lists the objects in databases that are replaced, formatted like `sub1 in shop`. */
+export const listAffected = (objects: RestoreServerInfo['subscriptions'], selection: RestoreSelection): string[] =>
+  objects
+    .filter(({ database }) => selection.databases.some(({ name }) => name === database))
+    .map(({ name, database }) => sanitizeLine(`${name} in ${database}`));
+
+export function describeRestore(restore: Restore, member: string, project: string): readonly string[] {
+  const { dump, selection, info } = restore;
+  const names = listRestoredNames(selection);
+  const created = without(names, info.databases);
+  const file = basename(dump.path);
+  const otherProjects = dump.project === null ? [] : without([dump.project], [encodeURIComponent(project)]);
+  return [
+    ...sentenceIfAny('This backup was made in another project: ', otherProjects),
+    ...sentenceIfAny(
+      `Databases on ${member} that are replaced with those in ${file}: `,
+      without(names, created),
+      '. Their clients are disconnected',
+    ),
+    ...sentenceIfAny(`Databases on ${member} that are created from ${file}: `, created),
+    ...describeSingleDatabase(restore),
+    ...sentenceIfAny('Databases that stay unchanged: ', without(info.databases, [...names, 'template1'])),
+    ...sentenceIfAny(
+      selection.heir === null ? 'Roles that are added: ' : 'Roles that are added, without a login: ',
+      without(selection.roles, info.roles),
+    ),
+    ...sentenceIfAny(
+      'Subscriptions that are dropped: ',
+      listAffected(info.subscriptions, selection),
+      '. Their slots stay on the publishers and retain WAL; subscriptions in the file are restored but left disabled',
+    ),
+    ...sentenceIfAny(
+      'Logical replication slots that are dropped: ',
+      listAffected(info.logicalSlots, selection),
+      '. Their consumers must be synchronised again',
+    ),
+    ...describeUnreverted(restore),
+  ];
+}
+
+/** A file of pg_dump may have only some tables, or only their definitions. */
+function describeSingleDatabase({ selection: { databases, format, heir } }: Restore): readonly string[] {
+  const [database] = databases;
+  if (heir === null || database === undefined) return [];
+
+  const { tables, hasRows, owners } = database.contents;
+  const rows = format === 'plain' && !hasRows ? ', without rows' : '';
+  const newOwner = `will belong to ${sanitizeLine(heir.role)}`;
+  return [
+    `The database will have only what is in the file: ${plural(tables, 'table')}${rows}.`,
+    ...sentenceIfAny('Owners that do not exist here: ', heir.missingOwners, `. Their objects ${newOwner}`),
+    ...(owners.length === 0 ? [`The file names no owners, so its objects ${newOwner}.`] : []),
+  ];
+}
+
+function describeUnreverted({ selection, info }: Restore): readonly string[] {
+  const kept = selection.databases
+    .filter(({ name, keeps }) => keeps !== 'nothing' && name !== 'template1')
+    .map(({ name, keeps }) => {
+      const properties = keeps === 'access' ? 'owner and privileges' : 'owner, privileges and settings';
+      return `Not reverted: the ${properties} of the database ${sanitizeLine(name)} itself.`;
+    });
+  const elsewhere = "the server's configuration, and all data outside PostgreSQL, such as that of Redis";
+  if (!selection.isWholeCluster) return [...kept, `Not reverted: existing roles, ${elsewhere}.`];
+
+  function listAdded(kind: 'grantRole' | 'setRole', pairs: RestoreServerInfo['memberships']): typeof pairs {
+    const dumped = new Set(selection.globals.map((text) => parseGlobalStatementNames(kind, text).join()));
+    return pairs.filter((pair) => !dumped.has(pair.join()));
+  }
+
+  const roles = without(info.roles, selection.roles).filter((role) => !role.startsWith('pg_'));
+  const memberships = listAdded('grantRole', info.memberships).map(([role, member]) => `${member} in ${role}`);
+  const settings = listAdded('setRole', info.roleSettings).map(([role, name]) => `${name} of ${role}`);
+  return [
+    ...sentenceIfAny('Not reverted: roles that are not in the file: ', roles),
+    ...sentenceIfAny('Not reverted: memberships that are not in the file: ', memberships),
+    ...sentenceIfAny('Not reverted: role settings that are not in the file: ', settings),
+    ...kept,
+    `Not reverted: the passwords of existing roles, ${elsewhere}.`,
+  ];
+}

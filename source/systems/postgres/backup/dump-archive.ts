@@ -1,0 +1,60 @@
+/** pg_dump's custom and tar formats. The server's own pg_restore turns them into SQL, and never connects to a database. */
+import { Readable } from 'node:stream';
+import { StackError } from '../../../base/errors.ts';
+import { execInPostgresContainer, lastErrorLine } from './exec.ts';
+import type { PsqlTarget } from './restore-psql.ts';
+
+/** pg_restore may exit before it has read everything. Our next write would then fail, and discard its output. */
+const drainingScript = '"$@"; code=$?; cat > /dev/null; exit $code';
+const idleTimeoutMs = 120_000;
+
+export type ConversionOptions = { readonly isSchemaOnly?: boolean; readonly signal?: AbortSignal | undefined };
+
+/** Yields the SQL of an archive. @throws StackError after the last chunk, unless that was the whole of it */
+export async function* convertArchive(
+  { platform, leader }: PsqlTarget,
+  archive: AsyncIterable<Buffer>,
+  { isSchemaOnly, signal }: ConversionOptions,
+): AsyncGenerator<Buffer> {
+  const subject = `pg_restore on ${leader.member}`;
+  const argv = ['pg_restore', '--create', '--file=-', ...(isSchemaOnly ? ['--schema-only'] : [])];
+  const { stdio, exitCode, stderrTail } = await execInPostgresContainer({ platform }, leader, drainingScript, argv);
+  const interrupt = () => stdio.destroy(new StackError('precondition.interrupted', 'interrupted'));
+  signal?.addEventListener('abort', interrupt);
+
+  // The consumer may hold a chunk for as long as an index takes to build.
+  let isConsuming = false;
+  const timer = setInterval(() => {
+    if (!isConsuming) stdio.destroy(new StackError('timeout.psql', `${subject} made no progress`));
+  }, idleTimeoutMs);
+  const input = Readable.from(archive, { objectMode: false });
+  input.on('error', (error) => stdio.destroy(error)).pipe(stdio);
+  input.on('data', () => timer.refresh());
+
+  try {
+    for await (const chunk of stdio) {
+      isConsuming = true;
+      yield chunk;
+      isConsuming = false;
+      timer.refresh();
+    }
+  } catch (error) {
+    if (signal?.reason instanceof StackError) throw signal.reason;
+    throw error instanceof StackError
+      ? error
+      : new StackError('closed.psql', `${subject} ended early`, { cause: error });
+  } finally {
+    clearInterval(timer);
+    signal?.removeEventListener('abort', interrupt);
+    input.destroy();
+  }
+  if (exitCode() === 0) return;
+
+  const reason = lastErrorLine(stderrTail()).replace(/^pg_restore: error: /, '');
+  throw new StackError('precondition.invalid-dump', `${subject} cannot read the file: ${reason}${advise(reason)}`);
+}
+
+function advise(reason: string): string {
+  if (/end of file/.test(reason)) return '; it is truncated, so copy it again';
+  return /unsupported version|not support/.test(reason) ? '; create it again with pg_dump --format=plain' : '';
+}

@@ -1,0 +1,33 @@
+/**
+ * pg_dumpall leaves out the settings of the database `postgres`, because it dumps that one without --create (pg_dumpall.c,
+ * dumpDatabases). A backup adds them in a section of plain SQL before the footer, which psql can load too.
+ */
+import { createDumpSplitter } from './dump-lines.ts';
+import { parseDatabaseStatement } from './dump-statements.ts';
+
+export const settingsDumpArgv = [
+  'pg_dump',
+  '--no-password',
+  '--create',
+  '--schema-only',
+  '--exclude-schema=*',
+  '--encoding=UTF8',
+] as const;
+
+/** The project's name follows. */
+export const settingsTitle = '-- paws-top backup, version 1: settings of the database postgres in ';
+
+/** `databaseDump` is the output of `settingsDumpArgv`. */
+export function formatSettingsSection(databaseDump: Buffer, project: string): Buffer {
+  const lines = [
+    `${settingsTitle}${encodeURIComponent(project)}`,
+    '\\connect postgres',
+    'SET default_transaction_read_only = off;',
+    "SET client_encoding = 'UTF8';",
+    'SET standard_conforming_strings = on;',
+  ];
+  for (const piece of createDumpSplitter().push(databaseDump)) {
+    if (piece.kind === 'line' && parseDatabaseStatement(piece.text)?.after.startsWith(' SET ')) lines.push(piece.text);
+  }
+  return Buffer.from(`${lines.join('\n')}\n\n`, 'latin1');
+}

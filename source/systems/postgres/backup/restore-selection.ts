@@ -1,0 +1,95 @@
+/** Decides what of a dump is restored on a server, and under which names. Pure. */
+import { formatList, sanitizeLine } from '../../../base/format.ts';
+import { encodeName, quoteSqlLiteral, utf8BytesAsLatin1 } from './dump-statements.ts';
+import { builtInDatabases, type DumpDatabase, type DumpSummary } from './dump-summary.ts';
+import { isTemporaryRestoreName } from './restore-names.ts';
+import type { RestoreServerInfo } from './restore-server.ts';
+
+export type SelectedDatabase = DumpDatabase & {
+  readonly createOptions: string;
+  /** What is taken from the database that it replaces. `access` is the owner, the privileges and the comment. */
+  readonly keeps: 'nothing' | 'access' | 'access-and-settings';
+};
+
+export type RestoreSelection = Pick<DumpSummary, 'format' | 'globals' | 'roles'> & {
+  readonly databases: readonly SelectedDatabase[];
+  /** Only the restore of a whole cluster changes roles that exist. */
+  readonly isWholeCluster: boolean;
+  /** For a file of pg_dump: the role that gets the objects without an owner, and those of owners that the server lacks. */
+  readonly heir: { readonly role: string; readonly missingOwners: readonly string[] } | null;
+};
+
+type Server = Pick<RestoreServerInfo, 'properties' | 'roles' | 'login'>;
+
+/** PostgreSQL shortens a longer name, which could then be another database's. */
+const maxNameBytes = 63;
+
+/** Returns why `database` cannot be restored from the dump, worded to follow the file name in a sentence, or null. */
+export function findSelectionProblem(dump: DumpSummary, database: string | undefined): string | null {
+  if (database === undefined)
+    return dump.format === 'cluster'
+      ? null
+      : 'is a dump of one database; name the one to replace or create: paws-top restore FILE --database NAME';
+
+  const shown = sanitizeLine(database);
+  const isReserved = database === 'template0' || isTemporaryRestoreName(database);
+  if (isReserved || database === '' || database !== shown || Buffer.byteLength(database) > maxNameBytes)
+    return `cannot be restored as "${shown}"; choose another name, of 1 to ${maxNameBytes} bytes`;
+
+  const names = dump.databases.map(({ name }) => name);
+  if (dump.format !== 'cluster' || names.includes(database)) return null;
+  return `has no database "${shown}"; it has ${formatList(names.map(sanitizeLine)) || 'only roles'}`;
+}
+
+const findProperties = ({ properties }: Server, name: string) => properties.find((database) => database.name === name);
+
+/** Returns the options of the server's database of that name, or else those that CREATE DATABASE would use. */
+function formatLocalOptions(server: Server, name: string, owner = server.login): string {
+  const { options = '' } = findProperties(server, name) ?? findProperties(server, 'template1') ?? {};
+  return utf8BytesAsLatin1(` TEMPLATE template0 ${options} OWNER ${quoteSqlLiteral(owner)};`);
+}
+
+export function selectFromDump(dump: DumpSummary, name: string | undefined, server: Server): RestoreSelection {
+  const [first] = dump.databases;
+  if (dump.format !== 'cluster' && first && name) return selectSingleDatabase(dump.format, { ...first, name }, server);
+
+  const databases = dump.databases
+    .filter((database) => name === undefined || database.name === name)
+    .map((database): SelectedDatabase => {
+      const { createOptions } = database;
+      if (createOptions !== null) return { ...database, createOptions, keeps: 'nothing' };
+
+      const hasSettings = database.name === 'postgres' && dump.project !== null;
+      const keeps = hasSettings ? 'access' : 'access-and-settings';
+      return { ...database, createOptions: formatLocalOptions(server, database.name), keeps };
+    });
+  const { format, globals, roles } = dump;
+  return { format, globals, roles, databases, isWholeCluster: name === undefined, heir: null };
+}
+
+/** The file comes from another server, whose roles and locales this one may lack. */
+function selectSingleDatabase(format: DumpSummary['format'], database: DumpDatabase, server: Server): RestoreSelection {
+  const { name, contents } = database;
+  const existing = findProperties(server, name);
+  const owner = existing?.owner ?? server.login;
+  // Every archive has its database's properties, whereas in a plain file they were asked for with --create.
+  const bringsProperties = format === 'plain' && database.createOptions !== null && !builtInDatabases.includes(name);
+  const isKept = existing !== undefined && !bringsProperties;
+
+  const isMissing = (role: string): boolean => !server.roles.includes(role);
+  const roles = contents.roles.filter((role) => isMissing(role) && !contents.owners.includes(role));
+  const selected: SelectedDatabase = {
+    ...database,
+    createOptions: formatLocalOptions(server, name, owner),
+    openStatements: isKept ? [` CONNECTION LIMIT = ${existing.connectionLimit};`] : database.openStatements,
+    keeps: isKept ? 'access-and-settings' : 'nothing',
+  };
+  return {
+    format,
+    databases: [selected],
+    roles,
+    globals: roles.map((role) => `CREATE ROLE ${encodeName(role)};`),
+    isWholeCluster: false,
+    heir: { role: owner, missingOwners: contents.owners.filter(isMissing) },
+  };
+}
