@@ -83,6 +83,10 @@ export type Container = ServiceFacts & {
   readonly network?: string;
   /** The host that runs the container; set only in multi-host stacks. */
   readonly host?: string;
+  /** The services that its Compose file requires to be running. */
+  readonly dependencies?: readonly string[];
+  /** It has exited, and its definition is that of a server rather than a job. */
+  readonly isLongRunning?: true;
   readonly notice?: ContainerNotice;
   /** The host ports that it publishes, but that do not lead to it from this machine. */
   readonly misroutedPorts?: readonly number[];

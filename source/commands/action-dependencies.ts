@@ -50,6 +50,7 @@ export async function openActionDependencies(
     selectComposeFile: options.selectComposeFile,
     stackState: () => monitor.latest(),
     refresh: () => monitor.refresh(),
+    inspect: async () => monitor.inspect?.(),
     async waitUntil(predicate, { timeoutMs, what, signal }) {
       const state = await monitor.until(predicate, timeoutMs, signal);
       if (state !== null) return state;

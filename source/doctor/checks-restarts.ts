@@ -1,7 +1,9 @@
 import { clip, plural } from '../base/format.ts';
 import { findLastError } from '../logs/last-error.ts';
 import type { Finding } from '../model/finding.ts';
+import type { ContainerRow, Report } from '../model/report.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
+import { formatContainerLabel } from '../stack/container-rules.ts';
 import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
 import { findCopySource } from '../systems/kit/copy-source.ts';
 import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
@@ -30,6 +32,10 @@ function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts)
     const { name, service, replica, restarts, startedAt } = container;
     const lines = lastLogLines[name];
     if (lines === undefined || !isCrashLooping(container, stackState?.snapshot.at ?? startedAt ?? 0)) return [];
+    // A worker may be restarted by design, and an application may have got over its crashes.
+    const row = stackState?.report.containers.find((candidate) => candidate.name === name);
+    if (row?.role === null && stackState?.snapshot.evidence?.services && !isRestartProblem(row, stackState.report))
+      return [];
 
     const crash = findCrashCause(lines ?? [], knownCrashCauses, findCopySource(stackState?.report, name));
     const polled = stackState?.snapshot.containers.find((candidate) => candidate.name === name);
@@ -44,6 +50,12 @@ function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts)
     return [{ ...createFinding('containers.crash-loop', 'bad', name, text, how, fix), quotesLog: line !== undefined }];
   });
 }
+
+const isRestartProblem = (row: ContainerRow, { verdict }: Report): boolean =>
+  verdict.reasons.some(
+    ({ code, member, members = [member] }) =>
+      code === 'containers.not-running' && members.includes(formatContainerLabel(row)),
+  );
 
 /** The exit codes of a shell that cannot run its command (POSIX, Shell Command Language, 2.8.2). */
 const shellExitDescriptions: Readonly<Record<number, string>> = {

@@ -55,6 +55,9 @@ export type InspectionInput = StackState &
 export type Inspections = ReadonlyMap<SystemName, SystemInspection>;
 export type InspectionOptions = {
   readonly now: () => number;
+  readonly links?: LinkInspection;
+  /** Adds the services and the clients' findings, which are kept current elsewhere but explained here. */
+  readonly addClients?: (evidence: Evidence) => Evidence;
   /** Tells whether a drill has verified each cluster's failover. That is shown, but never changes the verdict. */
   readonly readFailovers: (context: Context) => Promise<readonly FailoverRow[]>;
 };
@@ -81,7 +84,8 @@ export function createStackInspection(options: InspectionOptions): StackInspecti
 class StackInspection {
   readonly #now: () => number;
   readonly #readFailovers: InspectionOptions['readFailovers'];
-  readonly #links = new LinkInspection();
+  readonly #addClients: InspectionOptions['addClients'];
+  readonly #links: LinkInspection;
   readonly #checkProxies = createProxyCheck();
   readonly #explain = createExplainer();
   readonly #addTrends = createTrendTracker();
@@ -97,7 +101,9 @@ class StackInspection {
     Readonly<{ until: number; state: string; unchecked: readonly string[] }>
   >();
 
-  constructor({ now, readFailovers }: InspectionOptions) {
+  constructor({ now, readFailovers, addClients, links = new LinkInspection() }: InspectionOptions) {
+    this.#links = links;
+    this.#addClients = addClients;
     this.#now = now;
     this.#readFailovers = readFailovers;
     this.#checkPrerequisites = createPrerequisiteCheck(now);
@@ -155,12 +161,16 @@ class StackInspection {
     const recurringLogLines = recurrences.map(({ obstacleOf: _, ...line }) => line);
     const notChecked = [...unchecked.messages(), ...describeUnprobedLogins(input, entryPoints)].map(sanitizeLine);
     const evidence = { at, entryPoints, limits, recurringLogLines, failovers, unchecked: notChecked, reasons };
-    return this.#explain(context, {
+    const inspected: Evidence = {
       ...evidence,
       ...(causes.length > 0 && { causes }),
       ...(links.length > 0 && { links }),
       ...(servingOthers.length > 0 && { servingOthers }),
-    });
+    };
+    await input.errors;
+    const { reasons: allReasons, services = [] } = this.#addClients?.(inspected) ?? inspected;
+    const { services: _, ...explained } = await this.#explain(context, { ...inspected, reasons: allReasons, services });
+    return { ...explained, reasons };
   }
 
   async #inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {

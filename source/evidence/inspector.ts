@@ -17,6 +17,7 @@ import { systems } from '../systems/systems.ts';
 import { createStackInspection, type InspectionOptions, type Inspections, loadInspections } from './inspect.ts';
 import { createDeadlineTracker } from './judge/deadlines.ts';
 import { listClusterLeaders } from './leaders.ts';
+import { LinkInspection } from './links/links.ts';
 import { ClientWatch } from './watch.ts';
 
 /** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */
@@ -31,11 +32,12 @@ export function createInspector(
   allowsClientProbes = true,
 ): Inspector {
   const { isContinuous, getState, onEvidence, emit, now } = options;
-  const inspectStack = createStackInspection({ now, readFailovers });
+  const links = new LinkInspection();
   const deadlines = createDeadlineTracker();
   const compareInventories = createInventoryTracker();
   const nextInspection = createDeferredCall(() => void inspect());
   const clientWatch = new ClientWatch(options, inspectSoon);
+  const inspectStack = createStackInspection({ now, readFailovers, links, addClients: clientWatch.addClients });
   let inspections: Inspections = new Map();
   /** The last result that was accepted. This is what the monitor shows. */
   let evidence: Evidence | null = null;
@@ -71,14 +73,12 @@ export function createInspector(
 
     // A probe that failed while the stack was changing may only have seen that change, which polling reports.
     // It counts when it fails twice in a row, or else a flapping member would hide the problems of all others.
-    const earlierReasons = [...(evidence?.reasons ?? []), ...previousReasons];
-    const wasSeenBefore = ({ code, member }: Finding) =>
-      earlierReasons.some((reason) => reason.code === code && reason.member === member);
+    const isConfirmed = wereAllSeen(newEvidence.reasons, [...(evidence?.reasons ?? []), ...previousReasons]);
     previousReasons = newEvidence.reasons;
 
     const hasStackChanged = key !== polledKey;
     if (hasStackChanged && attemptsLeft > 1 && !isStopped) return run(attemptsLeft - 1);
-    if (!hasStackChanged || !isContinuous || newEvidence.reasons.every(wasSeenBefore)) evidence = newEvidence;
+    if (!hasStackChanged || !isContinuous || isConfirmed) evidence = newEvidence;
   }
 
   /** Replaces the regular timer with a short one. `schedule` never postpones a timer that is already set. */
@@ -86,6 +86,13 @@ export function createInspector(
     if (!isChangePending) nextInspection.stop();
     isChangePending = true;
     if (!isStopped) nextInspection.schedule(intervalMs.changed);
+  }
+
+  async function recountLinks({ report }: StackState, before: Evidence): Promise<void> {
+    const counted = await links.recount(report, before.links ?? []);
+    if (counted === null || evidence !== before || isStopped) return;
+    evidence = { ...before, links: counted };
+    clientWatch.setEvidence(evidence);
   }
 
   function inspect(): Promise<void> {
@@ -116,6 +123,7 @@ export function createInspector(
       polledKey = computeStateKey(polled);
       if (!isContinuous) return;
 
+      if (running === null && evidence?.links) void recountLinks(polled, evidence);
       if (polledKey !== before || isChangePending) inspectSoon();
       // The monitor is publishing now, and an event makes it publish again.
       for (const event of compareInventories(polled, inspections)) queueMicrotask(() => emit(event));
@@ -131,10 +139,14 @@ export function createInspector(
   };
 }
 
+const wereAllSeen = (findings: readonly Finding[], earlier: readonly Finding[]): boolean =>
+  findings.every(({ code, member }) => earlier.some((other) => other.code === code && other.member === member));
+
 /** An inspection starts from the results of polling alone, without the evidence of the previous one. */
 function withoutEvidence(state: StackState): StackState {
   const { evidence, ...snapshot } = state.snapshot;
   const affectsReport =
+    (evidence?.services && state.report.verdict.level !== 'ok') ||
     evidence?.reasons.length ||
     evidence?.overdue ||
     evidence?.explanations ||

@@ -18,6 +18,7 @@ import { isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts
 import { findWait, judgeRequests, judgeWait, type Period } from './judge/symptoms.ts';
 import { findLeaderOf } from './leaders.ts';
 import { hasAddress } from './links/stack.ts';
+import type { ServiceObserver } from './observe/services.ts';
 import { type CommandSeries, readStatementWork, Series, type StatementSeries } from './observe/work.ts';
 
 type Context = StackState & Readonly<{ platform: Platform; access: readonly MemberAccess[]; inspections: Inspections }>;
@@ -31,6 +32,7 @@ const deservesRetry = ({ attempts, failure }: Series<unknown>): boolean => attem
 
 export class OutcomeWatch {
   readonly #collector: ErrorCollector;
+  readonly #services: ServiceObserver;
   readonly #now: () => number;
   readonly #judgedAt: () => number;
   #statements = new Map<ErrorGroup, StatementSeries>();
@@ -38,8 +40,9 @@ export class OutcomeWatch {
   readonly #commands = new Map<string, { readonly series: CommandSeries; total: number }>();
   readonly #listeners = new WeakMap<ClassifiedLog, Series<{ readonly isListening: boolean }>>();
 
-  constructor(collector: ErrorCollector, now: () => number, judgedAt: () => number) {
+  constructor(collector: ErrorCollector, services: ServiceObserver, now: () => number, judgedAt: () => number) {
     this.#collector = collector;
+    this.#services = services;
     this.#now = now;
     this.#judgedAt = judgedAt;
   }
@@ -75,10 +78,16 @@ export class OutcomeWatch {
   /** Lists the clients that fail their requests, or never start. */
   listSymptoms(): readonly Finding[] {
     const running = this.#listRunningClients();
+    const changeTimes = running.map(({ details: { container }, source, reloadedAt }) => {
+      // A restart by the engine repairs nothing.
+      const startedAt = container.restarts === 0 ? (container.startedAt ?? 0) - source.skewMs : 0;
+      return Math.max(startedAt, reloadedAt, this.#services.findRecoveredAt(container.id));
+    });
+    const changedAt = Math.max(0, ...changeTimes);
     const findings = running.map((log) => {
       const period = this.#findPeriod(log);
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
-      return judgeRequests(log, period) ?? (isClosed ? judgeWait(log, running, period) : null);
+      return judgeRequests(log, period, changedAt) ?? (isClosed ? judgeWait(log, running, period) : null);
     });
     return findings.filter((finding) => finding !== null);
   }

@@ -8,6 +8,7 @@ import { createDeferredCall } from '../monitor/deferred-call.ts';
 import type { CreateInspector, FollowedLog } from '../monitor/types.ts';
 import { acceptFindings } from '../stack/verdict.ts';
 import { systemNames } from '../systems/by-system.ts';
+import type { ClassifiedLog } from './classify/classified-log.ts';
 import { ErrorCollector } from './classify/collector.ts';
 import { isFailure } from './classify/error-list.ts';
 import type { Inspections } from './inspect.ts';
@@ -15,6 +16,7 @@ import { judgeClients } from './judge/clients.ts';
 import { listClusterLeaders } from './leaders.ts';
 import type { ReadLog } from './observe/log-source.ts';
 import { OutcomeWatch } from './outcomes.ts';
+import { ServiceWatch } from './service-watch.ts';
 
 type Options = Parameters<CreateInspector>[0];
 
@@ -28,6 +30,7 @@ export class ClientWatch {
   readonly #onFailingChange: () => void;
   readonly #collector: ErrorCollector;
   readonly #outcomes: OutcomeWatch;
+  readonly #services: ServiceWatch;
   readonly #nextRefresh = createDeferredCall(() => this.#refresh());
   #inspections: Inspections = new Map();
   #polled: StackState | null = null;
@@ -46,7 +49,13 @@ export class ClientWatch {
     this.#onFailingChange = onFailingChange;
     const judgedAt = (): number => this.#readAt ?? now();
     this.#collector = new ErrorCollector(judgedAt, isContinuous ? () => this.#nextRefresh.schedule(refreshMs) : null);
-    this.#outcomes = new OutcomeWatch(this.#collector, now, judgedAt);
+    this.#services = new ServiceWatch({
+      ...options,
+      collector: this.#collector,
+      readSnapshot: () => this.#polled && { ...this.#polled.snapshot, ...this.read() },
+      onChange: (hasFailureChanged) => this.#onServiceChange(hasFailureChanged),
+    });
+    this.#outcomes = new OutcomeWatch(this.#collector, this.#services.observer, now, judgedAt);
     this.readLog = this.#collector.readLog;
   }
 
@@ -56,6 +65,7 @@ export class ClientWatch {
     if (this.#detectRecovery(state)) this.#combine();
     const { platform, details = [], view } = this.#options.getState();
     if (platform != null && view?.state === 'connected') this.#collector.follow(state.snapshot, platform, details);
+    if (this.#inspected !== null) this.#services.follow();
   }
 
   /** Catches up with the logs. A single inspection then waits for whatever could still change the verdict. */
@@ -69,9 +79,11 @@ export class ClientWatch {
       if (!isContinuous) this.#readAt = now();
       await this.#collector.read();
       if (mayWait || isContinuous) await this.#observe();
-      if (!mayWait || !this.#isOpen(startedAt)) return this.#outcomes.listRows();
+      if (!mayWait || !this.#isOpen(startedAt)) break;
       await new Promise((resolve) => setTimeout(resolve, waitMs.interval));
     }
+    await this.#services.inspect();
+    return this.#outcomes.listRows();
   }
 
   followLogs(ids: readonly string[]): ReadonlyMap<string, FollowedLog> {
@@ -82,6 +94,31 @@ export class ClientWatch {
     this.#inspected = evidence;
     this.#combine();
   }
+
+  /** Adds the services, the errors and their findings to an inspection's evidence. */
+  readonly addClients = (inspected: Evidence): Evidence => {
+    if (this.#polled === null) return inspected;
+
+    const errors = this.#outcomes.listRows();
+    const symptoms = this.#outcomes.listSymptoms();
+    const mayChange =
+      symptoms.some(({ code }) => code !== 'containers.last-failure') ||
+      errors.some(({ perSecond }) => perSecond > 0) ||
+      this.#collector.listClientLogs().some((log) => log.hasJustFailed(this.#options.now()));
+    if (this.#options.isContinuous && mayChange) this.#nextRefresh.schedule(refreshMs);
+
+    const unchecked = [
+      ...inspected.unchecked,
+      ...this.#collector.listUnchecked(),
+      ...this.#outcomes.listUnchecked(),
+      ...this.#services.observer.listUnchecked(),
+    ];
+    const services = this.#services.observer.list();
+    const evidence = { ...inspected, unchecked, ...(services.length > 0 && { services }) };
+    const findInitError = (member: string | null) => this.#collector.findInitError(member);
+    const isLastResult = (error: ErrorRow) => this.#collector.isLastResult(error);
+    return judgeClients(errors, { ...this.#polled, evidence, findInitError, isLastResult }, symptoms);
+  };
 
   /** Returns the last inspection's evidence, with the current errors and their findings. */
   readonly read = (): { readonly evidence?: Evidence } => (this.#combined === null ? {} : { evidence: this.#combined });
@@ -106,6 +143,9 @@ export class ClientWatch {
       .listRows()
       .filter((row) => isFailure(row) && isRunning(row) && (row.client ?? row.statement) !== null);
     if (failures.length > 0) return failures.some(({ lastAt }) => lastAt < startedAt);
+    const hasNewFailure = ({ lastFailure, source }: ClassifiedLog): boolean =>
+      lastFailure !== null && startedAt + source.skewMs - lastFailure.at < waitMs.recurrence;
+    if (this.#collector.listClientLogs().some(hasNewFailure)) return true;
     return this.#outcomes.listSymptoms().some(({ level }) => level !== 'ok');
   }
 
@@ -143,19 +183,15 @@ export class ClientWatch {
     if (this.#polled === null || this.#inspected === null) return;
 
     this.#detectRecovery(this.#polled);
-    const errors = this.#outcomes.listRows();
-    const symptoms = this.#outcomes.listSymptoms();
-    const unchecked = [
-      ...this.#inspected.unchecked,
-      ...this.#collector.listUnchecked(),
-      ...this.#outcomes.listUnchecked(),
-    ];
-    const evidence = { ...this.#inspected, unchecked };
-    const findInitError = (member: string | null) => this.#collector.findInitError(member);
-    this.#combined = judgeClients(errors, { ...this.#polled, evidence, findInitError }, symptoms);
+    this.#combined = this.addClients(this.#inspected);
+  }
 
-    const mayChange = symptoms.length > 0 || errors.some(({ perSecond }) => perSecond > 0);
-    if (this.#options.isContinuous && mayChange) this.#nextRefresh.schedule(refreshMs);
+  #onServiceChange(hasFailureChanged: boolean): void {
+    this.#combine();
+    // Any other change can wait for the next poll.
+    if (!hasFailureChanged || this.#inspected === null) return;
+    this.#onFailingChange();
+    this.#options.onEvidence();
   }
 
   #refresh(): void {
@@ -172,5 +208,7 @@ export class ClientWatch {
 
 function summarizeFailing(evidence: Evidence | null): string {
   const failing = (evidence?.errors ?? []).filter((row) => isFailure(row) && row.client !== null);
-  return [...new Set(failing.map(({ client, kind }) => `${client} ${kind}`))].sort().join();
+  const symptoms = (evidence?.reasons ?? []).filter(({ code }) => code === 'containers.requests-failing');
+  const keys = [...failing.map(({ client, kind }) => `${client} ${kind}`), ...symptoms.map(({ member }) => member)];
+  return [...new Set(keys)].sort().join();
 }

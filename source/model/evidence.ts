@@ -4,6 +4,7 @@ import type { SystemName } from '../base/topology.ts';
 import type { ErrorRow } from './errors.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
 import type { Link } from './link.ts';
+import type { ServiceObservation } from './service.ts';
 
 type AboutMember = { readonly system: SystemName; readonly member: string };
 
@@ -86,6 +87,8 @@ export type Evidence = {
   readonly entryPoints: readonly EntryPointRow[];
   /** Absent in older recordings. */
   readonly links?: readonly Link[];
+  /** What was seen of the containers that run no member. Absent if there are none, and in older recordings. */
+  readonly services?: readonly ServiceObservation[];
   readonly limits: readonly LimitRow[];
   readonly recurringLogLines: readonly RecurringLogLine[];
   /** The errors of the last minutes, the latest first. Absent if there are none. */

@@ -15,6 +15,7 @@ const clientFailureCodes: readonly string[] = [
   'containers.client-errors',
   'containers.client-waiting',
   'containers.requests-failing',
+  'containers.not-serving',
   'containers.link-idle-timeout',
   'containers.proxy-failed',
   'containers.port-misrouted',

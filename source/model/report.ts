@@ -14,6 +14,7 @@ import type {
 import type { BySystem, ReportsBySystem } from './by-system.ts';
 import type { Evidence } from './evidence.ts';
 import type { Finding } from './finding.ts';
+import type { ServiceState } from './service.ts';
 import type { StrandedClient, UnhealedFault } from './snapshot.ts';
 
 /** Fields that every member row has besides its metrics: how fresh the data is, and the error if the probe failed. */
@@ -39,6 +40,8 @@ type ContainerFields = {
   readonly image: string;
   readonly role: SystemName | 'backend' | null;
   readonly state: ContainerState;
+  /** What it does for its users. A container that runs may be `starting` or `failing`. */
+  readonly serviceState: ServiceState;
   readonly health: ContainerHealth;
   readonly exitCode: number | null;
   readonly cpuPercent: number | null;
@@ -90,7 +93,7 @@ export type Report = {
   /** Faults and temporary changes whose undo has not been confirmed; absent if there are none. */
   readonly unhealed?: readonly UnhealedFault[];
   /** The result of the last inspection, whose reasons are in the verdict; absent if there has been none. */
-  readonly evidence?: Omit<Evidence, 'reasons'>;
+  readonly evidence?: Omit<Evidence, 'reasons' | 'services'>;
   /** All clusters of the systems that have more than one; absent if no system does. */
   readonly clusters?: readonly ClusterReport[];
 } & BySystem<ReportsBySystem>;

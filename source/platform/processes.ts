@@ -163,10 +163,3 @@ export function countUnansweredConnections(text: string): number {
     return listening.includes(Number.parseInt(port, 16)) && Number(ato) > 0 && !hasReplied;
   }).length;
 }
-
-/** Counts the TCP sockets in the network namespace of a local process. It costs far less than reading their table. */
-export async function countTcpSockets(pid: number): Promise<number> {
-  const read = (file: string) => readFile(`/proc/${pid}/net/${file}`, 'utf8').catch(ignoreError('count sockets', ''));
-  const texts = await Promise.all(['sockstat', 'sockstat6'].map(read));
-  return texts.reduce((sum, text) => sum + Number(/^TCP6?: inuse (\d+)/m.exec(text)?.[1] ?? 0), 0);
-}

@@ -27,7 +27,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
   const reasons = [...assessed.values()].flatMap(collectReasons);
   const { engine } = snapshot;
   // Evidence is the result of the last inspection, a deeper check than a poll. It has `at` only if one has run.
-  const { reasons: evidenceReasons = [], causes: _, ...evidence } = snapshot.evidence ?? {};
+  const { reasons: evidenceReasons = [], causes: _, services: _services, ...evidence } = snapshot.evidence ?? {};
   const isStale = isSnapshotStale(snapshot);
   const project = describeProject(snapshot);
 

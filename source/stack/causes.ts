@@ -23,7 +23,7 @@ import { hasFailed } from './project-rules.ts';
 // first other finding that satisfies one becomes the cause. For example, a stopped primary explains a replica that does
 // not stream, which in turn explains that replica's lag.
 
-/** What the findings describe, by the last part of their codes. Any other finding is never taken for a consequence. */
+/** What the findings describe, by their codes or the last part of these. Any other finding is never taken for a consequence. */
 const codesByKind = {
   /** A host cannot be reached. */
   host: 'host-unreachable node-lost',
@@ -65,6 +65,8 @@ const codesByKind = {
     'entry-point-failed writes-unacknowledged clients-waiting no-leader-connection writes-miss-leader service-empty unhealthy',
   /** A client fails, and the finding says why. */
   failing: 'link-failed link-idle-timeout client-errors client-waiting requests-failing proxy-failed',
+  /** A service's container runs, but its program does not serve. */
+  closed: 'containers.not-serving',
   /** A container that is no member does not run, or has not come up. */
   absent: 'not-running starting',
   /** The platform or the log reports a problem of a member once more. */
@@ -77,7 +79,8 @@ const kindsByCode = new Map(
   Object.entries(codesByKind).flatMap(([kind, codes]) => codes.split(' ').map((code) => [code, kind as Kind])),
 );
 
-export const kindOf = ({ code }: FindingId): Kind | undefined => kindsByCode.get(code.slice(code.indexOf('.') + 1));
+export const kindOf = ({ code }: FindingId): Kind | undefined =>
+  kindsByCode.get(code) ?? kindsByCode.get(conditionOf(code));
 
 type Member = ProbedMember<unknown>;
 
@@ -137,6 +140,20 @@ const proxyIsOut: Explains = (cause, effect) => cause.servers.length > 0 && serv
 
 const clientIsFailing: Explains = (cause, effect) => cause.kind === 'failing' && isSameContainer(cause, effect);
 
+const serviceIsClosed: Explains = (cause, effect) => cause.kind === 'closed' && isSameContainer(cause, effect);
+/** A gateway passes on the failures of the services that it depends on, or that its error names. */
+const upstreamIsOut: Explains = (cause, effect) => {
+  const service = cause.container?.service;
+  if (!/requests-failing|client-waiting/.test(effect.finding.code) || service == null) return false;
+  if (!['closed', 'absent', 'failing'].includes(cause.kind ?? '') || isSameContainer(cause, effect)) return false;
+  const isNamed = effect.finding.evidence?.some((line) => line.includes(`//${service}:`));
+  return isNamed === true || effect.container?.dependencies?.includes(service) === true;
+};
+const hasOwnDiagnosis: Explains = (cause, effect) =>
+  clientIsFailing(cause, effect) && cause.finding.code !== 'containers.requests-failing';
+const answersAreOld: Explains = (cause, effect) =>
+  effect.finding.code === 'containers.requests-failing' && serviceIsClosed(cause, effect);
+
 /** What makes clients fail or wait, although their server is only degraded. A risk, such as a skewed clock, does not. */
 const hindersClients = (placed: PlacedFinding): boolean =>
   isOut(placed) ||
@@ -182,8 +199,9 @@ const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
   short: [peerIsOut, peerIsDetached],
   reacting: [databaseLostLeader],
   unrouted: [addressIsStale, serverIsDown, serversHaveNoLeader, replicaIsOut],
-  clients: [memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing],
-  failing: [dependencyIsDown, dependencyHinders, linkIsCut],
+  clients: [memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing, serviceIsClosed],
+  failing: [dependencyIsDown, dependencyHinders, linkIsCut, answersAreOld, upstreamIsOut],
+  closed: [hasOwnDiagnosis],
   absent: [clientIsFailing, awaitedHasFailed, isAwaited, dependencyHasFailed],
   repeated: [memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing, clientHasSameError],
 };
@@ -207,7 +225,9 @@ export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, r
     // A finding's own consequences are left out, so that the links form no cycle.
     const candidates = placed.filter((other) => !leadsTo(other.finding, finding));
     // A client's exit is still an effect of its failing link, which says more than the quote.
-    const rules = (possibleCauses[kind] ?? []).filter((rule) => !hasQuote || rule === clientIsFailing);
+    const rules = (possibleCauses[kind] ?? []).filter(
+      (rule) => !hasQuote || [clientIsFailing, hasOwnDiagnosis, serviceIsClosed, upstreamIsOut].includes(rule),
+    );
     const cause = findMostDirectCause(effect, rules, candidates);
     if (cause !== undefined) causes.set(finding, cause.finding);
   }

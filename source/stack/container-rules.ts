@@ -2,25 +2,30 @@ import { formatList, sanitizeLine } from '../base/format.ts';
 import { emptyReading } from '../base/reading.ts';
 import { displayName } from '../base/replicas.ts';
 import type { ServiceFacts } from '../base/topology.ts';
-import type { Finding, FindingCode } from '../model/finding.ts';
+import type { Finding } from '../model/finding.ts';
 import { adviseIfMissing, createReason } from '../model/member-reasons.ts';
-import { describeContainerProblem, rowErrorFields } from '../model/presence.ts';
+import { rowErrorFields } from '../model/presence.ts';
 import type { ContainerRow } from '../model/report.ts';
+import type { ServiceState } from '../model/service.ts';
 import type { Snapshot } from '../model/snapshot.ts';
-import { systemNames } from '../systems/by-system.ts';
 import { omitNullish } from '../systems/kit/fields.ts';
 import { upCommandOf } from './project-rules.ts';
+import { listServiceInputs } from './services/inputs.ts';
+import { judgeService } from './services/state.ts';
+import type { ServiceRemark } from './services/types.ts';
 
 type SnapshotContainer = Snapshot['containers'][number];
 
 /** Returns a row for each container, and verdict reasons for the containers that are not members of any system. */
 export function assessContainers(snapshot: Snapshot): { rows: readonly ContainerRow[]; reasons: readonly Finding[] } {
-  const members = new Set(systemNames.flatMap((system) => (snapshot[system] ?? []).map((member) => member.container)));
-  const nonMembers = snapshot.containers.filter(({ name, isNotStarted }) => !members.has(name) && !isNotStarted);
+  const judged = listServiceInputs(snapshot).map((input) => ({ input, ...judgeService(input) }));
+  const remarks = judged
+    .filter(({ input }) => !input.isMember)
+    .flatMap(({ input, remarks }) => remarks.map((remark) => ({ ...remark, container: input.container })));
   return {
-    rows: snapshot.containers.map((container) => containerRow(container, snapshot.at)),
+    rows: judged.map(({ input, state }) => containerRow(input.container, state, snapshot.at)),
     reasons: [
-      ...findProblemReasons(nonMembers, upCommandOf(snapshot)),
+      ...toReasons(remarks, upCommandOf(snapshot)),
       ...findNoticeReasons(snapshot.containers),
       ...snapshot.containers.flatMap(findMisroutedPortReasons),
     ],
@@ -28,7 +33,9 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
 }
 
 export const listOneOffRows = ({ oneOffs = [], at }: Snapshot): readonly ContainerRow[] =>
-  oneOffs.map((container) => containerRow({ ...container, usage: emptyReading }, at));
+  oneOffs.map((container) =>
+    containerRow({ ...container, usage: emptyReading }, judgeService({ container }).state, at),
+  );
 
 function findMisroutedPortReasons(container: SnapshotContainer): readonly Finding[] {
   const { misroutedPorts } = container;
@@ -68,44 +75,35 @@ export const formatContainerLabel = (
   container.id.slice(0, 12) ||
   'an unnamed container';
 
-/** Returns the reasons for unhealthy containers. More than three with the same problem share one reason. */
-function findProblemReasons(containers: readonly SnapshotContainer[], upCommand: string): readonly Finding[] {
-  return [...Map.groupBy(containers, describeProblem)].flatMap(([problem, group]) => {
+type Remark = ServiceRemark & { readonly container: SnapshotContainer };
+
+/** More than three containers with the same problem share one reason. */
+function toReasons(remarks: readonly Remark[], upCommand: string): readonly Finding[] {
+  return [...Map.groupBy(remarks, ({ text }) => text).values()].flatMap((group) => {
     const [first] = group;
-    if (problem === null || first === undefined) return [];
+    if (first === undefined || group.length <= 3) return group.map((remark) => toReason(remark, upCommand));
 
-    const code: FindingCode = first.state === 'running' ? `containers.${first.health}` : 'containers.not-running';
-    const labels = group.map(formatContainerLabel);
-    if (labels.length <= 3) {
-      return group.map((container) => {
-        const label = formatContainerLabel(container);
-        return createReason(code, 'degraded', label, `${label} ${problem}`, adviseOnContainer(container, upCommand));
-      });
-    }
-
-    const text = `each of ${labels.length} containers (${formatList(labels)}) ${problem}`;
-    return { ...createReason(code, 'degraded', null, text), members: labels };
+    const labels = group.map(({ container }) => formatContainerLabel(container));
+    const text = sanitizeLine(`each of ${labels.length} containers (${formatList(labels)}) ${first.text}`);
+    return { ...createReason(first.code, first.level, null, text, first.fix), ...quoteError(first), members: labels };
   });
 }
+
+function toReason(remark: Remark, upCommand: string): Finding {
+  const { code, level, text, container, fix = adviseOnContainer(container, upCommand) } = remark;
+  const label = formatContainerLabel(container);
+  return { ...createReason(code, level, label, sanitizeLine(`${label} ${text}`), fix), ...quoteError(remark) };
+}
+
+const quoteError = ({ container, loggedError }: Remark): Pick<Finding, 'evidence'> =>
+  loggedError ? { evidence: [`${formatContainerLabel(container)} logs: ${sanitizeLine(loggedError)}`] } : {};
 
 function adviseOnContainer(container: SnapshotContainer, upCommand: string): string | undefined {
   if (!container.isJob || container.state !== 'exited') return adviseIfMissing(container);
   return `Correct the cause, then run the job and what waits for it: ${upCommand}`;
 }
 
-/** Describes a container's problem, or returns null. Exiting with code 0 is fine only for a job or without a role. */
-function describeProblem(container: SnapshotContainer): string | null {
-  if (container.state === 'running') {
-    if (container.health === 'unhealthy') return 'is running, but its health check fails';
-    return container.health === 'starting' ? 'is starting' : null;
-  }
-  if (container.state === 'exited' && container.exitCode === 0 && (container.role === null || container.isJob))
-    return null;
-  if (container.state === 'exited' && container.isJob) return `is a job that failed (exit ${container.exitCode})`;
-  return describeContainerProblem(container);
-}
-
-function containerRow(container: SnapshotContainer, now: number): ContainerRow {
+function containerRow(container: SnapshotContainer, serviceState: ServiceState, now: number): ContainerRow {
   const isRunning = container.state === 'running' || container.state === 'paused';
   const status = isRunning ? container.usage.status : 'absent';
   const usage = status === 'ok' || status === 'stale' ? container.usage.value : null;
@@ -119,6 +117,7 @@ function containerRow(container: SnapshotContainer, now: number): ContainerRow {
     image: container.image,
     role: container.role,
     state: container.state,
+    serviceState,
     health: container.health,
     exitCode: container.exitCode,
     cpuPercent: usage?.cpuPercent ?? null,

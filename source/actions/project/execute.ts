@@ -9,13 +9,14 @@ import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
 import { isImageCall } from './calls.ts';
+import { addDiagnosis } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
 import { listStartedMembers, moveLeadersAway, waitForMembers } from './members.ts';
 import { isCovered } from './plan.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
-import { type AwaitedContainer, waitForContainers } from './readiness.ts';
+import { type AwaitedContainer, waitForContainers, waitUnlessFailing } from './readiness.ts';
 
 export type AppliedChange = PreparedChange & { readonly started: readonly AwaitedContainer[] };
 
@@ -63,7 +64,11 @@ export async function executeChanges(
         results.push(applied);
         await (execution.wait?.(applied) ?? waitForChange(applied, execution));
       };
-      await (handover?.around(index, apply) ?? apply());
+      await (handover?.around(index, apply) ?? apply()).catch(async (error: unknown) => {
+        throw progress.signal?.aborted
+          ? error
+          : await addDiagnosis(error, change.plan.project, execution.openDependencies);
+      });
     }
     return results;
   } finally {
@@ -161,6 +166,8 @@ export async function waitForChange(
   if (listStartedMembers(applied).length === 0) return;
 
   const { dependencies, close } = await openDependencies(applied.plan.project);
-  const signal = progress.signal ?? new AbortController().signal;
-  await waitForMembers(applied, { dependencies, signal }, progress).finally(close);
+  await waitUnlessFailing(applied.engine.platform, applied.started, (ended) => {
+    const signal = AbortSignal.any([ended, progress.signal ?? ended]);
+    return waitForMembers(applied, { dependencies, signal }, progress);
+  }).finally(close);
 }

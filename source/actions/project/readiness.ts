@@ -1,12 +1,19 @@
-/** Waits until containers are healthy and jobs have completed, and explains a failure with the container's log. */
+/** Waits until services work and jobs have completed. Their state is that of the verdict; only the patience is ours. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import { isApplication } from '../../base/topology.ts';
 import { retryOnce } from '../../base/wait.ts';
+import type { ObservedService } from '../../evidence/observe/service-run.ts';
+import { ServiceObserver } from '../../evidence/observe/services.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readLogLines } from '../../platform/log-lines.ts';
-import type { Platform } from '../../platform/platform.ts';
+import type { Platform, UsageSampler } from '../../platform/platform.ts';
+import { judgeService } from '../../stack/services/state.ts';
+import type { ServiceJudgement } from '../../stack/services/types.ts';
+import { findPublishedPorts } from '../../systems/find/published-ports.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { type ChangeProgress, OutputError } from './progress.ts';
 
 export type AwaitedContainer = {
@@ -17,6 +24,8 @@ export type AwaitedContainer = {
   readonly mayRecover?: boolean;
 };
 
+type JudgedService = ObservedService & ServiceJudgement;
+
 const intervalMs = 150;
 /** A job or a health check's start period may be long, and the user can cancel the wait. */
 const timeoutMs = 3_600_000;
@@ -26,80 +35,173 @@ const settleMs = { first: 1_000, afterCrash: 5_000 };
 const maxRestarts = 7;
 /** Twice the default interval of a health check, and the longest delay of a restart policy. */
 const recoveryMs = 65_000;
+/** A program that has only logged an error may be trying again. */
+const closedPortMs = { explained: 1_000, afterError: 20_000 };
 const logLineCount = 8;
 
-/** Returns why a container has failed, or null. Pure. */
-function findFailure({ container }: ContainerDetails): string | null {
-  const { state, exitCode, health, restarts } = container;
-  if (state === 'dead' || (state === 'exited' && exitCode !== 0)) return `exited with status ${exitCode}`;
-  if (state === 'restarting' && restarts >= maxRestarts) return `keeps exiting with status ${exitCode}`;
-  if (state === 'paused') return 'is paused';
-  return health === 'unhealthy' ? 'is unhealthy' : null;
+/** A job may use a server's image, so the role is left out. */
+function toService(details: ContainerDetails, isJob = false): ObservedService {
+  const container = { ...details.container, ...findPublishedPorts(details), role: null, ...(isJob && { isJob }) };
+  return { container, details };
 }
 
-function isReady({ container }: ContainerDetails, mustComplete: boolean, now: number): boolean {
-  const { state, health, restarts, startedAt } = container;
-  if (state === 'exited') return container.exitCode === 0;
-  if (mustComplete || state !== 'running' || health === 'starting' || health === 'unhealthy') return false;
+const findProblem = ({ remarks }: ServiceJudgement) => remarks.find(({ level }) => level !== 'ok');
+
+/** Whether more waiting cannot help a service that has been failing for this long. */
+function hasFailedForGood(service: JudgedService, failingMs: number): boolean {
+  const { container, observed, state } = service;
+  const problem = findProblem(service);
+  if (problem === undefined) return false;
+  if (container.state === 'exited') return true;
+  if (state !== 'failing') return false;
+  if (problem.code === 'containers.not-serving') {
+    const isExplained = problem.fix !== undefined || observed?.log?.phase === 'crashed';
+    return failingMs >= (isExplained ? closedPortMs.explained : closedPortMs.afterError);
+  }
+  if (container.state === 'restarting') return container.restarts >= maxRestarts || failingMs > recoveryMs;
+  // The present run of a crash loop may be the one that lasts.
+  return container.state !== 'running' || container.health === 'unhealthy';
+}
+
+function isReady({ container, state }: JudgedService, now: number): boolean {
+  const { health, restarts, startedAt, isJob, exitCode } = container;
+  if (state === 'starting' || state === 'failing') return false;
+  if (container.state !== 'running') return exitCode === 0;
+  if (isJob) return false;
   return health === 'healthy' || now - (startedAt ?? 0) >= (restarts === 0 ? settleMs.first : settleMs.afterCrash);
+}
+
+async function createFailure(platform: Platform, failed: JudgedService): Promise<OutputError> {
+  const { container, details } = failed;
+  const range = { tail: logLineCount, since: ((details.lastStartAt ?? 0) / 1_000 - 1).toFixed(0) };
+  const lines = await readLogLines({ platform, id: container.id }, range).catch(fallbackOnStackError([]));
+  const redact = createLogRedactor(details.env);
+  const output = lines.map(({ text }) => redact(sanitizeLine(text)));
+  return new OutputError('rejected.service-failed', `${container.name} ${findProblem(failed)?.text}`, output);
 }
 
 /** @throws OutputError for the first of these containers that has failed, with the end of its log */
 export async function assertNoneFailed(platform: Platform, containers: readonly ContainerDetails[]): Promise<void> {
-  const failed = containers.find((details) => findFailure(details) !== null);
-  if (failed === undefined) return;
+  for (const service of containers.map((details) => toService(details))) {
+    const judged = { ...service, ...judgeService(service) };
+    if (hasFailedForGood(judged, 0)) throw await createFailure(platform, judged);
+  }
+}
 
-  const { id, name } = failed.container;
-  const range = { tail: logLineCount, since: ((failed.lastStartAt ?? 0) / 1_000 - 1).toFixed(0) };
-  const lines = await readLogLines({ platform, id }, range).catch(fallbackOnStackError([]));
-  const redact = createLogRedactor(failed.env);
-  const output = lines.map(({ text }) => redact(sanitizeLine(text)));
-  throw new OutputError(
-    'rejected.service-failed',
-    `${name} ${findFailure(failed)}; correct the cause, and start it again`,
-    output,
-  );
+class ReadinessCheck {
+  readonly #platform: Platform;
+  readonly #observer = new ServiceObserver();
+  readonly #startedAt = performance.now();
+  readonly #failingSince = new Map<string, number>();
+  #sampler: UsageSampler | undefined;
+  #startingIds: readonly string[] = [];
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
+
+  /** Returns the services in the given order. @throws StackError if one has failed or disappeared */
+  async judge(awaited: readonly AwaitedContainer[], scope: 'all' | 'due'): Promise<readonly JudgedService[]> {
+    const services = await this.#addUsage(await Promise.all(awaited.map((container) => this.#inspect(container))));
+    // A running member is asked by its system.
+    const observable = services.filter(
+      ({ container, details }) =>
+        container.state !== 'running' || isApplication({ role: recogniseContainerRole(details) }),
+    );
+    await this.#observer.observe(this.#platform, observable, scope);
+    const observations = new Map(this.#observer.list().map((observed) => [observed.id, observed]));
+    const judged = services
+      .map((service) => ({ ...service, observed: observations.get(service.container.id) }))
+      .map((service) => ({ ...service, ...judgeService(service) }));
+    const starting = judged.filter(({ state, observed }) => state === 'starting' && observed?.listeners);
+    this.#startingIds = starting.map(({ container }) => container.id);
+
+    const failed = judged.find((service, index) => this.#hasFailed(service, awaited[index]?.mayRecover === true));
+    if (failed !== undefined) throw await createFailure(this.#platform, failed);
+    return judged;
+  }
+
+  async #inspect({ id, name, mustComplete }: AwaitedContainer): Promise<ObservedService> {
+    const details = await retryOnce(() => this.#platform.inspect(id));
+    if (details === null) throw new StackError('rejected.service-failed', `${name} was removed while it was starting`);
+    return toService(details, mustComplete);
+  }
+
+  /** A compiler may log nothing, but it keeps a processor busy. */
+  async #addUsage(services: readonly ObservedService[]): Promise<readonly ObservedService[]> {
+    const starting = services.filter(({ container }) => this.#startingIds.includes(container.id));
+    if (starting.length === 0) return services;
+
+    this.#sampler ??= this.#platform.usage?.();
+    const samples = await this.#sampler?.sample(
+      starting.map(({ container: { id }, details: { pid } }) => ({ id, pid })),
+    );
+    return services.map((service) => {
+      const sample = samples?.get(service.container.id);
+      return sample instanceof Error ? service : { ...service, cpuPercent: sample?.cpuPercent };
+    });
+  }
+
+  #hasFailed(service: JudgedService, mayRecover: boolean): boolean {
+    const { id, state } = service.container;
+    const now = performance.now();
+    const since = this.#failingSince.get(id) ?? now;
+    if (service.state === 'failing') this.#failingSince.set(id, since);
+    else this.#failingSince.delete(id);
+
+    const isRetried = state !== 'exited' && findProblem(service)?.code !== 'containers.not-serving';
+    if (mayRecover && isRetried && now - this.#startedAt < recoveryMs) return false;
+    return hasFailedForGood(service, now - since);
+  }
 }
 
 /** @throws StackError if one of the containers fails or disappears; the signal's reason when aborted */
 export async function waitForContainers(
   platform: Platform,
   awaited: readonly AwaitedContainer[],
-  { detail, signal }: ChangeProgress,
+  { detail, note, signal }: ChangeProgress,
 ): Promise<void> {
   if (awaited.length === 0) return;
   const deadline = performance.now() + timeoutMs;
-  const recoveryEndsAt = performance.now() + recoveryMs;
   const { ms: skewMs } = await platform.skew();
+  const check = new ReadinessCheck(platform);
 
-  async function findPending(containers: readonly AwaitedContainer[]): Promise<readonly AwaitedContainer[]> {
-    const inspections = containers.map(async ({ id, name }) => {
-      const details = await retryOnce(() => platform.inspect(id));
-      if (details === null)
-        throw new StackError('rejected.service-failed', `${name} was removed while it was starting`);
-      return details;
-    });
-    const current = await Promise.all(inspections);
-    const isRecoveryOver = performance.now() > recoveryEndsAt;
-    const judged = current.filter(
-      ({ container }, index) => isRecoveryOver || !containers[index]?.mayRecover || container.state === 'exited',
-    );
-    await assertNoneFailed(platform, judged);
-    return containers.filter(
-      ({ mustComplete }, index) => !isReady(current[index] as ContainerDetails, mustComplete, Date.now() + skewMs),
-    );
-  }
+  for (let pending = awaited; ; ) {
+    const judged = await check.judge(pending, pending === awaited ? 'all' : 'due');
+    const unready = judged.filter((service) => !isReady(service, Date.now() + skewMs));
+    if (unready.length === 0 && pending === awaited) {
+      for (const { container, remarks } of judged) for (const { text } of remarks) note(`${container.name} ${text}`);
+      return;
+    }
+    if (unready.length === 0) {
+      // One that was ready may have crashed since.
+      pending = awaited;
+      continue;
+    }
 
-  let pending = await findPending(awaited);
-  while (pending.length > 0) {
+    pending = pending.filter(({ id }) => unready.some(({ container }) => container.id === id));
     const names = formatList(pending.map(({ name }) => name));
     if (performance.now() > deadline)
       throw new StackError('timeout.condition', `timed out after an hour waiting for ${names}`);
     detail(`waiting for ${names}`);
     await sleep(intervalMs);
     signal?.throwIfAborted();
-    pending = await findPending(pending);
-    // One that was ready may have crashed since.
-    if (pending.length === 0) pending = await findPending(awaited);
   }
+}
+
+/** Runs a further wait, and ends it as soon as one of the containers fails. @throws StackError */
+export async function waitUnlessFailing(
+  platform: Platform,
+  awaited: readonly AwaitedContainer[],
+  wait: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const ended = new AbortController();
+  const check = new ReadinessCheck(platform);
+  async function watch(): Promise<never> {
+    for (;;) {
+      await sleep(settleMs.first, undefined, { signal: ended.signal });
+      await check.judge(awaited, 'due');
+    }
+  }
+  await Promise.race([wait(ended.signal), watch()]).finally(() => ended.abort());
 }

@@ -15,7 +15,7 @@ import { checkStart } from '../../actions/project/up/check.ts';
 import type { Preparation, UpContext } from '../../actions/project/up/context.ts';
 import { toProjectEngine } from '../../actions/project/up/context.ts';
 import { findContainersOutsideProfile } from '../../actions/project/up/remove.ts';
-import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
+import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList } from '../../base/format.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
@@ -225,10 +225,10 @@ function listUnchangedTargets({ launch, plan, request }: PreparedChange): readon
 
 /** With `--compose-file`, `up` promises a healthy verdict and an acknowledged test write. */
 async function waitForVerdict(context: Context, change: PreparedChange): Promise<boolean> {
-  const { project, setup, progress } = context;
+  const { project, progress } = context;
   progress.done('');
   const services = servicesInAnyProfile(project.file, change.facts.profiles);
-  const isHealthy = await waitForHealthyServices({ ...context, platform: setup.platform, cli: setup.cli, services });
+  const isHealthy = await waitForStack({ ...context, services });
   if (isHealthy) await printResult(context, change);
   return isHealthy;
 }

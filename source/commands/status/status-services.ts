@@ -100,15 +100,13 @@ function formatCount(containers: readonly ContainerRow[], options: TextOptions):
   return formatHeading('containers', null, [`${running}/${containers.length} running`], options);
 }
 
-const isAtRest = ({ isNotStarted, isJob, exitCode }: ContainerRow): boolean =>
-  isNotStarted === true || (isJob === true && exitCode === 0);
+const isAtRest = ({ isNotStarted, serviceState }: ContainerRow): boolean =>
+  isNotStarted === true || serviceState === 'finished';
 const isAbnormal = (row: ContainerRow): boolean =>
-  row.health === 'unhealthy' || (row.state !== 'running' && !isAtRest(row));
+  row.serviceState === 'failing' || (row.serviceState === 'stopped' && !row.isNotStarted);
 
 function toStateCell(row: ContainerRow): Cell {
-  if (isAtRest(row)) return cell(row.isNotStarted ? 'not started' : 'finished');
-  const text = row.state === 'running' && row.health !== 'none' ? row.health : row.state;
-  return cell(text, isAbnormal(row) ? 'red' : undefined);
+  return cell(row.isNotStarted ? 'not started' : row.serviceState, isAbnormal(row) ? 'red' : undefined);
 }
 
 function toNoteCell(row: ContainerRow): Cell {

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 import { mayBeExplainedByLog } from '../../evidence/explain/scope.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
-import { toJsonFinding } from '../../model/finding.ts';
+import { type Finding, toJsonFinding } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
@@ -126,20 +126,37 @@ async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report
   monitor.start();
   if (!(await waitForOk(waitMs))) {
     // Polling alone may show less than `status` does, which also writes and inspects.
-    if (hasAnyMemberAnswered(monitor)) return sampleReport(monitor);
-    return monitor.store.get()?.report ?? engineTimeoutReport(waitMs);
+    const last = monitor.store.get()?.report;
+    if (hasAnyMemberAnswered(monitor) || (last?.engine.state === 'connected' && hasLogToRead(last)))
+      return sampleReport(monitor);
+    return last ?? engineTimeoutReport(waitMs);
   }
 
   // The verdict can be ok before every member has responded, and a failed test write or probe keeps it from being ok
   // until another one succeeds.
   const confirm = () => monitor.refresh().then(() => Promise.all([monitor.sendTestWrites(), monitor.inspect()]));
   await confirm();
-  while ((!isOk() || hasNewDoubtfulClient(monitor)) && performance.now() < deadline) {
+  while (
+    (!isOk() || isAnyStarting(latestReport(monitor)) || hasNewDoubtfulClient(monitor)) &&
+    performance.now() < deadline
+  ) {
     const pauseMs = Math.min(retryMs, deadline - performance.now());
     await (isOk() ? sleep(pauseMs) : waitForOk(pauseMs));
     await confirm();
   }
-  return latestReport(monitor);
+  return withOverdueStarts(latestReport(monitor));
+}
+
+const isAnyStarting = ({ verdict }: Report): boolean => verdict.reasons.some(isStartNote);
+const isStartNote = ({ code, isAccepted }: Finding): boolean => code === 'containers.starting' && !isAccepted;
+
+/** A slow start is healthy, but a script that has waited for it must not go on. */
+function withOverdueStarts(report: Report): Report {
+  if (report.verdict.level !== 'ok' || !isAnyStarting(report)) return report;
+  const reasons = report.verdict.reasons.map(
+    (reason): Finding => (isStartNote(reason) ? { ...reason, level: 'degraded' } : reason),
+  );
+  return { ...report, verdict: { level: 'degraded', reasons } };
 }
 
 const retryMs = 1_000;

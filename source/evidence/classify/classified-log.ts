@@ -1,11 +1,13 @@
 /** Turns the log of a server or a client into errors, answers and events. Each line is classified once. */
+
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { LogSource } from '../observe/log-source.ts';
 import { findClientErrors, findServerErrors, type Occurrence } from './occurrences.ts';
-import { countResponses, type ResponseSecond } from './responses.ts';
+import { maxPauseMs } from './recurrence.ts';
+import { countResponses, findUnresolvedFailure, type ResponseSecond } from './responses.ts';
 
 type Options = Omit<ConstructorParameters<typeof LogSource>[0], 'onLines'> & {
   /** The member's name, or the client's display name. */
@@ -30,6 +32,7 @@ const waitPattern =
 /** What an idle worker or a spare instance waits for. */
 const intendedWaitPattern =
   /\b(?:jobs?|tasks?|messages|queue|work|events?|notifications?|requests|changes|new|next|leader(?:ship)?|lease|standby|spare)\b/i;
+const reloadPattern = /[Rr]e(?:starting|loading|configuring)\b/;
 const keptWaits = 200;
 
 export class ClassifiedLog {
@@ -40,6 +43,10 @@ export class ClassifiedLog {
   readonly responses: ResponseSecond[] = [];
   /** The last lines in which a client says that it waits, at most one a second. */
   readonly waits: TimedLine[] = [];
+  /** The last answer, if it was a 5xx. */
+  lastFailure: TimedLine | null = null;
+  /** When a client last said that it reloads its code or its configuration, by our clock. */
+  reloadedAt = 0;
   /** When the server last became ready, by our clock. */
   readyAt = 0;
   /** The error with which an init script of the server ended. Redacted. */
@@ -58,14 +65,23 @@ export class ClassifiedLog {
     return this.source.details;
   }
 
+  /** Whether it is still open if more requests follow the one that failed. */
+  hasJustFailed(now: number): boolean {
+    return this.lastFailure !== null && now + this.source.skewMs - this.lastFailure.at <= maxPauseMs;
+  }
+
   #classify(lines: readonly TimedLine[], isCutOff: boolean): void {
     const lastWait = this.waits.at(-1);
+    const { lastFailure } = this;
     if (this.side === 'server') this.#noteServerEvents(lines);
     else this.#noteClientEvents(lines);
 
     const occurrences = this.side === 'server' ? findServerErrors(lines) : findClientErrors(lines, this.details.env);
     const coveredMs = (lines.at(-1)?.at ?? 0) - (lines[0]?.at ?? 0);
-    const hasSymptom = this.waits.at(-1) !== lastWait || this.responses.slice(-2).some(({ failed }) => failed > 0);
+    const hasSymptom =
+      this.waits.at(-1) !== lastWait ||
+      this.lastFailure !== lastFailure ||
+      this.responses.slice(-2).some(({ failed }) => failed > 0);
     if (occurrences.length > 0 || hasSymptom) this.#onErrors(this, occurrences, isCutOff && coveredMs < shortReadMs);
   }
 
@@ -79,7 +95,10 @@ export class ClassifiedLog {
 
   #noteClientEvents(lines: readonly TimedLine[]): void {
     countResponses(this.responses, lines, this.source.skewMs);
+    if (this.lastFailure !== null || this.responses.at(-1)?.failed)
+      this.lastFailure = findUnresolvedFailure(this.lastFailure, lines);
     for (const line of lines) {
+      if (reloadPattern.test(line.text)) this.reloadedAt = line.at - this.source.skewMs;
       if (line.at - (this.waits.at(-1)?.at ?? 0) < 900) continue;
       // An indented line is a part of a stack trace, which may quote `await`.
       if (waitPattern.test(line.text) && !/^\s/.test(line.text) && !intendedWaitPattern.test(line.text))

@@ -6,6 +6,7 @@ import { findMemberByAddress } from '../../base/members.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { classifyErrorCounter, isSetupError } from '../../systems/kit/client-errors/classify.ts';
@@ -19,6 +20,7 @@ import type { Occurrence } from './occurrences.ts';
 const maxSources = 24;
 /** An error explains an exit if it was logged at most this long before. */
 const exitWindowMs = 3_000;
+const sameAttemptMs = 300;
 /** A restarted client has got over its error once it has run for this long. */
 const stableMs = 10_000;
 /** The same for a client that starts slowly. The verdict must clear within 30 s of a fix. */
@@ -95,6 +97,12 @@ export class ErrorCollector {
     return sources;
   }
 
+  /** Returns a container's last lines, if its log is being read. */
+  findLines({ container }: ContainerDetails): readonly TimedLine[] | undefined {
+    const source = this.#logs.get(container.name)?.source;
+    return source?.failure === null ? source.lines : undefined;
+  }
+
   listClientLogs(): readonly ClassifiedLog[] {
     return [...this.#logs.values()].filter(({ side }) => side === 'client');
   }
@@ -121,6 +129,17 @@ export class ErrorCollector {
     if (this.#skippedCount > 0)
       messages.push(`the errors in ${plural(this.#skippedCount, 'more log')}: too many to read`);
     return messages;
+  }
+
+  /** Whether a client has shown nothing since this error, and neither it nor a server has started again. */
+  isLastResult({ log: place, lastAt }: ErrorRow): boolean {
+    const log = this.#logs.get(place?.container ?? '');
+    if (place === null || log?.side !== 'client') return false;
+
+    const { startedAt } = log.details.container;
+    if (startedAt === null || startedAt > place.at || this.findCalmSince(log.source.skewMs) > lastAt) return false;
+    const lastLine = log.responses.length > 0 ? log.lastFailure : log.source.lines.at(-1);
+    return lastLine != null && Math.abs(lastLine.at - place.at) < sameAttemptMs;
   }
 
   findInitError(member: string | null): string | null {
@@ -313,11 +332,10 @@ export function hasExitedWith(
 
 /** Lists the logs that may have errors of clients, the servers' first. */
 function listLogs(snapshot: Snapshot): readonly Readonly<{ id: string; name: string; side: ClassifiedLog['side'] }>[] {
-  if (listServers(snapshot, null).length === 0) return [];
-
   const servers = listLoggingServers(snapshot);
   const logs = [];
-  for (const container of snapshot.containers) {
+  const publishedFirst = snapshot.containers.toSorted((a, b) => Number(!a.ports) - Number(!b.ports));
+  for (const container of publishedFirst) {
     const { id, role, state } = container;
     if (state === 'missing' || state === 'created') continue;
 

@@ -74,6 +74,18 @@ export function countResponses(seconds: ResponseSecond[], lines: readonly TimedL
   seconds.splice(0, seconds.length - keptSeconds);
 }
 
+/** Returns the last 5xx that no other answer has followed. A health check that passes ends only its own failure. */
+export function findUnresolvedFailure(previous: TimedLine | null, lines: readonly TimedLine[]): TimedLine | null {
+  let failure = previous;
+  for (const line of lines) {
+    const status = parseResponseStatus(line.text);
+    if (status === null || unaskedFile.test(line.text)) continue;
+    if (status >= 500) failure = line;
+    else if (!healthCheck.test(line.text) || healthCheck.test(failure?.text ?? '')) failure = null;
+  }
+  return failure;
+}
+
 function classifyResponse(status: number, line: string): readonly ResponseKind[] {
   if (status >= 500) return status === 503 ? ['failed', 'unavailable'] : ['failed'];
 

@@ -1,6 +1,6 @@
 /** Answers whether each client can work, from its links, its errors with their outcomes, and its symptoms. */
 
-import { sanitizeLine } from '../../base/format.ts';
+import { formatDuration, sanitizeLine } from '../../base/format.ts';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
 import type { ErrorKind, ErrorRow } from '../../model/errors.ts';
 import type { Evidence, Explanation } from '../../model/evidence.ts';
@@ -81,9 +81,7 @@ export function judgeClients(
   }
 
   const judged = [...evidence.reasons, ...findings.values()];
-  const unexplained = symptoms.filter(
-    (symptom) => !isInvalidInput(symptom, errors) && needsFinding(symptom, judged, context),
-  );
+  const unexplained = symptoms.filter((symptom) => !isInvalidInput(symptom, errors) && needsFinding(symptom, judged));
   // A standby logs its own failure to replicate like the error of a client.
   const isQuoted = ({ text }: ErrorRow) => evidence.explanations?.some(({ quote }) => quote.includes(text));
   const notes =
@@ -93,7 +91,12 @@ export function judgeClients(
           .filter((error) => isUnjudged(error) && !isQuoted(error))
           .slice(0, maxNotes)
           .map((error) => toNote(error, context));
-  const reasons = [...judged, ...unexplained.map((symptom) => withLink(symptom, context)), ...notes];
+  const reasons = [
+    ...judged,
+    ...unexplained.map((symptom) => withLink(withLastCause(symptom, errors, context), context)),
+    ...notes,
+  ];
+  reasons.push(...listLastFailures(errors, reasons, context));
   const others = (evidence.explanations ?? []).filter(({ member = '' }) => !exits.has(member));
   const explanations = [...exits.values(), ...explainPoolers(errors, context), ...others];
   return {
@@ -200,16 +203,46 @@ function toNote(error: ErrorRow, context: ClientContext): Finding {
   return { ...note, evidence: [quoteError(error, context)] };
 }
 
+/** Lists a client's faults that have stopped without any sign that its work succeeds, the latest first. */
+function listUnresolved(errors: readonly ErrorRow[], context: ClientContext): readonly ErrorRow[] {
+  const ended = errors.filter((error) => !error.isOngoing && !isRoutineError(error.kind) && !isFromMonitor(error));
+  return ended.filter((error) => {
+    const hasConnected =
+      isConnectionError(error.kind) && listLinks(error, context).some(({ state }) => state === 'connected');
+    return !hasConnected && context.isLastResult?.(error) === true;
+  });
+}
+
+/** The requests have stopped, and their database error with them. Its fix still holds. */
+function withLastCause(symptom: Finding, errors: readonly ErrorRow[], context: ClientContext): Finding {
+  const error = listUnresolved(errors, context).find(({ client }) => client === symptom.member);
+  const fix = error && findFix(error, context);
+  if (error === undefined || !fix || symptom.code === 'containers.client-waiting') return symptom;
+  return { ...symptom, evidence: [quoteError(error, context)], fix: `${fix}\nThen repeat the request.` };
+}
+
+function listLastFailures(errors: readonly ErrorRow[], reasons: readonly Finding[], context: ClientContext): Finding[] {
+  const notes = new Map<string, Finding>();
+  for (const error of listUnresolved(errors, context)) {
+    const { client, kind, lastAt } = error;
+    if (client === null || notes.has(client) || reasons.some(({ member }) => member === client)) continue;
+
+    const ago = formatDuration(Math.max(0, context.snapshot.at - lastAt));
+    const text = `last known result, ${ago} ago: ${client} ${descriptions[kind] ?? 'cannot reach its server'}`;
+    const note = createReason('containers.last-failure', 'ok', client, sanitizeLine(text));
+    notes.set(client, { ...note, evidence: [quoteError(error, context)] });
+  }
+  return [...notes.values()].slice(0, maxNotes);
+}
+
 /** An application that logs only its failed requests seems to fail them all. */
 const isInvalidInput = ({ code, member }: Finding, errors: readonly ErrorRow[]): boolean =>
   code === 'containers.requests-failing' &&
   errors.some(({ outcome }) => outcome?.isInvalidInput && outcome.client === member);
 
-/** A web server that is no client of the stack only passes on the failures of another. */
-function needsFinding({ code, member }: Finding, judged: readonly Finding[], { evidence }: ClientContext): boolean {
-  if (judged.some((other) => other.member === member && other.level !== 'ok')) return false;
-  return code === 'containers.client-waiting' || (evidence.links ?? []).some(({ client }) => client === member);
-}
+/** A client that has a finding needs no second one for its symptom. */
+const needsFinding = ({ member }: Finding, judged: readonly Finding[]): boolean =>
+  !judged.some((other) => other.member === member && other.level !== 'ok');
 
 /** A symptom shows that the client does use a setting that cannot work. */
 function withLink(symptom: Finding, { evidence }: ClientContext): Finding {

@@ -1,18 +1,22 @@
 /** Judges a client that shows no database error: it fails its requests, or waits and never starts. */
+
 import { clip, formatDuration, sanitizeLine } from '../../base/format.ts';
+import type { Level } from '../../base/levels.ts';
 import { findLastError } from '../../logs/last-error.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { Finding, FindingCode } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { withoutValues } from '../classify/error-list.ts';
 import { toLineTemplate } from '../classify/log-entries.ts';
 import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
 import { describeFailedResponses, sumResponses } from '../classify/responses.ts';
+import { logWindowMs } from '../observe/log-source.ts';
 
 /** `since` is when the servers last started or recovered. Both times are by our clock. */
 export type Period = { readonly since: number; readonly now: number };
 
 const minFailedShare = 0.4;
+const minFailedRequests = 3;
 const comparedMs = 30_000;
 /** An application answers 503 while it starts. */
 const startUpMs = 120_000;
@@ -31,30 +35,47 @@ const findStartedAt = ({ details, source }: ClassifiedLog): number =>
 const quote = ({ name, redact }: ClassifiedLog, text: string): string =>
   `${name} logs: ${clip(redact(sanitizeLine(text)), 300)}`;
 
-export function judgeRequests(log: ClassifiedLog, { since, now }: Period): Finding | null {
+/**
+ * Failed requests are over when one succeeds. If they have only stopped, they remain the last known result, which is
+ * a note once a service has restarted or reloaded (at `changedAt`), because that may have been the repair.
+ */
+export function judgeRequests(log: ClassifiedLog, { since, now }: Period, changedAt = 0): Finding | null {
   const startedAt = findStartedAt(log);
   const responses = log.responses.filter(({ at }) => at > Math.max(since, startedAt));
   const failures = responses.filter(
     ({ at, failed, unavailable }) => failed > (at - startedAt < startUpMs ? unavailable : 0),
   );
+  if (failures.length === 0) return null;
+
   const run = measureRun(failures.map(({ at }) => at));
-  if (!isLongRun(run) || isOverdue(run, now)) return null;
+  const hasStopped = isOverdue(run, now);
+  const until = hasStopped ? run.lastAt : now;
+  const recent = responses.filter(({ at }) => at >= Math.max(run.firstAt, until - comparedMs));
+  const failedCount = sumResponses(recent, 'failed');
+  const totalCount = sumResponses(recent, 'total');
+  const text = `${log.name} ${describeFailedResponses(recent)}`;
+  const report = (code: FindingCode, level: Level, message: string): Finding =>
+    withLastError(createReason(code, level, log.name, message), log, run.lastAt);
+  if (!hasStopped && isLongRun(run) && failedCount >= minFailedShare * totalCount)
+    return report('containers.requests-failing', 'degraded', text);
+  if (log.lastFailure === null) return null;
 
-  const recent = responses.filter(({ at }) => at >= Math.max(run.firstAt, now - comparedMs));
-  if (sumResponses(recent, 'failed') < minFailedShare * sumResponses(recent, 'total')) return null;
+  // A program that logs failed requests as errors may log no others, and would never show its repair.
+  const logsSuccesses = !/\berror\b/i.test(log.lastFailure.text) || sumResponses(log.responses, 'served') > 0;
+  const isCurrent = run.lastAt + 1_000 > changedAt && now - run.lastAt < logWindowMs;
+  const isRepeated = failedCount >= minFailedRequests && failedCount >= minFailedShare * totalCount;
+  const lastKnown = `last known result, ${formatDuration(now - run.lastAt)} ago: ${text}`;
+  if (hasStopped && isRepeated && isCurrent && logsSuccesses)
+    return report('containers.requests-failing', 'degraded', lastKnown);
+  return report('containers.last-failure', 'ok', lastKnown);
+}
 
+function withLastError(finding: Finding, log: ClassifiedLog, failedAt: number): Finding {
   const { lines, skewMs } = log.source;
-  const around = lines.filter(({ at }) => Math.abs(at - skewMs - run.lastAt) < 1_000).slice(-100);
+  const around = lines.filter(({ at }) => Math.abs(at - skewMs - failedAt) < 1_000).slice(-100);
   const error = findLastError(around.map(({ text }) => text));
-  const finding = createReason(
-    'containers.requests-failing',
-    'degraded',
-    log.name,
-    `${log.name} ${describeFailedResponses(recent)}`,
-  );
-  return error === null
-    ? finding
-    : { ...finding, evidence: [quote(log, withoutValues({ kind: 'unknown', text: error, statement: null }))] };
+  if (error === null) return finding;
+  return { ...finding, evidence: [quote(log, withoutValues({ kind: 'unknown', text: error, statement: null }))] };
 }
 
 /** Returns the wait that a client keeps logging, if it has logged nothing new meanwhile. */

@@ -1,9 +1,11 @@
 /** Finds which clients are connected to which members. Nothing is run in a client's container. */
+
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
 import { listLocalAddresses } from '../../monitor/clients/names.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { parseTcpConnections, readTcpSocketTables } from '../../platform/processes.ts';
+import { hasNoConnections } from '../../platform/sockets.ts';
 import { parseAddressPort } from '../../systems/find/ports.ts';
 import type { Session } from '../../systems/kit/sessions.ts';
 import type { System } from '../../systems/system.ts';
@@ -55,6 +57,8 @@ async function readSessions({ system, access }: Server): Promise<readonly Sessio
 }
 
 async function countSockets(client: ContainerDetails, servers: readonly Server[]): Promise<Connections> {
+  if (client.pid !== null && hasNoConnections(client.pid)) return new Map(servers.map((server) => [server, 0]));
+
   const table = await readTcpSocketTables({ id: client.container.id, pid: client.pid }, null);
   const peers = parseTcpConnections(table).filter(({ established }) => established);
   const hostAddresses = listLocalAddresses();

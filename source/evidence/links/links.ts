@@ -1,4 +1,5 @@
 /** Lists every client's link to the stack: applications in containers, local processes, proxies and cluster peers. */
+
 import { plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { SystemName } from '../../base/topology.ts';
@@ -16,6 +17,7 @@ import { linkReasons } from '../judge/links.ts';
 import { createObservedLink, type JudgedLink, judgeApplication, listTargets } from './applications.ts';
 import { type Connections, createConnectionCounter } from './connections.ts';
 import { findNamesakes } from './namesakes.ts';
+import { createRecount, type Recount } from './recount.ts';
 import { describeStack, interruptsClients, type LinkContext, type LinkStack, type Server } from './stack.ts';
 import { type Attempt, checkSteps } from './steps.ts';
 
@@ -33,6 +35,8 @@ export class LinkInspection {
   /** When each check last found no problem. Any other result is not reused, so that a fix shows at once. */
   readonly #passed = new Map<string, { readonly at: number; readonly check: LinkCheck }>();
   #previous: readonly Link[] = [];
+  /** Brings the connections of the last inspection's links up to date. */
+  recount: Recount = async () => null;
 
   /** Logins are checked after their system's `probes`, because a connection limit may leave no room for both. */
   async inspect(
@@ -41,6 +45,7 @@ export class LinkInspection {
     probes: Probes,
   ): Promise<{ readonly links: readonly Link[]; readonly reasons: readonly Finding[] }> {
     const stack = describeStack(context);
+    this.recount = createRecount(stack);
     if (stack.servers.length === 0) return { links: [], reasons: [] };
 
     const [judged, processes, namesakes] = await Promise.all([

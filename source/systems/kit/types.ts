@@ -143,6 +143,8 @@ export type ActionDependencies = {
   readonly stackState: () => StackState | null;
   /** Polls every member now. Resolves when `stackState` has each member's response or timeout. */
   readonly refresh: () => Promise<void>;
+  /** Adds the evidence of an inspection to the state. */
+  readonly inspect?: () => Promise<void>;
   /** Resolves with the first state that meets the condition. @throws StackError `timeout`, whose message includes `what` */
   readonly waitUntil: (
     condition: (state: StackState) => boolean,

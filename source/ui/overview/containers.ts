@@ -103,7 +103,7 @@ function rankRow(row: Row, report: Report): number {
 }
 
 function hasFailed(row: ContainerRow, { project }: Report): boolean {
-  if (row.state === 'running') return row.health === 'unhealthy';
+  if (row.state === 'running' || row.serviceState === 'running') return row.serviceState === 'failing';
   if (row.isNotStarted || row.waitsFor !== undefined || isCleanlyStopped(row)) return false;
   if (project?.state === 'starting') return row.state !== 'created' && row.state !== 'missing';
   return project?.state !== 'stopped' && project?.state !== 'stopping';
@@ -117,8 +117,8 @@ const isHidden = (row: ContainerRow, { project }: Report): boolean =>
   project === undefined ? isCleanlyStopped(row) && row.waitsFor === undefined : isFinishedJob(row);
 
 /** True for a non-member container that exited cleanly or never started. These can be hidden; crashed ones never are. */
-const isCleanlyStopped = ({ role, state, exitCode }: ContainerRow): boolean =>
-  role === null && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
+const isCleanlyStopped = ({ role, state, exitCode, serviceState }: ContainerRow): boolean =>
+  role === null && serviceState !== 'failing' && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
 
 /** Names each row by its replica name if it has one, else by its service if that is unique, else by its container. */
 function nameRow(row: ContainerRow, rowsByService: ReadonlyMap<string | null, readonly ContainerRow[]>): string {
@@ -179,12 +179,18 @@ function describeProblem(row: Row, view: StackView, now: number): readonly TextS
 }
 
 function stateCell(row: Row): TextSpan {
-  if (row.state === 'running') return span('running');
+  if (row.state === 'running') return runningCell(row);
   if (row.waitsFor !== undefined) return span('waiting', 'strong');
   if (row.isNotStarted || (row.state === 'missing' && !row.isFailing)) return span('not started');
   if (isFinishedJob(row)) return span('finished');
   const code = row.exitCode === null || row.state === 'missing' ? '' : ` ${row.exitCode}`;
   return span(row.state + code, row.isFailing && row.state !== 'created' ? 'bad' : 'plain');
+}
+
+/** A health check's result has its own column. */
+function runningCell({ serviceState, health }: Row): TextSpan {
+  if (serviceState === 'failing' && health !== 'unhealthy') return span('failing', 'bad');
+  return serviceState === 'starting' && health !== 'starting' ? span('starting', 'strong') : span('running');
 }
 
 function healthCell({ health }: ContainerRow): TextSpan {

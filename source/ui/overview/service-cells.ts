@@ -68,8 +68,9 @@ export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount:
   if (row.differsFromFile) notes.push(span('file changed', 'strong'));
   if (row.isJob) notes.push(span('job'));
   noteLinks('▲', 'strong', ({ problem }) => problem !== null);
-  noteLinks('✔', 'plain', ({ state }) => state === 'connected');
-  noteLinks('→', 'faint', ({ isExternal }) => !isExternal);
+  // The connections of a program that has ended may not have been counted again yet.
+  if (row.serviceState !== 'failing') noteLinks('✔', 'plain', ({ state }) => state === 'connected');
+  noteLinks('→', 'faint', ({ isExternal, state }) => !isExternal && state !== 'connected');
   return joinWith(notes, '  ');
 }
 

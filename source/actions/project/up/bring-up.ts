@@ -22,6 +22,7 @@ import type { Preparation, UpContext } from './context.ts';
 import { toProjectEngine } from './context.ts';
 import { createExtraServiceFinder } from './extra-services.ts';
 import { findContainersOutsideProfile, removeContainersOutsideProfile } from './remove.ts';
+import { waitForStack } from './stack-wait.ts';
 import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
 
 export type BringUpContext = UpContext &
@@ -73,7 +74,7 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
     const release = await context.lock();
     await removeContainersOutsideProfile({ ...context, leaving }).finally(release);
   }
-  if (!(await waitForHealthyServices(waitOptions))) return null;
+  if (!(await waitForStack(waitOptions))) return null;
 
   await cleanUp?.();
   context.stderr.write(

@@ -42,6 +42,8 @@ export type HealthWaitOptions = {
   readonly progress: ProgressReporter;
   readonly stderr: ProgressOutput;
   readonly ready?: ReadinessCheck | undefined;
+  /** Throws if waiting for these containers cannot help. */
+  readonly assertMayRecover?: (containers: readonly ContainerDetails[]) => Promise<void>;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly intervalMs?: number;
@@ -81,6 +83,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
       progress.done(ready === undefined ? summary : 'the stack is ok');
       return true;
     }
+    await options.assertMayRecover?.(containers);
     if (hasTimedOut()) {
       progress.close('failed');
       const reasons = lines.map((line) => `  ${line}\n`).join('');

@@ -1,8 +1,10 @@
 /** Combines a project's definition with its containers. Pure. */
+
 import type { Container, ProjectFacts, Topology } from '../../../base/topology.ts';
 import type { ProjectFile } from '../../../config/project-file.ts';
 import { inferActiveProfile } from '../../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { type ComposeFile, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
 import { isAwaitedJob, isJob } from '../../../platform/compose/project/jobs.ts';
 import type { LastStart } from '../../../platform/compose/project/last-start.ts';
@@ -77,17 +79,29 @@ function listServices({ project, containers: all, projectFile }: Input): readonl
   });
 }
 
+/** A long run alone shows nothing, because a restore or a download takes long too. */
+function isServer(file: ComposeFile, declared: ComposeService, details: ContainerDetails): boolean {
+  const hasTraits = details.ports.length > 0 || declared.hasHealthCheck || /always|unless/.test(declared.restart ?? '');
+  return hasTraits && !isJob(file, declared, details);
+}
+
 export function withServiceFacts(
   { containers }: Topology,
   file: ComposeFile,
   differsFromFile: (container: Container) => boolean,
+  allDetails: readonly ContainerDetails[],
 ): readonly Container[] {
   const byName = new Map(file.services.map((service) => [service.name, service]));
   return containers.map((container) => {
     const declared = byName.get(container.service ?? '');
     const waitsFor = declared !== undefined && container.state === 'created' ? listAwaited(declared, containers) : [];
+    const required = declared?.dependsOn.filter(({ isRequired, condition }) => isRequired && condition !== 'completed');
+    const exited =
+      container.state === 'exited' ? allDetails.find((other) => other.container.id === container.id) : undefined;
     return {
       ...container,
+      ...(required?.[0] && { dependencies: required.map(({ service }) => service) }),
+      ...(declared && exited && isServer(file, declared, exited) && { isLongRunning: true }),
       ...(declared !== undefined && isAwaitedJob(file, declared.name) && { isJob: true }),
       ...(declared?.buildTarget != null && { hasBuild: true }),
       ...(differsFromFile(container) && { differsFromFile: true }),

@@ -112,7 +112,7 @@ function applyDefinition(
       ...stack,
       topology: {
         ...topology,
-        containers: withServiceFacts(topology, project.file, differs),
+        containers: withServiceFacts(topology, project.file, differs, containers),
         project: { ...facts, ...advice, ...(fileProblem && { fileProblem }) },
       },
     }),

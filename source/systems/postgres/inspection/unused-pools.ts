@@ -2,12 +2,14 @@
  * Notes an application whose requests wait while its connections are unused. To the server, a pool that is never released
  * looks like a quiet one. The application's sockets differ, but long polling looks the same there, so it is only a note.
  */
+
 import { formatElapsed, plural, sanitizeLine } from '../../../base/format.ts';
 import { displayName } from '../../../base/replicas.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import { countTcpSockets, countUnansweredConnections, readTcpSocketTables } from '../../../platform/processes.ts';
+import { countUnansweredConnections, readTcpSocketTables } from '../../../platform/processes.ts';
+import { countTcpSockets } from '../../../platform/sockets.ts';
 import type { ExaminedMember } from '../../kit/connection.ts';
 import { numberOrZero } from '../../kit/fields.ts';
 import { type InspectionContext, probeTimeoutMs } from '../../kit/inspection.ts';
@@ -38,7 +40,7 @@ async function findUnusedPool(
 ): Promise<Finding | null> {
   const { container, pid } = application;
   const address = findSourceAddress(application, details);
-  if (pid === null || address === null || (await countTcpSockets(pid)) <= minUnanswered) return null;
+  if (pid === null || address === null || (countTcpSockets(pid) ?? 0) <= minUnanswered) return null;
   const unanswered = countUnansweredConnections(await readTcpSocketTables({ id: container.id, pid }, null));
   if (unanswered < minUnanswered) return null;
 

@@ -1,0 +1,45 @@
+import { retryOnce } from '../../../base/wait.ts';
+import { traitsOf } from '../../../platform/compose/project/traits.ts';
+import type { ContainerDetails } from '../../../platform/container.ts';
+import { addDiagnosis } from '../diagnosis.ts';
+import type { ActionDependenciesOpener } from '../leadership-mover.ts';
+import { assertNoneFailed, waitForContainers } from '../readiness.ts';
+import type { UpContext } from './context.ts';
+import { filterProjectContainers, type HealthWaitOptions, waitForHealthyServices } from './wait.ts';
+
+type Context = UpContext &
+  Pick<HealthWaitOptions, 'ready' | 'timeoutMs' | 'services'> & { readonly openDependencies: ActionDependenciesOpener };
+
+/** Waits for the verdict, and then for the services' ports. Returns false on timeout. @throws StackError with the diagnosis */
+export async function waitForStack(context: Context): Promise<boolean> {
+  const { setup, project, services, progress, signal } = context;
+  const { platform, cli } = setup;
+  // Its members may exit until their peers are up, and its health checks cover their ports.
+  if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, cli });
+
+  const isAwaited = ({ container }: ContainerDetails): boolean =>
+    services.some(({ name }) => name === container.service);
+  const startedAt = Date.now() + (await platform.skew()).ms;
+  // An unhealthy container may recover, and so may one whose next restart is still to come.
+  const hasEnded = ({ container: { state, finishedAt } }: ContainerDetails): boolean =>
+    state === 'exited' || (state === 'restarting' && (finishedAt ?? 0) > startedAt + restartPatienceMs);
+  const assertMayRecover = (containers: readonly ContainerDetails[]): Promise<void> =>
+    assertNoneFailed(platform, containers.filter(isAwaited).filter(hasEnded));
+  try {
+    if (!(await waitForHealthyServices({ ...context, platform, cli, assertMayRecover }))) return false;
+
+    const containers = filterProjectContainers(await retryOnce(platform.list), project.name).filter(isAwaited);
+    // The verdict has judged the others, and the project may accept their state.
+    const started = containers.filter(({ container: { state, health, exitCode } }) =>
+      state === 'running' ? health === 'none' || health === 'healthy' : exitCode === 0,
+    );
+    const awaited = started.map(({ container: { id, name } }) => ({ id, name, mustComplete: false }));
+    await waitForContainers(platform, awaited, { note: progress.note, detail: progress.detail, signal });
+    return true;
+  } catch (error) {
+    throw await addDiagnosis(error, project.name, context.openDependencies);
+  }
+}
+
+/** An application may crash until its cluster has elected a leader. */
+const restartPatienceMs = 45_000;

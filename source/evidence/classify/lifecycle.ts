@@ -1,0 +1,112 @@
+/** Reads from a log whether its program starts, is ready, or has crashed. Most signs only qualify what its sockets show. */
+import { clip, sanitizeLine } from '../../base/format.ts';
+import { findLastError } from '../../logs/last-error.ts';
+import type { LogSigns } from '../../model/service.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
+import { withoutValues } from './error-list.ts';
+import { parseResponseStatus } from './responses.ts';
+
+/** What nodemon, `node --watch`, Django, Puma's master, PM2, Deno and `dotnet watch` log when they outlive the program. */
+const crashPattern =
+  /\[nodemon\] app crashed|^Failed running '|Exception in thread django-main-thread|! Unable to load application|too many unstable restarts|^Watcher Process failed|dotnet watch .*Exited with error code/;
+/** Uvicorn's reloader keeps the port open, and logs no more than Python does about any child process. */
+const childCrashPattern = /^Process SpawnProcess-\d+:|Error loading ASGI app|Application startup failed/;
+const reloaderPattern = /Started reloader process|detected changes in .*Reloading/;
+
+/** Only such a line, or a sign of work, ends a crash. */
+const restartPattern =
+  /\b(?:restarting(?! on file)|reloading|rerunning)\b|\[nodemon\] starting|file changes with \w+Reloader|file change(?:d| detected)|Started server process/i;
+const startPattern =
+  /\b(?:starting|booting|loading|initiali[sz]ing|compiling|building|bundling|installing|downloading|fetching|resolving|migrating|applying|performing|preparing|generating|optimi[sz]ing|collecting|seeding)\b/i;
+const waitPattern = /\b(?:retry(?:ing)?|trying again|reconnecting|sleeping|waiting(?! for (?:file )?changes))\b/i;
+const readyPattern =
+  /\b(?:listening|listens|running (?:on|at)|serving|started (?:server )?(?:on|at)|ready|booted|startup complete)\b|\bLocal: |Starting (?:\S+ ){0,4}server at http|Development Server .* started/i;
+const notReadyPattern = /\b(?:not|will|until|once|when|wait(?:ing)?|udp|debugger|is the server)\b/i;
+const portPattern = /(?:\bport(?:\(s\))?"?[:= ]+|(?:[a-z\]*: ]|\d\.\d{1,3}):|\b(?:on|at) )(\d{2,5})(?![\d:-]|\.\d)/gi;
+/** The failures of builds, shells and supervisors, which have no level and name no exception. */
+const failurePattern =
+  /\b(?:failed to (?:build|compile|start)|(?:build|compilation) failed|could not compile|Found [1-9]\d* errors?|error TS\d+|entered FATAL state|Segmentation fault|exit(?:ed)?:? (?:with )?(?:code|status):? [1-9]|clean exit - waiting)|(?:^|\d )Killed\b|: (?:command )?not found$/i;
+const serverPattern =
+  /\b(?:vite|astro|nuxt|next\.js|angular|webpack|django|statreloader|flask|uvicorn|gunicorn|puma|rails|laravel|artisan|hugo|jekyll)\b/i;
+
+const maxLineLength = 500;
+/** A watcher or a package manager adds about this many lines of its own after the error. */
+const maxLinesAfterError = 6;
+
+type Phase = LogSigns['phase'];
+
+function classifyLine(text: string, hasReloader: boolean): Phase {
+  if (crashPattern.test(text) || (hasReloader && childCrashPattern.test(text))) return 'crashed';
+  if (parseResponseStatus(text) !== null) return 'ready';
+  // A stack trace quotes source code, which may have any word.
+  if (isContinuation(text) && !/Local: |ready in/.test(text)) return 'unknown';
+  if (waitPattern.test(text)) return 'waiting';
+  if (failurePattern.test(text) || findLastError([text]) !== null) return 'error';
+  if (readyPattern.test(text) && !notReadyPattern.test(text)) return 'ready';
+  return restartPattern.test(text) || startPattern.test(text) ? 'starting' : 'unknown';
+}
+
+const isContinuation = (text: string): boolean => /^(?:\s\s|\s(?:at|from) |[}\])^]|npm |$)/.test(text);
+const toText = ({ text }: TimedLine): string => {
+  const start = text.slice(0, maxLineLength);
+  const indent = /^(?:\t|\s\s)/.test(start) ? '  ' : '';
+  return indent + sanitizeLine(start).trim();
+};
+
+const changePattern = /start|load|listen|ready|crash|fail|error|exception|panic|fatal|kill|exit|fault/i;
+/** A quick test for the lines of a service that works: only these are a reason to look at it again. */
+export const maySignalChange = ({ text }: TimedLine): boolean => changePattern.test(text.slice(0, maxLineLength));
+
+type Run = {
+  /** By the engine's clock. */
+  readonly startedAt: number;
+  readonly now: number;
+  readonly argv: readonly string[];
+  readonly redact: (text: string) => string;
+};
+
+/** `lines` are the last ones of one run of a container. */
+export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv, redact }: Run): LogSigns {
+  const texts = lines.map(toText);
+  const hasReloader = argv.includes('--reload') || texts.some((text) => reloaderPattern.test(text));
+  const phases = texts.map((text) => classifyLine(text, hasReloader));
+  const restartIndex = texts.findLastIndex((text, index) => phases[index] === 'starting' && restartPattern.test(text));
+  const attemptStart = Math.max(0, restartIndex);
+  const attempt = texts.slice(attemptStart);
+  const phase = findPhase(attempt, phases.slice(attemptStart));
+  const readyLines = texts.filter((_, index) => phases[index] === 'ready');
+  const announcements = readyLines.filter((text) => parseResponseStatus(text) === null);
+  const ports = announcements.flatMap((text) => [...text.matchAll(portPattern)].map(([, port]) => Number(port)));
+  const error = phase === 'error' || phase === 'crashed' ? findError(lines.slice(attemptStart), attempt) : null;
+  const lastNewLine = lines[attemptStart + findLastNewIndex(attempt)];
+
+  return {
+    phase,
+    announcedPorts: [...new Set(ports)],
+    hasAnswered: announcements.length < readyLines.length,
+    quietMs: Math.max(0, Math.round(now - (lastNewLine?.at ?? startedAt))),
+    error: error && clip(redact(withoutValues({ kind: 'unknown', text: error, statement: null })), 300),
+    server: serverPattern.exec([...argv, ...texts].join('\n'))?.[0].toLowerCase() ?? null,
+  };
+}
+
+function findPhase(texts: readonly string[], phases: readonly Phase[]): Phase {
+  if (phases.lastIndexOf('crashed') > phases.lastIndexOf('ready')) return 'crashed';
+
+  const index = phases.findLastIndex((phase) => phase !== 'unknown');
+  const phase = phases[index] ?? 'unknown';
+  const later = texts.slice(index + 1).filter((text) => !isContinuation(text));
+  return phase === 'error' && later.length > maxLinesAfterError ? 'unknown' : phase;
+}
+
+/** The whole line is returned, because a secret that was cut off would no longer be recognised. */
+function findError(lines: readonly TimedLine[], texts: readonly string[]): string | null {
+  const failed = lines[texts.findLastIndex((text) => failurePattern.test(text) || crashPattern.test(text))];
+  return findLastError(lines.map(({ text }) => text)) ?? (failed === undefined ? null : sanitizeLine(failed.text));
+}
+
+/** A line that only repeats an earlier one with other numbers shows no progress. */
+function findLastNewIndex(texts: readonly string[]): number {
+  const templates = texts.map((text) => text.replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word)));
+  return templates.findLastIndex((template, index) => templates.indexOf(template) === index);
+}

@@ -1,0 +1,57 @@
+/** Pools connect on demand, so a link's state changes between inspections. The polls of its server show when. */
+import type { Link } from '../../model/link.ts';
+import type { Report } from '../../model/report.ts';
+import { clustersIn } from '../../stack/clusters.ts';
+import { formatContainerLabel } from '../../stack/container-rules.ts';
+import { createConnectionCounter } from './connections.ts';
+import type { LinkStack, Server } from './stack.ts';
+
+/** Returns null if no link is due to be counted again. */
+export type Recount = (report: Report, links: readonly Link[]) => Promise<readonly Link[] | null>;
+
+/** Each count delays the next, which bounds the cost of clients that reconnect all the time. */
+const pauseMs = { idle: 1_000, connected: 5_000, remote: 10_000 };
+
+function countClients(report: Report, { system, name }: Server): number {
+  for (const cluster of clustersIn(report, system)) {
+    const row = cluster.report.members.find((member) => member.name === name) ?? {};
+    if ('connections' in row && typeof row.connections === 'number') return row.connections;
+    if ('clients' in row && typeof row.clients === 'number') return row.clients;
+  }
+  return 0;
+}
+
+export function createRecount(stack: LinkStack): Recount {
+  const totals = new Map(stack.servers.map((server) => [server, countClients(stack.report, server)]));
+  const findServer = (link: Link): Server | undefined =>
+    stack.servers.find(({ system, name }) => system === link.system && name === link.member);
+  let dueAt = 0;
+
+  async function update(link: Link, count: ReturnType<typeof createConnectionCounter>): Promise<Link> {
+    const client = stack.clients.find(({ container }) => formatContainerLabel(container) === link.client);
+    const server = findServer(link);
+    const connections = client && server && (await count(client, [server])).get(server);
+    return connections === undefined ? link : { ...link, connections, state: connections > 0 ? 'connected' : 'idle' };
+  }
+
+  return async (report, links) => {
+    if (Date.now() < dueAt) return null;
+
+    /** The state of the links that may have changed. */
+    const doubted = new Map<Server | undefined, Link['state']>();
+    for (const [server, previous] of totals) {
+      const total = countClients(report, server);
+      totals.set(server, total);
+      if (total !== previous) doubted.set(server, total > previous ? 'idle' : 'connected');
+    }
+    const due = links
+      .filter(({ kind, problem, isClientStopped }) => kind === 'application' && problem === null && !isClientStopped)
+      .filter((link) => doubted.get(findServer(link)) === link.state);
+    if (due.length === 0) return null;
+
+    const localPauseMs = due.reduce((sum, { state }) => sum + (state === 'idle' ? pauseMs.idle : pauseMs.connected), 0);
+    dueAt = Date.now() + (stack.platform.local ? localPauseMs : pauseMs.remote);
+    const count = createConnectionCounter(stack);
+    return Promise.all(links.map((link) => (due.includes(link) ? update(link, count) : link)));
+  };
+}

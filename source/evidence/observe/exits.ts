@@ -1,0 +1,38 @@
+import type { ServiceExit } from '../../model/service.ts';
+import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
+
+/** SIGHUP, SIGUSR1 and SIGUSR2 ask a server to reload. */
+const reloadSignals: readonly (number | undefined)[] = [1, 10, 12];
+
+/**
+ * Lists a container's last two exits. Docker resets the exit code at each start (moby container/state.go, SetRunning),
+ * so only its events have that of a running container, for as long as it keeps them.
+ */
+export function listExits(details: ContainerDetails, events: readonly ContainerEvent[]): readonly ServiceExit[] {
+  const { container, lastStartAt, oomKilled = false } = details;
+  const exits: ServiceExit[] = [];
+  let run: ContainerEvent[] = [];
+  for (const event of events.filter(({ containerId }) => containerId === container.id)) {
+    if (event.type === 'started') run = [];
+    run.push(event);
+    if (event.type === 'exited') exits.push(toExit(run, event));
+  }
+
+  // Podman reports a stop after the exit, and without a signal.
+  const wasStopped = run.some(({ type }) => type === 'stopped');
+  const forgotten = { code: null, wasRequested: null, ranMs: null, isOutOfMemory: oomKilled };
+  const last = exits.pop() ?? forgotten;
+  const ranMs = container.finishedAt && lastStartAt ? Math.max(0, container.finishedAt - lastStartAt) : last.ranMs;
+  const code = container.exitCode ?? last.code;
+  return [...exits.slice(-1), { ...last, code, ranMs, wasRequested: wasStopped || last.wasRequested }];
+}
+
+function toExit(run: readonly ContainerEvent[], { at, exitCode }: ContainerEvent): ServiceExit {
+  const start = run.find(({ type }) => type === 'started');
+  return {
+    code: exitCode ?? null,
+    wasRequested: run.some(({ type, signal }) => type === 'signalled' && !reloadSignals.includes(signal)),
+    ranMs: start === undefined ? null : Math.round(at - start.at),
+    isOutOfMemory: run.some(({ type }) => type === 'out-of-memory'),
+  };
+}

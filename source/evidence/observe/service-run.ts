@@ -1,0 +1,183 @@
+/** Observes one run of a container, or one pause between two. Its sockets are read only when they may have changed. */
+import { StackError } from '../../base/errors.ts';
+import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import type { LogSigns, ServiceExit, ServiceObservation } from '../../model/service.ts';
+import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
+import { readLogLines, type TimedLine } from '../../platform/log-lines.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { countTcpSockets, type Listeners, readListeners } from '../../platform/sockets.ts';
+import { isServed, listExpectedPorts } from '../../stack/services/ports.ts';
+import { judgeService, recentExitMs } from '../../stack/services/state.ts';
+import type { ServiceInput } from '../../stack/services/types.ts';
+import { maySignalChange, readLogSigns } from '../classify/lifecycle.ts';
+import { listExits } from './exits.ts';
+import { logWindowMs } from './log-source.ts';
+
+export type ObservedService = ServiceInput & {
+  readonly details: ContainerDetails;
+  readonly memoryBytes?: number | null | undefined;
+  /** The last lines of its log, if another reader keeps them current. */
+  readonly lines?: readonly TimedLine[] | undefined;
+};
+
+export type RunContext = {
+  readonly platform: Platform;
+  /** By the engine's clock. */
+  readonly now: () => number;
+  readonly readEvents: () => Promise<readonly ContainerEvent[]>;
+};
+
+const keptLines = 150;
+/** The least time between two looks. A remote one starts a process in the container. */
+const pauseMs = { changing: 400, remote: 900, working: 2_000, failing: 5_000 };
+/** A shell, or a command that ends by waiting for ever. */
+const idleCommand =
+  /(?:^|[ /])(?:(?:ba|z|a)?sh|cat|node|python3?|irb)$|\bsleep (?:inf|\d{4}|\d+[hd])|\btail -[fF] \/dev\/null|\bwhile (?:sleep |(?:true|:); do sleep \d+; ?done)/;
+/** An error explains an exit if it was logged at most this long before. */
+const lastWordsMs = 3_000;
+
+export class ServiceRun {
+  observed: ServiceObservation | undefined;
+  /** What could not be read, and why. */
+  readonly failures = new Map<'ports' | 'log' | 'exits', StackError>();
+  /** Its state may change although nothing happens, because a time limit runs out. */
+  isChanging = true;
+  /** When it last began to serve after it had not, by our clock; otherwise 0. */
+  recoveredAt = 0;
+  #isFailing = false;
+  #lookedAt = 0;
+  #lastLine: TimedLine | undefined;
+  #hasSignal = false;
+  #socketCount: number | null = null;
+  #memoryBytes: number | null = null;
+  #closedAt: number | null = null;
+  #isServed = false;
+
+  /** Notes the signs that cost nothing: new lines, and a jump in memory where the sockets cannot be counted. */
+  isDue({ lines = [], memoryBytes }: ObservedService, maxAgeMs: number): boolean {
+    if (lines.at(-1) !== this.#lastLine) {
+      const added = lines.slice(-keptLines).filter(({ at }) => at > (this.#lastLine?.at ?? 0));
+      this.#hasSignal ||= this.#isFailing || added.some(maySignalChange);
+      this.#lastLine = lines.at(-1);
+    }
+    const isRemote = this.#socketCount === null;
+    if (isRemote && memoryBytes != null && this.observed?.listeners) {
+      this.#memoryBytes ??= memoryBytes;
+      this.#hasSignal ||= Math.abs(memoryBytes - this.#memoryBytes) > this.#memoryBytes / 5;
+    }
+
+    const ageMs = Date.now() - this.#lookedAt;
+    if (this.isChanging || (this.#isFailing && this.#hasSignal))
+      return ageMs >= (isRemote ? pauseMs.remote : pauseMs.changing);
+    if (this.observed?.state !== 'running') return false;
+    if (this.#hasSignal) return ageMs >= pauseMs.working;
+    return ageMs >= (this.#isFailing ? pauseMs.failing : maxAgeMs);
+  }
+
+  /** Connections come and go, so a port that is served has closed only if there are fewer sockets than ever before. */
+  hasSocketCountChanged({ details: { pid } }: ObservedService): boolean {
+    if (pid === null || this.#socketCount === null) return false;
+    const count = countTcpSockets(pid) ?? 0;
+    return this.#isServed ? count < this.#socketCount : count !== this.#socketCount;
+  }
+
+  async observe(service: ObservedService, context: RunContext): Promise<void> {
+    const { container, details } = service;
+    const { id, state, startedAt } = container;
+    const now = context.now();
+    const uptimeMs = Math.max(0, Math.round(now - (startedAt ?? now)));
+    const isRunning = state === 'running';
+    this.#lookedAt = Date.now();
+    this.#hasSignal = false;
+    this.#memoryBytes = null;
+
+    const listeners = isRunning ? await this.#readListeners(service, context) : null;
+    if (listeners !== null) this.#noteServed(isServed(container, listeners), now);
+    const hasExited = !isRunning || (container.restarts > 0 && uptimeMs < recentExitMs);
+    const lines = await this.#readLines(service, context, { uptimeMs, hasExited });
+    const readSigns = (from: number, until: number): LogSigns | null => {
+      const own = lines?.filter(({ at }) => at >= from && at <= until) ?? [];
+      const redact = (text: string): string => createLogRedactor(details.env)(text);
+      return own.length === 0 ? null : readLogSigns(own, { startedAt: from, now, argv: details.argv, redact });
+    };
+
+    // The engine notes the time of a start after the program has begun, and may stamp a line just after its exit.
+    const exitAt = details.lastExitAt ?? details.container.finishedAt ?? 0;
+    const boundary = isRunning ? Math.min(exitAt + 100, startedAt ?? now) : now;
+    const lastSigns = hasExited ? readSigns(exitAt - lastWordsMs, boundary) : null;
+    this.observed = {
+      id,
+      state,
+      startedAt,
+      uptimeMs,
+      isIdle: idleCommand.test(details.argv.join(' ')),
+      listeners,
+      closedMs: this.#closedAt === null ? null : Math.round(now - this.#closedAt),
+      log: isRunning ? readSigns(boundary, Infinity) : null,
+      exits: hasExited ? await this.#readExits(details, context) : [],
+      lastWords: this.observed?.lastWords ?? (lastSigns && { error: lastSigns.error }),
+    };
+
+    const { state: judged, remarks } = judgeService({ ...service, observed: this.observed, hasFailingWork: false });
+    const codes = remarks.map(({ code }) => code);
+    const isOpening = judged === 'starting' && listeners !== null && !this.#isServed;
+    this.#isFailing = codes.includes('containers.not-serving');
+    this.isChanging = isRunning && (isOpening || codes.includes('containers.not-running'));
+  }
+
+  #noteServed(isServedNow: boolean, now: number): void {
+    if (isServedNow && !this.#isServed && this.observed !== undefined) this.recoveredAt = Date.now();
+    if (isServedNow) this.#closedAt = null;
+    else if (this.#isServed) this.#closedAt = now;
+    this.#isServed = isServedNow;
+  }
+
+  async #readListeners(service: ObservedService, { platform }: RunContext): Promise<Listeners | null> {
+    const { container, details, dependents } = service;
+    const { pid } = details;
+    // Such a container's sockets are not its own.
+    const sharesNetwork = /^(?:host$|container:)/.test(container.network ?? '');
+    const mayServe = container.ports !== undefined || dependents !== undefined;
+    if (sharesNetwork || !mayServe || this.failures.get('ports')?.kind === 'precondition') return null;
+
+    const count = platform.local && pid !== null ? countTcpSockets(pid) : null;
+    const expected = listExpectedPorts(container);
+    const isEnough = (found: Listeners): boolean =>
+      isServed(container, found) && expected.every((port) => found.open.includes(port));
+    const listeners = await this.#attempt('ports', readListeners(platform, { id: container.id, pid }, isEnough));
+    const staysServed = this.#isServed && listeners !== null && isServed(container, listeners);
+    this.#socketCount = count !== null && staysServed ? Math.min(count, this.#socketCount ?? count) : count;
+    return listeners;
+  }
+
+  /** The shared reader has only the last minutes, and a program under a watcher may have crashed long before. */
+  async #readLines(
+    { container, details, lines }: ObservedService,
+    { platform }: RunContext,
+    { uptimeMs, hasExited }: Readonly<{ uptimeMs: number; hasExited: boolean }>,
+  ): Promise<readonly TimedLine[] | null> {
+    const isComplete = lines !== undefined && !hasExited && (lines.length > 0 || uptimeMs < logWindowMs);
+    const mayBeWatched = details.mounts?.some(({ type }) => type === 'bind') || container.hasBuild;
+    const isInDoubt = hasExited || (!this.#isServed && container.ports !== undefined);
+    const isWorthReading = isInDoubt || (mayBeWatched && (lines !== undefined || !this.#isServed));
+    if (isComplete || !isWorthReading) return lines?.slice(-keptLines) ?? null;
+    return this.#attempt('log', readLogLines({ platform, id: container.id }, { tail: keptLines }));
+  }
+
+  async #readExits(details: ContainerDetails, { readEvents }: RunContext): Promise<readonly ServiceExit[]> {
+    if (this.observed?.exits.length) return this.observed.exits;
+    return listExits(details, (await this.#attempt('exits', readEvents())) ?? []);
+  }
+
+  async #attempt<T>(subject: 'ports' | 'log' | 'exits', reading: Promise<T>): Promise<T | null> {
+    try {
+      const result = await reading;
+      this.failures.delete(subject);
+      return result;
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error;
+      this.failures.set(subject, error);
+      return null;
+    }
+  }
+}

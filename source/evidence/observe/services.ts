@@ -1,0 +1,104 @@
+/** Keeps an observation of each of the user's services, for the judge in `stack/services/`. */
+import { fallbackOnStackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { displayName } from '../../base/replicas.ts';
+import type { ServiceObservation } from '../../model/service.ts';
+import type { ContainerEvent } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { isObservationOf } from '../../stack/services/inputs.ts';
+import { type ObservedService, ServiceRun } from './service-run.ts';
+
+/** The services take turns, so that a large project costs no more than a small one. Their logs tell of most changes. */
+const countsPerSecond = 4;
+const routineLookMs = { least: 60_000, perService: 10_000 };
+const maxConcurrentLooks = 8;
+
+type Entry = { readonly service: ObservedService; readonly run: ServiceRun };
+
+export class ServiceObserver {
+  #entries = new Map<string, Entry>();
+  #turn = 0;
+  #countedAt = 0;
+  readonly #skews = new WeakMap<Platform, Promise<{ readonly ms: number }>>();
+
+  /** Looks at all services, or at those that may have changed. Returns whether it has looked at any. */
+  async observe(platform: Platform, services: readonly ObservedService[], scope: 'all' | 'due'): Promise<boolean> {
+    const entries = services.filter(isObservable).map((service) => {
+      const known = this.#entries.get(service.container.id)?.run;
+      const isSameRun = known !== undefined && isObservationOf(known.observed, service.container);
+      return { service, run: isSameRun ? known : new ServiceRun() };
+    });
+    this.#entries = new Map(entries.map((entry) => [entry.service.container.id, entry]));
+    const due = scope === 'all' ? entries : this.#listDue(entries);
+    if (due.length === 0) return false;
+
+    const events = new Map<Platform, Promise<readonly ContainerEvent[]>>();
+    // The workers share this iterator.
+    const queue = due.values();
+    const work = async (): Promise<void> => {
+      for (const { service, run } of queue) {
+        const host = platform.hosts?.of(service.container.id) ?? platform;
+        const skew = await this.#readSkew(host);
+        const now = (): number => Date.now() + skew.ms;
+        const readEvents = (): Promise<readonly ContainerEvent[]> => {
+          const reading = events.get(host) ?? host.pastEvents(now() - 3_600_000, now());
+          events.set(host, reading);
+          return reading;
+        };
+        await run.observe(service, { platform: host, now, readEvents });
+      }
+    };
+    await Promise.all(Array.from({ length: maxConcurrentLooks }, work));
+    return true;
+  }
+
+  list(): readonly ServiceObservation[] {
+    return [...this.#entries.values()].map(({ run }) => run.observed).filter((observed) => observed !== undefined);
+  }
+
+  isAnyChanging(): boolean {
+    return [...this.#entries.values()].some(({ run }) => run.isChanging);
+  }
+
+  findRecoveredAt(id: string): number {
+    return this.#entries.get(id)?.run.recoveredAt ?? 0;
+  }
+
+  listUnchecked(): readonly string[] {
+    return [...this.#entries.values()].flatMap(({ service, run }) =>
+      [...run.failures].map(([subject, { message }]) =>
+        sanitizeLine(`the ${subject} of ${displayName(service.container)}: ${message}`),
+      ),
+    );
+  }
+
+  #listDue(entries: readonly Entry[]): readonly Entry[] {
+    const maxAgeMs = Math.max(routineLookMs.least, routineLookMs.perService * entries.length);
+    const due = new Set(entries.filter(({ service, run }) => run.isDue(service, maxAgeMs)));
+    if (Date.now() - this.#countedAt < 900) return [...due];
+
+    this.#countedAt = Date.now();
+    const listening = entries.filter(({ run }) => run.observed?.listeners);
+    for (let count = 0; count < Math.min(countsPerSecond, listening.length); count++) {
+      this.#turn = (this.#turn + 1) % listening.length;
+      const entry = listening[this.#turn];
+      if (entry?.run.hasSocketCountChanged(entry.service)) due.add(entry);
+    }
+    return [...due];
+  }
+
+  #readSkew(host: Platform): Promise<{ readonly ms: number }> {
+    const reading = this.#skews.get(host) ?? host.skew().catch(fallbackOnStackError({ ms: 0 }));
+    this.#skews.set(host, reading);
+    return reading;
+  }
+}
+
+/** An orchestrator has its own probes and routes. Of a container that does not run, only an exit with 0 is ambiguous. */
+function isObservable({ container, details }: ObservedService): boolean {
+  const { origin, partial } = details;
+  if (partial || origin.isReplaceable || origin.isNamespaced || container.isJob) return false;
+  if (container.state !== details.container.state) return false;
+  // Just after an exit, only its event is known, and not yet whether the engine restarts the container.
+  return container.state === 'running' || (container.exitCode === 0 && details.container.finishedAt != null);
+}

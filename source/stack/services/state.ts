@@ -1,0 +1,112 @@
+/** The one judge of a service's state, for its row, the verdict, the doctor and every wait. Pure. */
+import { formatDuration, formatList, plural } from '../../base/format.ts';
+import { describeContainerProblem } from '../../model/presence.ts';
+import type { ServiceExit, ServiceObservation, ServiceState } from '../../model/service.ts';
+import { judgePorts } from './ports.ts';
+import type { ServiceInput, ServiceJudgement, ServiceRemark } from './types.ts';
+
+/** 128 plus SIGINT or SIGTERM. */
+const stopExitCodes: readonly (number | null)[] = [130, 143];
+/** The engine, too, takes a run of this length for a successful start (moby restartmanager). */
+const stableMs = 10_000;
+/** Crashes that are further apart are no loop. */
+const maxLoopMs = 300_000;
+export const recentExitMs = 600_000;
+
+const toProblem = (state: ServiceState, text: string, more: Partial<ServiceRemark> = {}): ServiceJudgement => ({
+  state,
+  remarks: [{ code: 'containers.not-running', level: 'degraded', text, ...more }],
+});
+
+export function judgeService(input: ServiceInput): ServiceJudgement {
+  const { container } = input;
+  const { state, exitCode, isJob, role } = container;
+  if (container.isNotStarted) return { state: 'stopped', remarks: [] };
+  if (state === 'running') return judgeRunning(input);
+  if (state === 'exited' && isJob)
+    return exitCode === 0
+      ? { state: 'finished', remarks: [] }
+      : toProblem('failing', `is a job that failed (exit ${exitCode})`);
+
+  const hasEndedWell = exitCode === 0 && role === null;
+  if (hasEndedWell && state === 'exited') return judgeCleanExit(input);
+  if (hasEndedWell && state === 'restarting' && endsByDesign(input)) return { state: 'running', remarks: [] };
+
+  const text = describeContainerProblem(container);
+  if (state === 'created') return toProblem(container.waitsFor === undefined ? 'stopped' : 'starting', text);
+  const wasStopped = state === 'exited' && (exitCode === 0 || stopExitCodes.includes(exitCode));
+  return toProblem(wasStopped || input.isProjectStopped ? 'stopped' : 'failing', text);
+}
+
+/** A worker may end after each round, and leave its next start to the engine. A server that ends at once never serves. */
+function endsByDesign({ container, observed }: ServiceInput): boolean {
+  const ranMs = observed?.exits.at(-1)?.ranMs ?? null;
+  if (ranMs === null) return container.ports === undefined;
+  if (ranMs >= stableMs) return true;
+  const hasWorked = observed?.lastWords == null ? ranMs >= 1_000 : observed.lastWords.error === null;
+  return container.ports === undefined && hasWorked;
+}
+
+/** A job that has finished, a server that was stopped and a server that has given up may all exit with 0. */
+function judgeCleanExit({ container, observed, dependents = [], isProjectStopped }: ServiceInput): ServiceJudgement {
+  const isPublished = container.ports !== undefined;
+  const mayBeServer = isPublished || container.isLongRunning === true;
+  const exit = observed?.exits.at(-1);
+  if (exit === undefined) return { state: mayBeServer ? 'stopped' : 'finished', remarks: [] };
+
+  const ranMs = exit.ranMs ?? stableMs;
+  const hasEndedByItself = exit.wasRequested === null ? ranMs < stableMs : !exit.wasRequested;
+  if (isPublished && hasEndedByItself) {
+    const text = `exited with 0 after ${formatDuration(ranMs)}, so nothing serves its published port`;
+    const loggedError = observed?.lastWords?.error;
+    const fix =
+      'A container ends with its command. Check that the server stays in the foreground, and whether it needs `stdin_open: true`.';
+    return toProblem('failing', text, loggedError ? { loggedError } : { fix });
+  }
+
+  const isServer = exit.wasRequested === true || (mayBeServer && ranMs >= stableMs);
+  if (!isServer) return { state: 'finished', remarks: [] };
+  if (isProjectStopped) return toProblem('stopped', 'is stopped (exit 0)');
+  if (dependents.length === 0) return toProblem('stopped', 'is stopped', { code: 'containers.stopped', level: 'ok' });
+  const verb = dependents.length === 1 ? 'depends' : 'depend';
+  return toProblem('stopped', `is stopped (exit 0), but ${formatList(dependents)} ${verb} on it`);
+}
+
+function judgeRunning(input: ServiceInput): ServiceJudgement {
+  const { container, observed } = input;
+  const crash = observed === undefined ? null : describeCrash(input, observed);
+  if (crash?.level === 'degraded') return { state: 'failing', remarks: [crash] };
+
+  const unobserved = { state: input.isAnswering ? 'serving' : 'running', remarks: [] } as const;
+  const byPorts = observed === undefined || container.isJob ? unobserved : judgePorts({ ...input, observed });
+  const failures = byPorts.state === 'failing' ? byPorts.remarks : [];
+  if (container.health === 'unhealthy') {
+    const text = 'is running, but its health check fails';
+    return { state: 'failing', remarks: [...failures, { code: 'containers.unhealthy', level: 'degraded', text }] };
+  }
+  if (container.health === 'starting' && failures.length === 0)
+    return toProblem('starting', 'is starting', { code: 'containers.starting' });
+  if (input.hasFailingWork) return { state: 'failing', remarks: failures };
+  return crash === null ? byPorts : { ...byPorts, remarks: [...byPorts.remarks, crash] };
+}
+
+/** Between two crashes, a container runs. It has recovered once it has clearly outlasted its previous run. */
+function describeCrash(input: ServiceInput, observed: ServiceObservation): ServiceRemark | null {
+  const { restarts } = input.container;
+  const { exits, lastWords, uptimeMs } = observed;
+  const loggedError = lastWords?.error ?? null;
+  const isCrash = ({ code, wasRequested }: ServiceExit): boolean =>
+    !wasRequested && (code === null ? loggedError !== null : code !== 0 || !endsByDesign(input));
+  const last = exits.at(-1);
+  if (restarts === 0 || last === undefined || !isCrash(last) || uptimeMs > recentExitMs) return null;
+
+  const cause = last.isOutOfMemory ? ', out of memory' : '';
+  const exit = last.code === null ? '' : ` (exit ${last.code}${cause})`;
+  const ranMs = last.ranMs ?? stableMs;
+  const isLoop = restarts >= 2 && exits.slice(-2).every(isCrash) && ranMs < maxLoopMs;
+  if (isLoop && uptimeMs < 1.5 * ranMs + 2_000)
+    return { code: 'containers.not-running', level: 'degraded', text: `keeps restarting${exit}`, loggedError };
+
+  const text = `crashed recently${exit}, and runs again after ${plural(restarts, 'restart')}`;
+  return { code: 'containers.crashed', level: 'ok', text, loggedError };
+}

@@ -1,0 +1,27 @@
+import type { Container } from '../../base/topology.ts';
+import type { Finding } from '../../model/finding.ts';
+import type { ServiceObservation, ServiceState } from '../../model/service.ts';
+
+export type ServiceInput = {
+  readonly container: Container;
+  /** Absent before the first inspection, for a member, and in older recordings. */
+  readonly observed?: ServiceObservation | undefined;
+  readonly cpuPercent?: number | null | undefined;
+  /** The running services that depend on it. */
+  readonly dependents?: readonly string[] | undefined;
+  /** One of them fails its requests. */
+  readonly hasFailingDependent?: boolean;
+  /** Its answers, its errors or its links show that its work is not getting done. */
+  readonly hasFailingWork?: boolean;
+  /** It runs a member that answers our polls. */
+  readonly isAnswering?: boolean;
+  readonly isProjectStopped?: boolean;
+};
+
+/** A finding whose text and quote are worded to follow the service's name. */
+export type ServiceRemark = Pick<Finding, 'code' | 'level' | 'text'> & {
+  readonly fix?: string | undefined;
+  readonly loggedError?: string | null | undefined;
+};
+
+export type ServiceJudgement = { readonly state: ServiceState; readonly remarks: readonly ServiceRemark[] };
