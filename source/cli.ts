@@ -12,7 +12,7 @@ import { createInterruptSignal, ignoreClosedOutput } from './commands/interrupti
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { withSettings } from './commands/screen-flags.ts';
 import { setComposeFlags } from './config/startup.ts';
-import { hasJournalLeftovers } from './drills/journal/leftovers.ts';
+import { hasAbandonedCleanups, hasJournalLeftovers } from './drills/journal/leftovers.ts';
 import type { WatchdogArguments } from './drills/journal/watchdog.ts';
 import type { Monitor } from './monitor/types.ts';
 import type { DrillMonitor, JournalEntry } from './systems/kit/drills/types.ts';
@@ -286,8 +286,14 @@ async function heal(flags: Flags): Promise<number> {
   const dependencies = async () => (await import('./commands/stack/heal-dependencies.ts')).createHealDependencies(env);
   // Drills and actions start `heal --dead-man` as a watchdog process, which undoes their changes if they are killed.
   if (flags.deadMan !== undefined) {
-    const { runWatchdog } = await import('./drills/journal/watchdog.ts');
-    await runWatchdog({ ...(JSON.parse(flags.deadMan) as WatchdogArguments), env, loadDependencies: dependencies });
+    const args = JSON.parse(flags.deadMan) as WatchdogArguments | { readonly cleanup: JournalEntry };
+    if ('cleanup' in args) {
+      const { runCleanupWatchdog } = await import('./drills/journal/cleanups.ts');
+      await runCleanupWatchdog(args.cleanup, { env, ...(await dependencies()) });
+    } else {
+      const { runWatchdog } = await import('./drills/journal/watchdog.ts');
+      await runWatchdog({ ...args, env, loadDependencies: dependencies });
+    }
     return exit.done;
   }
 
@@ -299,12 +305,14 @@ async function heal(flags: Flags): Promise<number> {
   }
 
   const output = { write: (text: string) => write(process.stdout, text), stderr: process.stderr };
-  return healCommand({ env, project: flags.project ?? null, ...(await dependencies()), ...output });
+  const findOwnProject = async () =>
+    (await import('./commands/target/other-project.ts')).findProjectOfFolder({ flags, env });
+  return healCommand({ env, project: flags.project ?? null, findOwnProject, ...(await dependencies()), ...output });
 }
 
 /** Undoes the faults that an earlier run left, unless the screen will offer to. Returns those that remain. */
 async function healOrListLeftoverFaults(flags: Flags, isHeadless: boolean): Promise<readonly JournalEntry[]> {
-  if (!hasJournalLeftovers(env)) return [];
+  if (!hasJournalLeftovers(env) && !(await hasAbandonedCleanups(env))) return [];
   const { healLeftoverFaults } = await import('./commands/drill/leftover-faults.ts');
   return healLeftoverFaults(flags, env, isHeadless, (line) => void process.stderr.write(`${line}\n`));
 }
@@ -345,7 +353,7 @@ function mutatingCommandOptions(flags: Flags) {
 
 async function loadMonitor(flags: Flags, monitorOptions: OpenMonitorOptions = {}): Promise<Monitor> {
   const { openMonitor } = await import('./commands/open-monitor.ts');
-  return openMonitor({ flags, env, ...monitorOptions });
+  return openMonitor({ flags, env, program, ...monitorOptions });
 }
 
 function version(): string {

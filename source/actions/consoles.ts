@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { ignoreError } from '../base/debug.ts';
 import { StackError, shellExitCodes, toProblem } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
@@ -7,8 +8,10 @@ import { withoutHostSuffix } from '../base/topology.ts';
 import { pollUntil } from '../base/wait.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { ContainerDetails } from '../platform/container.ts';
+import type { ConsoleUndo, RegisterCleanup } from '../platform/faults/undo-steps.ts';
 import type { Platform } from '../platform/platform.ts';
 import { type ContainerControl, requireCapability } from '../platform/platform.ts';
+import { adoptOrphansCommand, superviseCommand } from '../platform/terminal-session.ts';
 import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
 import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { ConsoleExit, ConsoleFinder, ConsoleKind, FoundConsole } from '../systems/kit/console-types.ts';
@@ -18,6 +21,7 @@ import { loadSystemOperations } from './operable-systems.ts';
 export type ConsoleDependencies = {
   readonly platform: Pick<Platform, 'inspect' | 'terminal'> & { readonly control?: Pick<ContainerControl, 'command'> };
   readonly env: NodeJS.ProcessEnv;
+  readonly registerCleanup: RegisterCleanup;
   /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
   readonly discover: () => Promise<ConnectionStringInput>;
   /** Returns the `docker` or `podman` CLI, pointed at the engine that hosts this container. */
@@ -53,9 +57,11 @@ export function createConsoleFinder(
       const running = requireRunning(subject.name, details);
       if (dependencies.platform.terminal === undefined) await checkCli(dependencies.toolsFor(running.container.id).cli);
       const lookup = { details: running, access, command: requireCapability(dependencies.platform, 'control').command };
-      const command =
-        typeof kind === 'string' ? await buildConsoleCommand(kind, subject, lookup) : toConsoleCommand(kind);
-      return createConsole(dependencies, subject.name, running, command);
+      const [command, supervisor] = await Promise.all([
+        typeof kind === 'string' ? buildConsoleCommand(kind, subject, lookup) : toConsoleCommand(kind),
+        chooseSupervisor(kind, lookup),
+      ]);
+      return createConsole(dependencies, subject.name, running, { ...command, supervisor });
     },
   };
 }
@@ -147,6 +153,23 @@ async function buildConsoleCommand(
   );
 }
 
+type Supervisor = Pick<ConsoleUndo, 'shell' | 'adoptsOrphans' | 'mayFinish'>;
+type SupervisedCommand = ConsoleCommand & { readonly supervisor: Supervisor | null };
+
+/** Returns null for an image without a shell, in which nothing can send a signal. */
+async function chooseSupervisor(kind: ConsoleKind, { details, command }: ConsoleLookup): Promise<Supervisor | null> {
+  const { id } = details.container;
+  const [{ shell }, adoption] = await Promise.all([detectPrograms(id, [], command), command(id, adoptOrphansCommand)]);
+  if (shell === null) return null;
+  return {
+    // zsh does not split words, as the supervisor's script expects.
+    shell: shell[0] === 'zsh' ? ['sh'] : shell,
+    adoptsOrphans: adoption.exitCode === 0,
+    // A project's command may be a migration.
+    mayFinish: typeof kind !== 'string',
+  };
+}
+
 /** Detects a container's shell and `wanted` programs with one script. If there is no shell, it tries each program. */
 async function detectPrograms(
   id: string,
@@ -174,10 +197,10 @@ async function detectPrograms(
 }
 
 function createConsole(
-  { platform, toolsFor }: ConsoleDependencies,
+  { platform, toolsFor, registerCleanup }: ConsoleDependencies,
   name: string,
   details: ContainerDetails,
-  command: ConsoleCommand,
+  { supervisor, ...command }: SupervisedCommand,
 ): FoundConsole {
   const { id, startedAt } = details.container;
   const title = `${command.name} on ${name}`;
@@ -211,18 +234,32 @@ function createConsole(
     return tookMs < immediateExitMs ? { message: ended, hasUnreadOutput: true } : silentExit;
   };
 
+  async function runInTerminal(argv: readonly string[], signal: AbortSignal): Promise<number> {
+    const { env } = command;
+    // An orchestrator gives a replacement the same name, so only the id identifies such a container.
+    const container = details.origin.isReplaceable ? id : withoutHostSuffix(details.container.name);
+    if (platform.terminal !== undefined) return platform.terminal(id, { argv, env }, signal);
+    const { exitCode } = await toolsFor(id).interactive(consoleExecArgs(container, { argv, env }), { env, signal });
+    return exitCode;
+  }
+
+  async function runSupervised(signal: AbortSignal): Promise<number> {
+    if (supervisor === null) return runInTerminal(command.argv, signal);
+
+    const token = randomBytes(8).toString('hex');
+    const undo: ConsoleUndo = { op: 'end-console', container: id, name: title, token, ...supervisor };
+    const cleanup = await registerCleanup(undo);
+    // The CLI also exits when it is detached or loses the engine, so its exit does not prove that of the console.
+    return runInTerminal(superviseCommand(undo, command.argv), signal).finally(cleanup.start);
+  }
+
   return {
     title,
     exitHint: command.exitHint,
     async run(signal) {
       const startedAt = performance.now();
       try {
-        // An orchestrator gives a replacement the same name, so only the id identifies such a container.
-        const container = details.origin.isReplaceable ? id : withoutHostSuffix(details.container.name);
-        const argv = consoleExecArgs(container, command);
-        const exitCode =
-          (await platform.terminal?.(id, command, signal)) ??
-          (await toolsFor(id).interactive(argv, { env: command.env, signal })).exitCode;
+        const exitCode = await runSupervised(signal);
         return signal.aborted ? silentExit : await describeExit(exitCode, performance.now() - startedAt);
       } catch (error) {
         return { message: `${title} ended: ${toProblem(error).message}`, hasUnreadOutput: true };

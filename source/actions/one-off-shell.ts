@@ -1,7 +1,6 @@
 /** A shell for a service that does not run, in a container of `docker compose run`. */
-import { spawn } from 'node:child_process';
+
 import { randomBytes } from 'node:crypto';
-import { ignoreError } from '../base/debug.ts';
 import { toProblem } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { createInteractiveRunner, type RunSubprocess } from '../base/run.ts';
@@ -14,7 +13,7 @@ import {
 } from '../platform/compose/project/config.ts';
 import { findComposeProject, type ProjectQuery } from '../platform/compose/project/find.ts';
 import { readLaunch } from '../platform/compose/project/launch.ts';
-import { createEngineCliRunners } from '../platform/engine-cli.ts';
+import type { RegisterCleanup } from '../platform/faults/undo-steps.ts';
 import type { Platform } from '../platform/platform.ts';
 import { appendSystemDirsToPath } from '../platform/programs.ts';
 import { shellCommand } from '../systems/kit/actions/console.ts';
@@ -25,7 +24,7 @@ const shellScript = 'for p in bash zsh ash sh; do command -v "$p" >/dev/null && 
 
 /** Returns null unless the service belongs to a user's Compose project. @throws StackError if its files are invalid */
 export async function findOneOffShell(
-  platform: Platform,
+  { platform, registerCleanup }: { readonly platform: Platform; readonly registerCleanup: RegisterCleanup },
   query: Omit<ProjectQuery, 'containers' | 'mayFetch'>,
   service: string,
 ): Promise<FoundConsole | null> {
@@ -51,7 +50,7 @@ export async function findOneOffShell(
     exitHint: shellCommand(['sh']).exitHint,
     async run(signal): Promise<ConsoleExit> {
       try {
-        const exitCode = await runShell(engine, { input, profiles, service }, signal);
+        const exitCode = await runShell(engine, { input, profiles, service }, registerCleanup, signal);
         if (exitCode === 0 || signal.aborted) return { message: null, hasUnreadOutput: false };
         return { message: `${title} exited with status ${exitCode}`, hasUnreadOutput: true };
       } catch (error) {
@@ -66,6 +65,7 @@ type ShellTarget = { readonly input: ComposeInput; readonly profiles: readonly s
 async function runShell(
   engine: ProjectEngine,
   { input, profiles, service }: ShellTarget,
+  registerCleanup: RegisterCleanup,
   signal: AbortSignal,
 ): Promise<number> {
   const runInteractive = createInteractiveRunner(appendSystemDirsToPath(engine.env));
@@ -79,29 +79,7 @@ async function runShell(
 
   // `--rm` waits for the shell to exit, which it does not do when Compose is killed or detached from it.
   const args = ['run', '--rm', '--no-deps', '--name', name, '--entrypoint', 'sh', '--', service, '-c', shellScript];
-  const shell = compose(args);
-  const { cli } = createEngineCliRunners(engine.platform, {
-    env: engine.env,
-    run: createDeferredRunner(engine.env, shell),
-  });
-  const [{ exitCode }] = await Promise.all([shell, cli(['rm', '--force', '--volumes', name])]);
+  const cleanup = await registerCleanup({ op: 'remove-container', container: name, name });
+  const { exitCode } = await compose(args).finally(cleanup.start);
   return exitCode;
-}
-
-/**
- * Its programs start when `work` has settled or this process has ended, since both close the pipe that they wait for.
- * They have a session of their own, so that a closing terminal does not kill them. Their result is not awaited.
- */
-function createDeferredRunner(env: NodeJS.ProcessEnv, work: Promise<unknown>): RunSubprocess {
-  return async (argv, options) => {
-    const child = spawn('sh', ['-c', 'read -r _; exec "$@"', 'sh', ...argv], {
-      env: { ...appendSystemDirsToPath(env), ...options?.env },
-      detached: true,
-      stdio: ['pipe', 'ignore', 'ignore'],
-    });
-    child.on('error', ignoreError('remove a one-off container', null));
-    await Promise.allSettled([work]);
-    child.stdin.destroy();
-    return { exitCode: 0, stdout: '', stderr: '' };
-  };
 }

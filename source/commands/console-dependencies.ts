@@ -1,4 +1,5 @@
 import type { ConsoleDependencies } from '../actions/consoles.ts';
+import { createCleanupRegistry } from '../drills/journal/cleanups.ts';
 import { connectPlatform } from '../platform/connect.ts';
 import { createEngineCliRunners } from '../platform/engine-cli.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -9,13 +10,20 @@ export async function openConsoleDependencies(options: {
   /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
+  /** The command line that starts another instance of this program. */
+  readonly program: readonly string[];
   readonly project: () => string | null;
 }): Promise<ConsoleDependencies & { readonly platform: Platform }> {
-  const { host, env, project } = options;
+  const { host, env, program, project } = options;
   const platform = await connectPlatform({ host, env });
   return {
     platform,
     env,
+    registerCleanup: createCleanupRegistry(env, program, () => ({
+      project: project() ?? '',
+      host,
+      engine: platform.address,
+    })),
     toolsFor: (id) => createEngineCliRunners(platform.hosts?.of(id) ?? platform, { env }),
     async discover() {
       const containers = await platform.list();

@@ -1,6 +1,8 @@
 import { debug, ignoreError } from '../base/debug.ts';
 import { readComposeFlags } from '../config/startup.ts';
+import type { CleanupOrigin } from '../drills/journal/cleanups.ts';
 import { hasJournalEntries } from '../drills/journal/leftovers.ts';
+import type { HeartbeatOptions } from '../monitor/heartbeat.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { Monitor, MonitorOptions } from '../monitor/types.ts';
 import type { ContainerDetails } from '../platform/container.ts';
@@ -27,6 +29,8 @@ export type OpenMonitorOptions = {
   readonly followsProject?: boolean;
   /** Answers `status --line`. */
   readonly sharesVerdict?: boolean;
+  /** The command line that starts this program as the heartbeat's watchdog. */
+  readonly program?: readonly string[];
 };
 
 // Modules are imported on first use throughout this file, so that they do not delay the first frame.
@@ -35,9 +39,14 @@ async function loadSubscriptions(): Promise<typeof import('../monitor/subscripti
   return openSystemSubscriptions;
 }
 
-async function loadHeartbeat(): Promise<typeof import('../heartbeat/heartbeat.ts').openHeartbeat> {
+async function loadHeartbeat(
+  env: NodeJS.ProcessEnv,
+  program: readonly string[] | undefined,
+  readOrigin: () => CleanupOrigin,
+): ReturnType<NonNullable<HeartbeatOptions['open']>> {
   const { openHeartbeat } = await import('../heartbeat/heartbeat.ts');
-  return openHeartbeat;
+  const { createCleanupRegistry } = await import('../drills/journal/cleanups.ts');
+  return (emit) => openHeartbeat(emit, program && createCleanupRegistry(env, program, readOrigin));
 }
 
 async function loadTestWrite(): Promise<typeof import('../heartbeat/test-write.ts').sendTestWrite> {
@@ -60,6 +69,7 @@ export function openMonitor({
   ignoresJournal = false,
   followsProject = false,
   sharesVerdict = false,
+  program,
 }: OpenMonitorOptions & {
   readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'> &
     Partial<Pick<Flags, 'clientProbes'>> &
@@ -69,14 +79,20 @@ export function openMonitor({
   // Finds the drill that caused a container's event. This stand-in is replaced below, once the drill tracker has
   // loaded.
   let findInitiator: NonNullable<MonitorOptions['findInitiator']> = () => null;
+  const host = flags.host ?? null;
+  let engine = '';
+  const readOrigin = (): CleanupOrigin => ({ project: monitor.store.get()?.snapshot.stack ?? '', host, engine });
+  const open = isContinuous ? () => loadHeartbeat(env, program, readOrigin) : null;
   // The heartbeat sends test writes. Without --heartbeat, it writes only to the stack that is included with paws-top.
-  const heartbeat = { open: isContinuous ? loadHeartbeat : null, loadTestWrite, writesToAnyStack: flags.heartbeat };
+  const heartbeat = { open, loadTestWrite, writesToAnyStack: flags.heartbeat };
   const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject });
 
   const monitor = createMonitor({
     async connect() {
       const { connectPlatform } = await import('../platform/connect.ts');
-      return connectPlatform({ host: flags.host ?? null, env });
+      const platform = await connectPlatform({ host, env });
+      engine = platform.address;
+      return platform;
     },
     discover,
     followsProject,
@@ -103,7 +119,7 @@ export function openMonitor({
       const { openProbe } = await import('../monitor/probes.ts');
       const { withPasswordSources } = await import('../systems/find/password-sources.ts');
       const probe = await openProbe(kind, access, probeTimeoutMs);
-      return withPasswordSources(probe, { kind, access, platformAddress: flags.host ?? null });
+      return withPasswordSources(probe, { kind, access, platformAddress: host });
     },
     intervalMs: flags.interval,
     timeoutMs,

@@ -299,7 +299,12 @@ async function createScreenConsoles(
   const latest = () => monitor.store.get();
   const open = once(async () => {
     const { openConsoleDependencies } = await import('./console-dependencies.ts');
-    return openConsoleDependencies({ host: flags.host ?? null, env, project: () => projectNameOf(options) || null });
+    return openConsoleDependencies({
+      host: flags.host ?? null,
+      env,
+      program: options.program,
+      project: () => projectNameOf(options) || null,
+    });
   });
   let connections: ConnectionStringSource | undefined;
 
@@ -307,9 +312,8 @@ async function createScreenConsoles(
     const { createConsoleFinder } = await import('../actions/consoles.ts');
     return createConsoleFinder(open, async (service) => {
       const { findOneOffShell } = await import('../actions/one-off-shell.ts');
-      const { platform } = await open();
       return findOneOffShell(
-        platform,
+        await open(),
         { env, project: projectNameOf(options), composeFile: flags.composeFile ?? null },
         service,
       );

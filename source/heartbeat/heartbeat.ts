@@ -6,6 +6,8 @@ import { currentProcessIdentity, isProcessAlive } from '../base/process/identity
 import type { SystemName } from '../base/topology.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { Heartbeat } from '../monitor/heartbeat.ts';
+import type { Cleanup, RegisterCleanup } from '../platform/faults/undo-steps.ts';
+import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/kit/heartbeat.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from './writer.ts';
@@ -14,15 +16,32 @@ import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from
 const remoteExpiryMs = 86_400_000;
 
 /** Overwrites one value in each system once per second, and emits events when writes stop and resume. */
-export async function openHeartbeat(emit: (event: EventInput) => void): Promise<Heartbeat> {
+export async function openHeartbeat(
+  emit: (event: EventInput) => void,
+  registerCleanup?: RegisterCleanup,
+): Promise<Heartbeat> {
   const owner = await currentProcessIdentity();
   const heartbeatName = `${hostname()}/${owner.pid}/${owner.startedAt}`;
   const writers = new Map<string, HeartbeatWriter>();
+  let cleanup: Promise<Cleanup> | undefined;
+
+  /** Registers after the first login, so that the watchdog inherits a password that the user had to type. */
+  const withCleanup = (connection: HeartbeatConnection): HeartbeatConnection => ({
+    ...connection,
+    async check() {
+      if (!(await connection.check())) return false;
+      cleanup ??= registerCleanup?.({ op: 'remove-heartbeat', name: 'the heartbeat', writer: heartbeatName });
+      await cleanup;
+      return true;
+    },
+  });
+
   for (const [system, { writes }] of Object.entries<System>(systems)) {
     const open = await writes?.heartbeat?.();
     if (open === undefined) continue;
     const onNotice = (notice: HeartbeatNotice) => emit(noticeToEvent(system as SystemName, notice));
-    writers.set(system, startHeartbeatWriter(open, heartbeatName, isAbandoned, onNotice));
+    const connect: OpenHeartbeatConnection = (access, name) => withCleanup(open(access, name));
+    writers.set(system, startHeartbeatWriter(connect, heartbeatName, isAbandoned, onNotice));
   }
 
   return {
@@ -43,7 +62,10 @@ export async function openHeartbeat(emit: (event: EventInput) => void): Promise<
       return states;
     },
     async close() {
-      await Promise.all([...writers.values()].map((writer) => writer.close()));
+      const areClean = await Promise.all([...writers.values()].map((writer) => writer.close()));
+      const registered = await cleanup;
+      if (areClean.every(Boolean)) await registered?.cancel();
+      else registered?.start();
     },
   };
 }

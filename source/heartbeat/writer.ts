@@ -85,6 +85,7 @@ export class HeartbeatWriter {
   #ticksBeforeFirstAck = 0;
   #timer: NodeJS.Timeout | null = null;
   #isClosed = false;
+  #hasWritten = false;
 
   constructor(
     open: OpenHeartbeatConnection,
@@ -123,18 +124,22 @@ export class HeartbeatWriter {
     return { member: this.#lastAck.member, stoppedAt: this.#outage?.isReported ? this.#outage.since : null, why };
   }
 
-  /** Stops writing and removes the written value, if that can be done quickly. */
-  async close(): Promise<void> {
+  /** Stops writing and removes the written value, if that can be done quickly. Returns false if it may remain. */
+  async close(): Promise<boolean> {
     this.#isClosed = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
 
     const target = this.#current;
-    const removed = target?.request.then(() => target.connection?.remove());
-    if (removed) {
-      // If this fails, the next start removes the value.
-      await withMemberTimeout(removed, removeTimeoutMs, this.#name).catch(ignoreError('remove the heartbeat'));
-    }
+    let isClean = !this.#hasWritten;
+    const removal = target?.request.then(async () => {
+      if (target.connection === null) return;
+      await target.connection.remove();
+      isClean = true;
+    });
+    if (removal)
+      await withMemberTimeout(removal, removeTimeoutMs, this.#name).catch(ignoreError('remove the heartbeat'));
     this.#end();
+    return isClean;
   }
 
   #updateTargets(access: readonly MemberAccess[]): void {
@@ -242,6 +247,7 @@ export class HeartbeatWriter {
   async #write(target: WriteTarget, connection: HeartbeatConnection, startedAt: number): Promise<void> {
     // The value increases within this process even if the clock is changed, and doubles as a timestamp.
     const value = Math.round(performance.timeOrigin + startedAt);
+    this.#hasWritten = true;
     const answer = await connection.write(value);
     if (this.#isClosed || target.connection !== connection) return;
     if (answer.outcome === 'acked') return this.#recordAck(target, value, answer.before);

@@ -2,7 +2,7 @@
 import { fallbackOnStackError } from '../base/errors.ts';
 import type { ContainerDetails } from './container.ts';
 import type { ContainerPlatform, Endpoint, Platform } from './platform.ts';
-import { ensureExecTunnel } from './tunnel.ts';
+import { ensureExecTunnel, netcatQuitScript } from './tunnel.ts';
 
 /** Debian's images have no netcat, but their perl-base has IO::Socket::UNIX and IO::Select. */
 const perlForwarder = `use IO::Socket::UNIX; use IO::Select;
@@ -19,7 +19,7 @@ while (1) {
 /** Copies between stdio and the socket $1. The last form is that of BusyBox. */
 const forwardScript = `if command -v perl >/dev/null; then exec perl -e "$2" "$1"; fi
 if command -v socat >/dev/null; then exec socat - "UNIX-CONNECT:$1"; fi
-if nc -h 2>&1 | grep -q UNIX; then exec nc -U "$1"; fi
+if nc -h 2>&1 | grep -q UNIX; then ${netcatQuitScript}; exec nc $quit -U "$1"; fi
 exec nc "local:$1"`;
 
 const canRunPrograms = (platform: Platform): platform is ContainerPlatform =>

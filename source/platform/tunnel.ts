@@ -164,18 +164,22 @@ function connectBoth(socket: Socket, fromClient: Readable, stream: Duplex): void
   pipeline(stream, socket, end);
 }
 
+/** Sets `$quit` to the option without which OpenBSD's and the traditional netcat outlive their input (nc(1)). */
+export const netcatQuitScript = `quit=; case $(nc -h 2>&1) in *'-q sec'*) quit='-q 0'; esac`;
+
 /**
- * Returns a command that forwards stdio to a port using bash, socat or netcat, whichever the container has. With bash,
- * the main process reads from the server, so the exec ends when the server closes; a background helper kills it when
- * stdin ends. The helper must not hold stdout or stderr open, or the engine waits 2 s for it. It outlives its parent, so it
- * must exit with 0 or 1: a postmaster that is PID 1 takes any other end of an orphan for a crash.
+ * Returns a command that forwards stdio to a port using bash, socat or netcat, whichever the container has. It ends when
+ * either side closes. Each shell waits for its children, so that PID 1 inherits none. `wait -n` would need bash 4.3.
  */
 export function portForwardCommand(port: number, address = '127.0.0.1'): string[] {
-  const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;
+  const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1
+cat <&3 & reader=$!
+(trap "kill -KILL \\$!; wait; exit" TERM; cat <&4 >&3 & wait; kill -KILL $reader) &
+wait $reader; kill $!; wait`;
   const script = [
     `if command -v bash >/dev/null; then exec bash -c '${viaBash}'; fi`,
     `if command -v socat >/dev/null; then exec socat - TCP:${address}:${port}; fi`,
-    `if command -v nc >/dev/null; then exec nc ${address} ${port}; fi`,
+    `if command -v nc >/dev/null; then ${netcatQuitScript}; exec nc $quit ${address} ${port}; fi`,
     `exec busybox nc ${address} ${port}`,
   ];
   return ['sh', '-c', script.join('\n')];

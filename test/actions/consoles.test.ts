@@ -4,6 +4,7 @@ import type { ErrorCode } from '../../source/base/errors.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
+import type { CleanupUndo } from '../../source/platform/faults/undo-steps.ts';
 import type { ConsoleKind } from '../../source/systems/kit/console-types.ts';
 import type { ActionTarget } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../platform/containers.ts';
@@ -45,7 +46,9 @@ function setUp({
           },
         ];
   const ran: { argv: readonly string[]; env: Readonly<Record<string, string>> }[] = [];
+  const cleanups: CleanupUndo[] = [];
   const dependencies: ConsoleDependencies = {
+    registerCleanup: async (undo) => ({ start: () => void cleanups.push(undo), cancel: async () => {} }),
     env: {},
     platform: {
       inspect: async () => (after === null ? null : { ...details, container: { ...details.container, ...after } }),
@@ -70,7 +73,7 @@ function setUp({
     const found = await consoles.find(kind, subject);
     return { found, end: await found.run(new AbortController().signal) };
   };
-  return { consoles, opened, ran, dependencies };
+  return { consoles, opened, ran, cleanups, dependencies };
 }
 
 describe('the best available shell is chosen', () => {
@@ -83,7 +86,8 @@ describe('the best available shell is chosen', () => {
   ])('%j: %j', async (programs, shell) => {
     const { opened, ran } = setUp({ programs });
     const { found } = await opened('shell');
-    expect(ran[0]?.argv.slice(-shell.length - 1)).toEqual(['paws-redis1-1', ...shell]);
+    expect(ran[0]?.argv.slice(3, 4 + shell.length)).toEqual(['paws-redis1-1', ...shell]);
+    expect(ran[0]?.argv.slice(-shell.length)).toEqual(shell);
     expect(found).toMatchObject({ title: `${shell.join(' ')} on redis1`, exitHint: 'exit or Ctrl+D' });
   });
 
@@ -180,3 +184,14 @@ test.each([
     expect((await finder.find('shell', redis)).title).toBe(isOneOff ? 'one-off' : 'bash on redis1');
   },
 );
+
+test.each<[ConsoleKind, string[], object[]]>([
+  ['client', ['sh', 'redis-cli'], [{ op: 'end-console', container: 'id1', mayFinish: false, adoptsOrphans: false }]],
+  ['shell', ['sh', 'zsh', 'env'], [{ shell: ['sh'], adoptsOrphans: true }]],
+  [{ name: 'migrate', service: 'redis1', run: 'true' }, ['sh'], [{ mayFinish: true }]],
+  ['client', ['redis-cli'], []],
+])('the console %j in an image with %j is followed by its cleanup', async (kind, programs, expected) => {
+  const { opened, cleanups } = setUp({ programs });
+  await opened(kind);
+  expect(cleanups).toMatchObject(expected);
+});

@@ -116,7 +116,7 @@ test('the local port is reused until the engine is closed, and then refuses conn
 
 test('without bash, the command falls back to socat or netcat', () => {
   expect(portForwardCommand(6379).at(-1)).toMatch(
-    /socat - TCP:127\.0\.0\.1:6379[\s\S]*nc 127\.0\.0\.1 6379[\s\S]*busybox nc/,
+    /socat - TCP:127\.0\.0\.1:6379[\s\S]*nc \$quit 127\.0\.0\.1 6379[\s\S]*busybox nc/,
   );
 });
 

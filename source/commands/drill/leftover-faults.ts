@@ -10,9 +10,17 @@ export async function healLeftoverFaults(
   isHeadless: boolean,
   log: (line: string) => void,
 ): Promise<readonly JournalEntry[]> {
-  const heal = isHeadless && flags.heal && !flags.readOnly;
+  const cleansUp = flags.heal && !flags.readOnly;
+  const heal = isHeadless && cleansUp;
   const project = flags.project ?? null;
-  const remaining = await healFaultsAtStartup({ env, project, ...createHealDependencies(env), heal, print: log });
+  const remaining = await healFaultsAtStartup({
+    env,
+    project,
+    ...createHealDependencies(env),
+    heal,
+    cleansUp,
+    print: log,
+  });
   if (isHeadless && remaining.length > 0) {
     const faults = remaining.map((entry) => `${entry.what} in "${entry.project}"`).join(', ');
     log(`changes from an earlier run have not been undone: ${faults}; run \`paws-top heal\``);

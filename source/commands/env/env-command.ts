@@ -55,11 +55,16 @@ async function pollOnce({ openMonitor }: CommandDependencies, purpose: string): 
 }
 
 async function readEnvironment(
-  { flags, env }: CommandDependencies,
+  { flags, env, program }: CommandDependencies,
   state: StackState,
 ): Promise<ClientEnvironment & { readonly isLocal: boolean }> {
   const project = () => flags.project ?? state.snapshot.stack;
-  const { platform, discover } = await openConsoleDependencies({ host: flags.host ?? null, env, project });
+  const { platform, discover } = await openConsoleDependencies({
+    program,
+    host: flags.host ?? null,
+    env,
+    project,
+  });
   const [members, systems] = await Promise.all([discover(), loadSystemOperations()]).finally(() => platform.close());
   const access = filterConnectionsByCluster(flags.cluster ?? null, members.access, state);
   return { ...buildClientEnvironment(systems, { ...members, access }, state.report), isLocal: platform.local };

@@ -1,7 +1,11 @@
 import { StackError, toProblem } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import { runAbandonedCleanups } from '../../drills/journal/cleanups.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
 import { takeUndoRecords } from '../../drills/journal/healed-log.ts';
-import { type Journal, openAllJournals } from '../../drills/journal/journal.ts';
+import { isEntryOnEngine, type Journal, openAllJournals } from '../../drills/journal/journal.ts';
+import { isLedgerCleanupEntry } from '../../drills/journal/journal-entry.ts';
 import { hasJournalEntries } from '../../drills/journal/leftovers.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { announceProject } from '../target/announce.ts';
@@ -13,16 +17,18 @@ export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'applyUnd
 
 type JournalSelection = Pick<HealCommandOptions, 'env' | 'project'>;
 
+type HealInvocation = HealCommandOptions & {
+  /** Returns the project of the working directory, if it has one. */
+  readonly findOwnProject: () => Promise<string | null>;
+  readonly write: (text: string) => Promise<void>;
+  readonly stderr: { write(text: string): unknown };
+};
+
 /**
- * `paws-top heal`: undoes every fault still in the journal, including those of a running drill, and prints what it did.
+ * `paws-top heal`: undoes what any project has left in the journal, and this project's running work. Prints what it did.
  * Exits 0 on success, 1 if a fault could not be undone, 69 if there is no engine.
  */
-export async function healCommand(
-  options: HealCommandOptions & {
-    readonly write: (text: string) => Promise<void>;
-    readonly stderr: { write(text: string): unknown };
-  },
-): Promise<number> {
+export async function healCommand(options: HealInvocation): Promise<number> {
   const { write, stderr } = options;
   const journals = openSelectedJournals(options);
   for (const message of await takeWatchdogMessages(options, journals)) stderr.write(`${message}\n`);
@@ -41,13 +47,20 @@ export async function healCommand(
       onCommand: (command) => void stderr.write(`running: ${command}\n`),
       journals,
       selection: 'all',
+      mayInterrupt: await limitInterruptions(options, journals),
       now: Date.now,
       print,
       onWait,
     });
-    if (healedCount === 0) print('nothing to heal');
-    else if (writes.length === 0)
-      print(`nothing left to undo; removed ${formatEntryCount(healedCount)} from the journal`);
+    const cleanups = await runAbandonedCleanups(options, () => true);
+    for (const { state, message } of cleanups) {
+      if (state !== 'done') stderr.write(`${message}\n`);
+      else if (message !== null) print(message);
+    }
+    if (writes.length > 0) return 0;
+
+    if (healedCount > 0) print(`nothing left to undo; removed ${formatEntryCount(healedCount)} from the journal`);
+    else if (cleanups.every(({ state }) => state === 'done')) print('nothing to heal');
     return 0;
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
@@ -57,6 +70,30 @@ export async function healCommand(
   } finally {
     await Promise.all(writes);
   }
+}
+
+/**
+ * Decides which running work may be undone, and names the rest. Outside any project, `heal` is still the way to stop a
+ * drill, but it interrupts no action, such as a restore.
+ */
+async function limitInterruptions(
+  { env, project, findOwnProject, stderr }: HealInvocation,
+  journals: readonly Journal[],
+): Promise<(entry: JournalEntry) => boolean> {
+  if (project !== null) return () => true;
+
+  const { running } = await listEntries(journals);
+  const work = running.filter((entry) => isEntryOnEngine(env, entry) && !isLedgerCleanupEntry(entry));
+  if (work.length === 0) return () => false;
+
+  const own = await findOwnProject();
+  const mayInterrupt = (entry: JournalEntry): boolean =>
+    own === null ? entry.drill !== 'action' : entry.project === own;
+  for (const entry of work.filter((candidate) => !mayInterrupt(candidate))) {
+    const fact = `"${entry.what}" is left alone, because process ${entry.owner.pid} is still running it`;
+    stderr.write(`${sanitizeLine(`${fact}; to undo it, run: paws-top heal --project ${entry.project}`)}\n`);
+  }
+  return mayInterrupt;
 }
 
 const formatForgetHint = ({ id, what }: JournalEntry): string =>
@@ -85,7 +122,11 @@ export async function forgetEntry(id: string, options: JournalSelection): Promis
  * undoes faults that other processes left behind. Never throws. Resolves with the abandoned entries that remain.
  */
 export async function healFaultsAtStartup(
-  options: HealCommandOptions & { readonly heal: boolean; readonly print: (line: string) => void },
+  options: HealCommandOptions & {
+    readonly heal: boolean;
+    readonly cleansUp?: boolean;
+    readonly print: (line: string) => void;
+  },
 ): Promise<readonly JournalEntry[]> {
   const { print } = options;
   const journals = openSelectedJournals(options);
@@ -96,19 +137,38 @@ export async function healFaultsAtStartup(
       const selection = 'left-behind';
       await healJournals({ ...options, journals, selection, noWait: true, now: Date.now, print: report });
     }
+    const cleanups = await runAbandonedCleanups(options, (entry) =>
+      isDueAtStartup(entry, options.env, options.cleansUp ?? options.heal),
+    );
+    for (const { state, message } of cleanups) if (state === 'running') warnOnce(message);
   } catch (error) {
     for (const line of toProblem(error).message.split('\n')) print(line);
   }
   return listLeftBehind(journals);
 }
 
-async function listLeftBehind(journals: readonly Journal[]): Promise<readonly JournalEntry[]> {
+/** Looking for a project's command changes nothing. A server that has not answered must not delay every start. */
+function isDueAtStartup(entry: JournalEntry, env: NodeJS.ProcessEnv, mayChange: boolean): boolean {
+  if (!isEntryOnEngine(env, entry)) return false;
+  const [undo] = entry.undo;
+  if (undo?.op === 'end-console') return mayChange || undo.mayFinish;
+  return mayChange && entry.failure === undefined;
+}
+
+const listLeftBehind = async (journals: readonly Journal[]): Promise<readonly JournalEntry[]> =>
+  (await listEntries(journals)).abandoned;
+
+async function listEntries(journals: readonly Journal[]): Promise<Record<'abandoned' | 'running', JournalEntry[]>> {
   const abandoned: JournalEntry[] = [];
+  const running: JournalEntry[] = [];
   for (const journal of journals) {
-    const { entries } = await journal.list().catch(() => ({ entries: [] })); // the error was already reported
-    for (const entry of entries) if (await isAbandonedEntry(entry, Date.now())) abandoned.push(entry);
+    const { entries } = await journal.list().catch(() => ({ entries: [] })); // healing reports the error
+    for (const entry of entries) {
+      if (await isAbandonedEntry(entry, Date.now())) abandoned.push(entry);
+      else running.push(entry);
+    }
   }
-  return abandoned;
+  return { abandoned, running };
 }
 
 function openSelectedJournals({ env, project }: JournalSelection): readonly Journal[] {

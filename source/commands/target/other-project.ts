@@ -2,7 +2,7 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { findComposeFiles } from '../../platform/compose/compose-files.ts';
-import { findIntendedProject, findOwnProject } from '../../systems/find/intended-project.ts';
+import { findFolderProject, findIntendedProject, findOwnProject } from '../../systems/find/intended-project.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { listEngine } from './engine-stacks.ts';
 
@@ -38,4 +38,10 @@ export async function requireIntendedProject(options: Pick<CommandDependencies, 
 
   const hint = "start it, give the database's address, or name a stack with --project";
   throw new StackError('usage.missing-argument', `cannot choose a database: this folder has no running stack; ${hint}`);
+}
+
+/** An invalid project file or a missing engine is no error here, because neither may prevent an undo. */
+export async function findProjectOfFolder(options: Pick<CommandDependencies, 'flags' | 'env'>): Promise<string | null> {
+  const { all } = await listEngine(options).catch(fallbackOnStackError({ all: [] }));
+  return findFolderProject(all, options.env).catch(fallbackOnStackError(null));
 }

@@ -29,6 +29,8 @@ export type HealOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly journals: readonly Journal[];
   readonly selection: JournalEntrySelection;
+  /** Limits the running work that `all` selects. */
+  readonly mayInterrupt?: (entry: JournalEntry) => boolean;
   /** Called at most once per host, and only if that host has something to undo. */
   readonly connect: (host: string | null) => Promise<Platform>;
   readonly applyUndo: ApplyUndo;
@@ -212,13 +214,16 @@ async function mayBePending(entry: JournalEntry, context: HealContext): Promise<
   return isRecent && (context.unanswered === true || !(await isProcessAlive(entry.owner)));
 }
 
-async function selectEntries(entries: readonly JournalEntry[], { env, selection, now }: HealOptions) {
+async function selectEntries(
+  entries: readonly JournalEntry[],
+  { env, selection, now, mayInterrupt = () => true }: HealOptions,
+) {
   if (typeof selection === 'function') return entries.filter(selection);
   const abandoned = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, now())));
   return entries.filter((entry, index) => {
     const isAbandoned = abandoned[index];
     if (selection === 'left-behind') return isAbandoned && listUndoCommands(entry).length === 0;
-    return isAbandoned || (!isLedgerCleanupEntry(entry) && isEntryOnEngine(env, entry));
+    return isAbandoned || (!isLedgerCleanupEntry(entry) && isEntryOnEngine(env, entry) && mayInterrupt(entry));
   });
 }
 
@@ -230,7 +235,7 @@ export async function isAbandonedEntry(entry: JournalEntry, now: number): Promis
 type EnginePool = { connectFor(entry: JournalEntry): Promise<Platform>; close(): Promise<void> };
 
 /** Connects to each engine once. Failures are cached too, to avoid waiting again for an unresponsive engine. */
-function createEnginePool(connect: HealOptions['connect']): EnginePool {
+export function createEnginePool(connect: HealOptions['connect']): EnginePool {
   const connections = new Map<string | null, Promise<Platform>>();
   const connectOnce = (host: string | null): Promise<Platform> => {
     const connection = connections.get(host) ?? connect(host);

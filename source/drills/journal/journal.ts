@@ -28,11 +28,14 @@ export type JournalListing = {
   readonly unreadable: readonly string[];
 };
 
+type JournalSection = 'faults' | 'cleanups';
+type JournalLocation = { readonly env: NodeJS.ProcessEnv; readonly project: string; readonly section?: JournalSection };
+
 const suffix = '.json';
 
 /** Opens a project's journal. Nothing is created on disk before the first entry. */
-export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv; readonly project: string }): Journal {
-  const folder = join(projectStateDir(env, project), 'faults');
+export function openJournal({ env, project, section = 'faults' }: JournalLocation): Journal {
+  const folder = join(projectStateDir(env, project), section);
   const pathOf = (id: string): string => {
     if (!/^[\w.-]+$/.test(id)) throw new StackError('internal', `invalid journal entry id "${id}"`);
     return join(folder, `${id}${suffix}`);
@@ -91,13 +94,13 @@ export const isEntryOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry
   engine === undefined || isSameEngine(env, engine, address);
 
 /** Opens the journal of every project that has ever had an entry. */
-export function openAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {
+export function openAllJournals(env: NodeJS.ProcessEnv, section: JournalSection = 'faults'): readonly Journal[] {
   // All projects' folders have the same parent, so any name finds it.
   const base = dirname(projectStateDir(env, 'any'));
   return readDirOrEmpty(base)
     .toSorted()
-    .filter((project) => existsSync(join(base, project, 'faults')))
-    .map((project) => openJournal({ env, project }));
+    .filter((project) => existsSync(join(base, project, section)))
+    .map((project) => openJournal({ env, project, section }));
 }
 
 async function listEntryFiles(folder: string): Promise<readonly string[]> {

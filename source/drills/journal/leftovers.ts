@@ -13,6 +13,17 @@ export function hasJournalLeftovers(env: NodeJS.ProcessEnv): boolean {
   );
 }
 
+/** Whether a process that has ended left a cleanup. An open screen's entries must not slow down `status --line`. */
+export async function hasAbandonedCleanups(env: NodeJS.ProcessEnv): Promise<boolean> {
+  const base = dirname(projectStateDir(env, 'any'));
+  const folders = readDirOrEmpty(base).map((project) => join(base, project, 'cleanups'));
+  const names = folders.filter(existsSync).flatMap(readDirOrEmpty);
+  if (names.length === 0) return false;
+
+  const { isProcessRunning } = await import('../../base/process/is-running.ts');
+  return names.some((name) => name.endsWith('.json') && !isProcessRunning(Number.parseInt(name, 10)));
+}
+
 /** Whether a project's fault journal has an entry. Cheap enough for every poll. */
 export function hasJournalEntries(env: NodeJS.ProcessEnv, project: string): boolean {
   const folder = join(projectStateDir(env, project), 'faults');

@@ -13,6 +13,15 @@ export function createUndoHandler(discover: (project: string) => Promise<readonl
     if (undo.op === 'clean-ledger' && undo.address !== undefined) return cleanThroughAddress(undo, undo.address);
     if (undo.op === 'clean-ledger') return cleanLedger(undo, await discover(project));
     if (isSystemUndoStep(undo)) return undoSystemStep(toSystemUndo(undo), platform, project, await discover(project));
+    if (undo.op === 'remove-container') return removeContainer(undo, platform);
+    if (undo.op === 'end-console') {
+      const { endTerminalSession } = await import('../../platform/terminal-session.ts');
+      return endTerminalSession(platform, undo);
+    }
+    if (undo.op === 'remove-heartbeat') {
+      const { removeHeartbeat } = await import('./heartbeat-cleanup.ts');
+      return (await removeHeartbeat(undo.writer, await discover(project))) ? `${undo.name} removed` : null;
+    }
 
     const { openFaultInjector } = await import('../inject/faults.ts');
     const injector = await openFaultInjector(platform, undo.op);
@@ -37,6 +46,19 @@ async function undoSystemStep(undo: SystemUndo, platform: Platform, project: str
 
   const applyUndo = await load();
   return applyUndo(undo, { platform, access });
+}
+
+async function removeContainer(
+  { container, name }: Extract<UndoStep, { op: 'remove-container' }>,
+  platform: Platform,
+): Promise<string | null> {
+  if ((await platform.inspect(container)) === null) return null;
+
+  const { createEngineCliRunners } = await import('../../platform/engine-cli.ts');
+  const { cli } = createEngineCliRunners(platform, { env: process.env });
+  const { exitCode, stderr } = await cli(['rm', '--force', '--volumes', container], { timeoutMs: 30_000 });
+  if (exitCode !== 0) throw new StackError('rejected.cleanup', stderr.trim());
+  return `${name} removed`;
 }
 
 async function cleanLedger(undo: Extract<UndoStep, { op: 'clean-ledger' }>, access: readonly MemberAccess[]) {

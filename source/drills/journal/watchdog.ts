@@ -1,5 +1,5 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import type { Readable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { isProcessAlive, isSameProcess, type ProcessIdentity } from '../../base/process/identity.ts';
@@ -21,6 +21,12 @@ export type WatchdogArguments = {
 const readyLine = 'ready\n';
 const startTimeoutMs = 10_000;
 
+/** A watchdog cannot prompt, so it inherits our open SSH logins and the passwords that the user has typed. */
+export function shareLogins(env: NodeJS.ProcessEnv): { env: NodeJS.ProcessEnv; keepAlivePipes: readonly Writable[] } {
+  const ssh = shareSshLogins();
+  return { env: { ...env, ...ssh.env, ...shareTypedPasswords() }, keepAlivePipes: ssh.keepAlivePipes };
+}
+
 /**
  * Starts the watchdog, a process that undoes the owner's journal entries 2 s after the owner dies, or at an entry's
  * deadline if the owner hangs. The watchdog has its own session, so it survives Ctrl+C and a closed terminal. It covers
@@ -34,12 +40,11 @@ export async function startWatchdog(options: {
   readonly env: NodeJS.ProcessEnv;
 }): Promise<{ readonly pid: number }> {
   const [file = '', ...rest] = options.argv;
-  // The watchdog cannot prompt, so it inherits our open SSH logins and the passwords that the user has typed.
-  const sharedConnections = shareSshLogins();
+  const { env, keepAlivePipes } = shareLogins(options.env);
   const child = spawn(file, [...rest, JSON.stringify(options.args)], {
     detached: true,
-    stdio: ['ignore', 'pipe', 'pipe', ...sharedConnections.keepAlivePipes],
-    env: { ...options.env, ...sharedConnections.env, ...shareTypedPasswords() },
+    stdio: ['ignore', 'pipe', 'pipe', ...keepAlivePipes],
+    env,
   }) as ChildProcessByStdio<null, Readable, Readable>;
   let stderrText = '';
   child.stderr.on('data', (chunk: Buffer) => {

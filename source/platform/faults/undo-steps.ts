@@ -79,6 +79,26 @@ export type PlatformUndo =
   | CommandUndo
   | { readonly op: 'orchestrator'; readonly name: string; readonly data: PodUndo };
 
+/** Ends the console whose supervisor has this token. One that `mayFinish` is only looked for. */
+export type ConsoleUndo = OnContainer & {
+  readonly op: 'end-console';
+  readonly token: string;
+  readonly shell: readonly string[];
+  readonly adoptsOrphans: boolean;
+  readonly mayFinish: boolean;
+};
+
+/** The steps that remove what is no fault, but must not outlive paws-top. */
+export type CleanupUndo =
+  | ConsoleUndo
+  | (OnContainer & { readonly op: 'remove-container' })
+  | { readonly op: 'remove-heartbeat'; readonly name: string; readonly writer: string };
+
+/** `start` runs the step now, in another process. */
+export type Cleanup = { start(): void; cancel(): Promise<void> };
+/** Ensures that a step runs when this process ends, however it ends. Call it before there is anything to clean up. */
+export type RegisterCleanup = (undo: CleanupUndo) => Promise<Cleanup>;
+
 const { text, textOrNull, string, number } = validate;
 const onContainer = { container: text, name: text };
 const network = objectWith({
@@ -111,17 +131,19 @@ function isPodUndo(value: unknown): boolean {
 
 const isArgv: Validator = (value) => listOf(string)(value) && text((value as readonly string[])[0]);
 
+const isBoolean: Validator = (value) => typeof value === 'boolean';
+
 const isSupervisedApplication = objectWith({
   processCount: number,
   ports: listOf(number),
-  coversRestarts: (value) => typeof value === 'boolean',
+  coversRestarts: isBoolean,
 });
 
 const isPortsSign = objectWith({ ports: listOf(objectWith({ host: text, port: number })) });
 const isCheckSign = objectWith({ check: isArgv });
 const isFaultSign: Validator = (value) => isPortsSign(value) || isCheckSign(value);
 
-export const platformUndoValidators: Readonly<Record<PlatformUndo['op'], Validator>> = {
+export const platformUndoValidators: Readonly<Record<(PlatformUndo | CleanupUndo)['op'], Validator>> = {
   start: objectWith(onContainer),
   end: objectWith(onContainer),
   unpause: objectWith(onContainer),
@@ -136,4 +158,13 @@ export const platformUndoValidators: Readonly<Record<PlatformUndo['op'], Validat
   connect: objectWith({ ...onContainer, networks: listOf(network) }),
   command: objectWith({ name: text, argv: isArgv, folder: text, timeoutMs: number, sign: isFaultSign }),
   orchestrator: objectWith({ name: text, data: isPodUndo }),
+  'end-console': objectWith({
+    ...onContainer,
+    token: text,
+    shell: isArgv,
+    adoptsOrphans: isBoolean,
+    mayFinish: isBoolean,
+  }),
+  'remove-container': objectWith(onContainer),
+  'remove-heartbeat': objectWith({ name: text, writer: text }),
 };

@@ -90,8 +90,20 @@ export async function execInContainer(
   return stream;
 }
 
-/** Saves one line of stdin in the private file `$0`, and removes that file after 20 s. */
-const storeLineScript = `umask 077; IFS= read -r line; printf '%s\\n' "$line" >"$0" && { (sleep 20; rm -f "$0"; exit 0) </dev/null >/dev/null 2>&1 & }`;
+/** Saves one line of stdin in the private file `$0`, and removes it if it is still there after 20 s. */
+const storeLineScript = `trap '' PIPE; umask 077; IFS= read -r line; printf '%s\\n' "$line" >"$0" || exit; echo stored
+n=0; while [ -e "$0" ] && [ $((n += 1)) -le 20 ]; do sleep 1; done; rm -f "$0"`;
+
+/** Resolves as soon as the file is written. The script stays in the foreground, or PID 1 would inherit it. */
+function storeVariables(namespace: Namespace, target: ExecTarget, file: string, env: Labels): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const request = { ...target, argv: ['sh', '-c', storeLineScript, file] };
+    const onOutput = (output: string): void => {
+      if (output.includes('stored')) resolve(true);
+    };
+    runCommand(namespace, request, { input: exportLine(env), onOutput }).then(() => resolve(false), reject);
+  });
+}
 
 /** Connects this process's terminal to a program in the container, and resolves with its exit code. */
 export async function runInTerminal(
@@ -103,16 +115,15 @@ export async function runInTerminal(
   const target = await requireExecTarget(namespace, id);
   // A terminal would echo the variables, so they pass through a file in the pod's memory, which a timer removes if all else fails.
   const file = `/dev/shm/paws-top-${randomUUID()}`;
-  const storeRequest = { ...target, argv: ['sh', '-c', storeLineScript, file] };
-  const stored = await runCommand(namespace, storeRequest, { input: exportLine({ TERM: 'xterm', ...env }) });
-  if (stored.exitCode !== 0 && Object.keys(env).length > 0)
+  const isStored = await storeVariables(namespace, target, file, { TERM: 'xterm', ...env });
+  if (!isStored && Object.keys(env).length > 0)
     throw new StackError(
       'precondition.no-shell',
       `cannot pass the login to ${target.pod}: it needs sh and a writable /dev/shm`,
     );
 
   // The shell loads the file and deletes it. If it could not be stored, no variables were needed, so no shell is used.
-  const command = stored.exitCode === 0 ? [...withVariables('. "$0"; rm -f "$0"'), file, ...argv] : argv;
+  const command = isStored ? [...withVariables('. "$0"; rm -f "$0"'), file, ...argv] : argv;
   const ended = Promise.withResolvers<number>();
   let exitCode = 0;
 

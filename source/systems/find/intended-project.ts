@@ -59,6 +59,16 @@ export async function findOwnProject(
   return logIntent(await findOwn(await readContext(all, env, folder)));
 }
 
+/** Like `findOwnProject`, but also returns a project of the user's that has no containers. */
+export async function findFolderProject(all: Containers, env: NodeJS.ProcessEnv): Promise<string | null> {
+  if (ignoresFolder(all, env)) return null;
+
+  const context = await readContext(all, env, process.cwd());
+  const { selection } = context;
+  const declared = selection?.files && !isShippedFile(selection.files.path) ? selection.name : null;
+  return logIntent(await findOwn(context)) ?? declared;
+}
+
 /** Loads the code for Compose on first use, because servers that are given by address never need it. */
 async function readContext(all: Containers, env: NodeJS.ProcessEnv, folder: string): Promise<Context> {
   const { selectProject } = await import('../../platform/compose/project/select.ts');

@@ -6,6 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import type { Writable } from 'node:stream';
 import { StackError } from '../../base/errors.ts';
+import { deferUntilExit } from '../../base/process/deferred.ts';
 
 /** Resolves a path that the user typed, relative to the working directory or, with `~/`, to the home directory. */
 export const resolveUserPath = (typed: string): string =>
@@ -45,6 +46,7 @@ export async function writeFileAtomically<T>(path: string, fill: (file: Writable
 
   // A second Ctrl+C exits immediately, without running the catch block below.
   process.once('exit', removePartFile);
+  const removalAfterKill = deferUntilExit(['rm', '-f', '--', part], process.env);
   try {
     const result = await fill(file);
     file.end();
@@ -56,6 +58,7 @@ export async function writeFileAtomically<T>(path: string, fill: (file: Writable
     removePartFile();
     throw toWriteError(path, error);
   } finally {
+    removalAfterKill.cancel();
     process.off('exit', removePartFile);
   }
 }

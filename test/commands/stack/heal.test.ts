@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { currentProcessIdentity } from '../../../source/base/process/identity.ts';
 import {
@@ -35,8 +35,9 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
     const lists = await Promise.all(entries.map(({ project }) => openJournal({ env, project }).list()));
     return lists.flatMap((list) => list.entries.map(({ project }) => project));
   };
-  const run = () =>
+  const run = (ownProject: string | null = null) =>
     healCommand({
+      findOwnProject: async () => ownProject,
       ...healing,
       write: async (text) => void out.push(text),
       stderr: { write: (text: string) => stderrLines.push(text) },
@@ -54,6 +55,56 @@ test('heal undoes and lists the faults of every project, including those of a ru
   expect(await run()).toBe(0);
   expect(out).toEqual(['patroni2 of bank unpaused\n', 'patroni2 of shop unpaused\n']);
   expect(await left()).toEqual([]);
+});
+
+test.each([
+  { folder: 'bank', project: null, drill: 'action', isLeft: true },
+  { folder: 'bank', project: null, drill: 'pause', isLeft: true },
+  { folder: null, project: null, drill: 'action', isLeft: true },
+  { folder: 'shop', project: null, drill: 'action', isLeft: false },
+  { folder: 'bank', project: 'shop', drill: 'action', isLeft: false },
+])(
+  "in $folder with --project $project, heal leaves shop's running $drill: $isLeft",
+  async ({ folder, project, drill, isLeft }) => {
+    const running = { ...paused('shop'), drill, owner: await currentProcessIdentity() };
+    const { run, left, stderrLines } = await withJournal([running], { project });
+    expect(await run(folder)).toBe(0);
+    expect(await left()).toEqual(isLeft ? ['shop'] : []);
+    expect(stderrLines.join('').includes('heal --project shop')).toBe(isLeft);
+  },
+);
+
+const cleanupSteps = [
+  { op: 'end-console', container: 'c', name: 'psql', token: 't', shell: ['sh'], adoptsOrphans: true, mayFinish: false },
+  { op: 'remove-container', container: 'c', name: 'shop-web-run' },
+  { op: 'remove-heartbeat', name: 'the heartbeat', writer: 'host/1/2' },
+] as const;
+
+test.each(cleanupSteps)('a stored $op is no fault, and heal runs it only if its owner is dead', async (step) => {
+  const { env, run, out, atStart } = await withJournal([], { applyUndo: async ({ op }) => op });
+  const journal = openJournal({ env, project: 'shop', section: 'cleanups' });
+  const entry = { ...paused('shop'), undo: [step] };
+  await journal.write(entry);
+  await journal.write({ ...entry, id: 'live', owner: await currentProcessIdentity() });
+  expect(await atStart({ heal: false })).toEqual([]);
+  expect(await run()).toBe(0);
+  expect(out).toEqual([expect.stringContaining(step.op)]);
+  expect(await journal.list()).toMatchObject({ entries: [{ id: 'live' }], unreadable: [] });
+});
+
+test('a heartbeat that cannot be removed delays one start, and heal tries again', async () => {
+  const applyUndo = vi.fn(() => Promise.reject(new StackError('rejected.cleanup', 'connection refused')));
+  const { env, run, out, atStart, stderrLines } = await withJournal([], { applyUndo });
+  await openJournal({ env, project: 'shop', section: 'cleanups' }).write({
+    ...paused('shop'),
+    undo: [cleanupSteps[2]],
+  });
+  await atStart({ heal: true });
+  await atStart({ heal: true });
+  expect(applyUndo).toHaveBeenCalledTimes(1);
+  await run();
+  expect(out).toEqual([]);
+  expect(stderrLines).toEqual([expect.stringContaining('connection refused')]);
 });
 
 test('heal of one project leaves the others alone', async () => {

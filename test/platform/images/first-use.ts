@@ -8,6 +8,7 @@ import { openConsoleDependencies } from '../../../source/commands/console-depend
 import type { Diagnosis } from '../../../source/systems/kit/check.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { defineForeignStack, type Files, waitForReport } from '../../helpers/foreign-stack.ts';
+import { cli } from '../../helpers/pty.ts';
 import { type PublicImage, resolveImage } from './stand-ins.ts';
 
 export type Service = {
@@ -85,7 +86,12 @@ export async function checkFirstUse(
 
 /** Opens the console as the screen does, but on a pipe instead of a terminal. Returns what it printed. */
 async function typeInConsole(project: string, name: string, system: SystemName, input: string): Promise<string> {
-  const dependencies = await openConsoleDependencies({ host: null, env: process.env, project: () => project });
+  const dependencies = await openConsoleDependencies({
+    host: null,
+    env: process.env,
+    program: [process.execPath, cli],
+    project: () => project,
+  });
   let output = '';
   const finder = createConsoleFinder(async () => ({
     ...dependencies,

@@ -6,7 +6,7 @@ import type { Harm, StackStorage } from '../../../model/guard.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { CommandContext } from '../../../platform/commands/resolve.ts';
 import type { PlatformFault } from '../../../platform/faults/kinds.ts';
-import type { PlatformUndo } from '../../../platform/faults/undo-steps.ts';
+import type { CleanupUndo, PlatformUndo } from '../../../platform/faults/undo-steps.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ActionUndo } from '../types.ts';
 import type { MeasuredSystem, WriteCounts, WriteHistogram } from './ledger-types.ts';
@@ -124,6 +124,7 @@ export type DrillFacts = {
 /** A step that undoes a fault. It is idempotent, and safe to run even if the fault was never injected. */
 export type UndoStep =
   | PlatformUndo
+  | CleanupUndo
   /** Reverts the temporary changes of a planned Redis switchover or a profile change. */
   | ActionUndo
   | {

@@ -1,0 +1,41 @@
+import { StackError } from '../../base/errors.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import { errorMessageOf } from '../../systems/kit/failures.ts';
+import type { HeartbeatConnection } from '../../systems/kit/heartbeat.ts';
+import { withMemberTimeout } from '../../systems/kit/timeout.ts';
+import { systemByName } from '../../systems/systems.ts';
+
+const timeoutMs = 5_000;
+
+/**
+ * Removes one writer's values from each leader, and returns whether there were any.
+ * @throws StackError if a member fails, and no other member of its system is a leader
+ */
+export async function removeHeartbeat(writer: string, members: readonly MemberAccess[]): Promise<boolean> {
+  const sweptSystems = new Set<string>();
+  let wasFound = false;
+
+  async function sweep(system: string, connection: HeartbeatConnection): Promise<void> {
+    if (!(await connection.check())) return;
+    await connection.sweep(async (name) => {
+      wasFound ||= name === writer;
+      return name === writer;
+    });
+    sweptSystems.add(system);
+  }
+
+  const removals = members.map(async (access) => {
+    const { system, name } = access.member;
+    const open = await systemByName(system)?.writes?.heartbeat?.();
+    if (open === undefined) return;
+    const connection = open(access, 'cleanup');
+    await withMemberTimeout(sweep(system, connection), timeoutMs, name).finally(() => connection.close());
+  });
+  const results = await Promise.allSettled(removals);
+  for (const [index, { member }] of members.entries()) {
+    const result = results[index];
+    if (result?.status === 'rejected' && !sweptSystems.has(member.system))
+      throw new StackError('rejected.cleanup', errorMessageOf(result.reason));
+  }
+  return wasFound;
+}

@@ -1,0 +1,113 @@
+/**
+ * Runs a console in a container so that it can be ended from outside, and leaves no orphan.
+ *
+ * The engine does not hang up an exec's terminal when its client goes. An orphan passes to PID 1, which is often the
+ * server itself: Redis never reaps it, and PostgreSQL takes its death by a signal for a crash, and ends every session
+ * (postmaster.c, CleanupBackend). So the console runs below a supervising shell, which adopts orphans if the image has
+ * Perl. Otherwise, children are ended before their parents.
+ */
+import { StackError } from '../base/errors.ts';
+import type { ConsoleUndo } from './faults/undo-steps.ts';
+import { type Platform, requireCapability } from './platform.ts';
+
+/** Calls prctl(PR_SET_CHILD_SUBREAPER), which no shell can, and which execve preserves (prctl(2)). */
+const adoptScript = `%calls = (x86_64 => 157, aarch64 => 167); $call = $calls{(split /-/, $Config{archname})[0]};
+$call && syscall($call, 36, 1, 0, 0, 0) == 0 or exit 1; exec @ARGV if @ARGV`;
+
+/** Makes the command that follows it adopt orphans. Alone, it exits with 0 if that is possible. */
+export const adoptOrphansCommand: readonly string[] = ['env', 'PERL_BADLANG=0', 'perl', '-MConfig', '-e', adoptScript];
+
+/**
+ * Defines `end_below PID ADOPTS`, which fails if a descendant remains. The fields are those of proc_pid_stat(5).
+ *
+ * - Like a closing terminal, it spares what was started with nohup, and daemons.
+ * - psql first gets SIGINT, which cancels its statement. The server would keep the locks until that ends.
+ * - A script's step is never ended alone, because the script would go on with the next. Below PostgreSQL, a script
+ *   therefore finishes unless orphans are adopted. An interactive shell's job differs by having a process group of its own.
+ * - SIGURG, which is ignored by default, makes our interactive shell exit after its job, and SIGINT makes it reap one.
+ */
+const endFunctions = `read_stat() {
+  read -r stat <"/proc/$1/stat" || return
+  name=\${stat#*\\(}; name=\${name%\\)*}; set -- \${stat##*\\) }
+  state=$1 parent=$2 group=$3 session=$4 nohup=$((\${31} & 1))
+}
+list_pairs() {
+  pairs=
+  for path in /proc/[0-9]*; do
+    read_stat "\${path#/proc/}" && [ $nohup = 0 ] || continue
+    [ $parent = $top ] && [ $session != $own ] || pairs="$pairs\${path#/proc/}:$parent "
+  done
+}
+signal_below() {
+  for pair in $pairs; do
+    pid=\${pair%:*}
+    [ "\${pair#*:}" = $1 ] && read_stat $pid || continue
+    found=1 signal=HUP
+    [ "$round $name" != "0 psql" ] || signal=INT
+    [ $round -lt 10 ] || signal=KILL
+    if [ $together = false ]; then
+      kill -URG $pid
+      case $pairs in *":$pid "*) signal=CONT; esac
+      [ $group != "$2" ] || [ "$3" = psql ] || signal=CONT
+      [ $state != Z ] || [ $group = "\${2:-$group}" ] || kill -INT $1
+    fi
+    kill -$signal $pid; kill -CONT $pid
+    signal_below $pid $group "$name"
+  done
+}
+end_below() {
+  top=$1 together=$2 round=0
+  read_stat $top || return 0
+  own=$session
+  while [ $round -lt 15 ]; do
+    found=; list_pairs; signal_below $top "" ""
+    [ "$found" ] || return 0
+    sleep 0.2; round=$((round + 1))
+    [ $round = 5 ] && read_stat 1 && [ "\${name#post}" = "$name" ] && together=true
+  done
+  return 1
+} 2>/dev/null`;
+
+/** An interactive shell exits without waiting for its jobs. Bash takes these traps from PROMPT_COMMAND, and others from ENV. */
+const installShellTraps = `traps='trap exit URG; trap "set +eu; unset IFS; eval \\"\\$PAWS_TOP_END\\"; end_below $$ false || wait" EXIT'
+export PAWS_TOP_END="$functions" PROMPT_COMMAND="$traps; $PROMPT_COMMAND"
+if [ -z "$BASH" ]; then exec 9<<END
+$traps; ENV='$ENV'; [ ! -r "\\$ENV" ] || . "\\$ENV"
+END
+export ENV=/proc/self/fd/9; fi`;
+
+/** Returns the command line that runs `argv` below a supervisor. Its first line has the token by which it is found. */
+export function superviseCommand({ shell, token, adoptsOrphans }: ConsoleUndo, argv: readonly string[]): string[] {
+  const script = `# paws-top ${token}
+functions=$1; shift; trap : HUP INT QUIT
+${adoptsOrphans ? '' : installShellTraps}
+(exec "$@"); code=$?
+eval "$functions"; end_below $$ ${adoptsOrphans}; exit $code`;
+  return [...(adoptsOrphans ? adoptOrphansCommand : []), ...shell, '-c', script, 'paws-top', endFunctions, ...argv];
+}
+
+/** `read` drops the null bytes between a command line's arguments. */
+const endScript = `${endFunctions}
+for path in /proc/[0-9]*; do
+  { read -r line <$path/cmdline; } 2>/dev/null && [ "\${line##*# paws-top }" = "$1" ] || continue
+  if [ $3 = false ] && end_below "\${path#/proc/}" $2; then echo ended; else echo running; fi
+  exit
+done
+echo absent`;
+
+/** Returns null if it had ended already. @throws StackError `rejected.undo-ineffective` while it runs */
+export async function endTerminalSession(platform: Platform, undo: ConsoleUndo): Promise<string | null> {
+  const { container, name, shell, token, adoptsOrphans, mayFinish } = undo;
+  const state = (await platform.inspect(container))?.container.state;
+  if (state !== 'running' && state !== 'paused') return null;
+
+  const argv = [...shell, '-c', endScript, 'sh', token, String(adoptsOrphans), String(mayFinish)];
+  const { exitCode, output } = await requireCapability(platform, 'control').command(container, argv);
+  const lines = output.split('\n');
+  if (lines.includes('absent')) return null;
+  if (lines.includes('ended')) return `${name} ended`;
+  if (!lines.includes('running')) throw new StackError('rejected', `its shell exited with status ${exitCode}`);
+
+  const message = `${name} is still running, although its terminal was closed; let it finish before you repeat it`;
+  throw new StackError('rejected.undo-ineffective', message);
+}
