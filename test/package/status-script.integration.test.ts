@@ -31,6 +31,19 @@ test('the script prints what the modules do, with a new, a saved, an outdated an
   expect(await run(args, cache)).toEqual(expected);
 });
 
+test.each<[string, (bytes: Buffer) => Buffer]>([
+  ['a block of zeros', (bytes) => bytes.fill(0, 4_096, 8_192)],
+  ['a damaged end', (bytes) => bytes.fill(255, bytes.length - 64)],
+  ['only its first half', (bytes) => bytes.subarray(0, bytes.length / 2)],
+])('a cache with %s is ignored and replaced', async (_name, damage) => {
+  const args = 'status --json --from demo';
+  const expected = await run(args);
+  const damaged = damage(readFileSync(cache));
+  writeFileSync(cache, damaged);
+  expect(await run(args)).toEqual({ ...expected, code: 0 });
+  expect(readFileSync(cache).equals(damaged)).toBe(false);
+});
+
 test('--line prints one line, and rejects another format', async () => {
   expect(await run('status --line --from demo')).toMatchObject({
     code: 0,

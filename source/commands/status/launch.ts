@@ -2,6 +2,7 @@
  * Runs the single-script build of `status` (build/status-script.mjs). Its compiled code is saved when it exits, and so
  * includes the functions that V8 compiles on their first call.
  */
+import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -20,7 +21,13 @@ const verdictExitCodes = [0, 1, 2];
 
 const isLine = process.argv.includes('--line');
 const findCachePath = (): string => join(cacheDir(process.env), isLine ? 'status-line.code' : 'status.code');
-const header = Buffer.from(`${STATUS_SCRIPT_HASH} ${process.version} ${process.arch}`.padEnd(128));
+const headerLength = 160;
+
+/** It has a checksum, because V8 accepts damaged code, and then aborts the process. */
+function createHeader(code: Buffer): Buffer {
+  const text = `${STATUS_SCRIPT_HASH} ${process.version} ${process.arch} ${hash('sha1', code)}`;
+  return Buffer.from(text.padEnd(headerLength));
+}
 
 /** The cache is optional, so a missing, full or read-only folder is no error. */
 function tryFileAccess<T>(access: () => T): T | undefined {
@@ -43,18 +50,20 @@ function readCache(): { readonly code: Buffer; readonly isRecent: boolean } | un
   if (!isOwnPath(dirname(path)) || !isOwnPath(path)) return undefined;
 
   const bytes = readFileSync(path);
-  if (!bytes.subarray(0, header.length).equals(header)) return undefined;
-  return { code: bytes.subarray(header.length), isRecent: Date.now() - statSync(path).mtimeMs < refreshAfterMs };
+  const code = bytes.subarray(headerLength);
+  if (!bytes.subarray(0, headerLength).equals(createHeader(code))) return undefined;
+  return { code, isRecent: Date.now() - statSync(path).mtimeMs < refreshAfterMs };
 }
 
 function writeCache(script: Script): void {
   const path = findCachePath();
   if (!isOwnPath(dirname(path))) return;
 
+  const code = script.createCachedData();
   const partial = `${path}.${process.pid}.new`;
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   try {
-    writeFileSync(partial, Buffer.concat([header, script.createCachedData()]), { mode: 0o600, flush: true });
+    writeFileSync(partial, Buffer.concat([createHeader(code), code]), { mode: 0o600, flush: true });
     renameSync(partial, path);
   } finally {
     rmSync(partial, { force: true });
@@ -65,7 +74,7 @@ const filename = join(import.meta.dirname, 'status-script.cjs');
 const load = createRequire(filename);
 
 // Node.js comes with compiled code for its own modules, which V8 rejects once a flag has changed.
-const commonModules = ['crypto', 'net', 'fs/promises', 'timers/promises'];
+const commonModules = ['net', 'fs/promises', 'timers/promises'];
 const pollingModules = ['http', 'https', 'dns/promises', 'zlib', 'child_process', 'stream/promises', 'assert', 'tty'];
 for (const name of isLine ? commonModules : [...commonModules, ...pollingModules]) load(`node:${name}`);
 // The launcher in build.mjs explains these.
