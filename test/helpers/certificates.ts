@@ -3,6 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+/** Apple's `openssl` is LibreSSL, which would write the curve's explicit parameters. TLS requires its name. */
+export const newKeyFlags =
+  '-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -pkeyopt ec_param_enc:named_curve -nodes'.split(' ');
+
 /** Creates a CA and a server and client certificate for these hosts: `ca.pem`, `node.pem` and `node.key`. */
 export const certificatesFor = (...hosts: readonly string[]) => createCertificates(hosts, false);
 
@@ -12,13 +16,12 @@ export const revokedCertificatesFor = (...hosts: readonly string[]) => createCer
 function createCertificates(hosts: readonly string[], isRevoked: boolean): Readonly<Record<string, string>> {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-certificates-'));
   const openssl = (...args: readonly string[]) => execFileSync('openssl', args, { cwd: folder, stdio: 'pipe' });
-  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
   const names = ['localhost', ...hosts].map((host) => `DNS:${host}`).join();
   try {
     // Python requires these certificate extensions (VERIFY_X509_STRICT).
     const authority = ['-subj', '/CN=authority', '-addext', 'keyUsage=critical,keyCertSign,cRLSign'];
-    openssl('req', '-x509', ...key, '-days', '2', ...authority, '-keyout', 'ca.key', '-out', 'ca.pem');
-    openssl('req', ...key, '-subj', '/CN=member', '-keyout', 'node.key', '-out', 'node.csr');
+    openssl('req', '-x509', ...newKeyFlags, '-days', '2', ...authority, '-keyout', 'ca.key', '-out', 'ca.pem');
+    openssl('req', ...newKeyFlags, '-subj', '/CN=member', '-keyout', 'node.key', '-out', 'node.csr');
     const ids = 'subjectKeyIdentifier=hash\nauthorityKeyIdentifier=keyid\n';
     writeFileSync(join(folder, 'extensions'), `${ids}subjectAltName=${names},IP:127.0.0.1\n`);
     const by = ['-CA', 'ca.pem', '-CAkey', 'ca.key', '-CAcreateserial', '-extfile', 'extensions'];

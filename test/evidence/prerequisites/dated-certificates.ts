@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { newKeyFlags } from '../../helpers/certificates.ts';
 
 export type Issued = { readonly pem: string; readonly key: string };
 
@@ -29,7 +30,7 @@ export function issueCertificate(name: string, [from, until]: readonly [number, 
   const files = { index: '', serial: '01\n', conf: configuration, 'ca.pem': issuer?.pem, 'ca.key': issuer?.key };
   try {
     for (const [file, text = ''] of Object.entries(files)) writeFileSync(join(folder, file), text);
-    const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', 'key'];
+    const key = [...newKeyFlags, '-keyout', 'key'];
     openssl('req', ...key, '-subj', `/CN=${name}`, '-out', 'request');
     const signer = issuer
       ? ['-cert', 'ca.pem', '-keyfile', 'ca.key']
