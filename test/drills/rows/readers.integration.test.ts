@@ -18,6 +18,9 @@ beforeAll(async () => {
     insert into children select 1 + (n > 1)::int, repeat('x', 200) from generate_series(1, 2000) n;
     create table parts (n int) partition by range (n); create table parts_1 partition of parts default;
     create schema "a b"; create table "a b"."it's ""odd""" (stored int, key text, value bigint);
+    create table documents (doc json, note text);
+    create table covered (id int, n int, primary key (id) include (n)); insert into covered values (1, 1);
+    create table pairs (a text, b text, primary key (a, b));
     create table large as select generate_series(1, 50000) as n;
     create function touch() returns trigger language plpgsql as 'begin update large set n = -n where abs(n) = 1; return new; end';
     create trigger touch after insert on jobs for each row execute function touch()`);
@@ -49,6 +52,8 @@ test.each([
   ['insert into jobs values (1)', ['+jobs', '+large', '-large']],
   ['insert into parts values (1)', ['+parts']],
   ['select transfer(5)', ['-+accounts']],
+  ['update covered set n = 2', ['-+covered']],
+  ["insert into pairs values ('a b', 'c'), ('a', 'b c')", ['+pairs', '+pairs']],
   ['select from accounts for update', []],
   ['begin; delete from accounts; rollback', []],
   ['set role shop; create table fresh as select 1 as n', ['+fresh']],
@@ -58,6 +63,12 @@ test.each([
   const described = changes.map(({ table, before, after }) => `${before ? '-' : ''}${after ? '+' : ''}${table}`);
   expect({ changes: described.sort(), unread }).toEqual({ changes: expected, unread: [] });
   expect((await readAfter('select')).changes).toEqual([]);
+});
+
+test('reads the escapes that json stores and jsonb rejects', async () => {
+  const { readAfter } = await openReader();
+  const { changes } = await readAfter(String.raw`insert into documents values ('["\u0000", "\\\uD800"]', '\u0000')`);
+  expect(changes).toMatchObject([{ after: { doc: String.raw`["\\u0000", "\\\\uD800"]`, note: String.raw`\u0000` } }]);
 });
 
 test('keeps odd names and large numbers', async () => {

@@ -17,6 +17,13 @@ select txid_snapshot_xmin(txid_current_snapshot()) % 4294967296 as xmin; savepoi
 const tablesPerQuery = 50;
 const maxValueLength = 65_536;
 
+/**
+ * `json` stores the escapes of NUL and of lone surrogates, but `jsonb` rejects them (PostgreSQL manual, "JSON Types").
+ * They become plain text, once the escaped backslashes cannot be mistaken for their beginning.
+ */
+const rowAsJsonb = String.raw`regexp_replace(replace(to_json(stored.*)::text, $$\\$$, $$\u005c$$),
+  $$\\(u0000|ud[89a-f])$$, $$\\\\\1$$, 'gi')::jsonb`;
+
 /** `positions` is an array of tid, as the server writes it. */
 export type Versions = { readonly table: Table; readonly positions: string };
 export type RowVersion = { readonly table: Table; readonly key: string | null; readonly row: Row };
@@ -80,15 +87,18 @@ export class Snapshot {
     );
   }
 
-  /** Of a long value, only the length is read. */
+  /** Of a long value, only the length is read. In `indkey`, the columns of INCLUDE follow those of the key. */
   readRows(versions: readonly Versions[]): Promise<RowVersion[]> {
     const select = ({ table, positions }: Versions): string => `cells.*
       from only ${table.identifier} stored, lateral (select
-        string_agg(value, ' ') filter (where key in (select attname from pg_index join pg_attribute
-          on attrelid = indrelid and attnum = any (indkey) where indrelid = ${table.oid} and indisprimary)) as key,
+        case when count(attname) > 1 then (array_agg(value order by key) filter (where attname is not null))::text
+          else min(value) filter (where attname is not null) end as key,
         coalesce(json_object_agg(key,
           case when length(value) > ${maxValueLength} then 'length ' || length(value) else value end), '{}') as row
-        from jsonb_each_text(to_jsonb(stored.*))) cells
+        from jsonb_each_text(${rowAsJsonb})
+        left join unnest(array(select attname::text from pg_index join pg_attribute
+          on attrelid = indrelid and attnum = any (indkey[0:indnkeyatts - 1])
+          where indrelid = ${table.oid} and indisprimary)) attname on attname = key) cells
       where stored.ctid = any ('${positions}'::tid[])`;
     const found = versions.filter(({ positions }) => positions !== '{}');
     return this.#queryEach(found.map((item) => [item.table, select(item)]));
