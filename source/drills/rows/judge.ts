@@ -10,12 +10,15 @@
  */
 import { clip } from '../../base/format.ts';
 import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
+import { keyValueColumn } from '../../systems/kit/relay/rows.ts';
 import { decideResult, listFindings, maxStatementColumns, type StatementFinding } from '../trace/compare.ts';
 import type { ExpectedWrite } from '../trace/expected.ts';
 import { type Matching, matchWrites } from '../trace/match.ts';
-import { countsAttempts, isErrorLog, type WritePurpose } from '../trace/purpose.ts';
+import { countsAttempts, isActivityColumn, isErrorLog, type WritePurpose } from '../trace/purpose.ts';
+import { outrunsClock } from '../trace/rewrites.ts';
 import { listStoredWrites, type Write } from '../trace/stored.ts';
 import { idValue } from '../trace/values.ts';
+import { containsClock, toClockId } from './clocks.ts';
 import {
   condense,
   countsRows,
@@ -51,7 +54,7 @@ export class NetChange {
   constructor(profile: Profile, request: ObservedRequest) {
     this.#profile = profile;
     this.#request = request;
-    const measures = measureChanges(listNetChanges(request.rows?.changes ?? []), request.id, profile.fixedRows);
+    const measures = measureChanges(listNetChanges(request.rows?.changes ?? []), request.id, profile);
     const byTable = Map.groupBy(measures, ([, measure]) => toTableId(measure));
     const written = profile.writes.flatMap(({ example }) => listTables(example));
     for (const tableId of [...written, ...profile.tables.keys(), ...byTable.keys()]) {
@@ -65,9 +68,10 @@ export class NetChange {
 
   /** Returns why a difference in this table is only a note, or null. */
   findExcuse(tableId: string): Exclude<WritePurpose, 'data'> | null {
-    const { tables, writes, accepted } = this.#profile;
+    const { tables, writes } = this.#profile;
     const change = this.#request.rows?.changes.find((candidate) => toTableId(candidate) === tableId);
-    const purpose = tables.get(tableId)?.purpose ?? (change && findTablePurpose(change, this.#request.id, accepted));
+    const purpose =
+      tables.get(tableId)?.purpose ?? (change && findTablePurpose(change, this.#request.id, this.#profile));
     if (purpose === undefined || purpose === 'data') return null;
     return writes.some((write) => write.isJudged && write.purpose === purpose) ? null : purpose;
   }
@@ -251,7 +255,8 @@ class Comparison {
     const areRunsRead = runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
     if (!this.#isRead(write) || !areRunsRead) return [difference];
     if (expected === undefined) return [];
-    if (weight === 'harmless' || !this.#isRefuted(finding, expected)) return [difference];
+    if (weight === 'harmless' || this.#restsOnIgnoredCell(finding, runs) || !this.#isRefuted(finding, expected))
+      return [difference];
     return kind === 'repeated' ? [{ ...difference, weight: 'harmless', reason: 'same-result' }] : [];
   }
 
@@ -267,6 +272,25 @@ class Comparison {
     });
   }
 
+  /** Clocks and numbers of attempts are not compared, so equal rows say nothing about them. */
+  #restsOnIgnoredCell({ write, difference, isReplaced }: StatementFinding, runs: readonly Write[]): boolean {
+    if (isReplaced) return false;
+    if (write.columns.length > 0 && write.columns.every(countsAttempts)) return true;
+    const columns = write.columns.filter((column) => !isActivityColumn(column));
+    const { clocks } = this.#profile;
+    if (difference.kind === 'repeated' && write.action === 'set') {
+      const hasClock = (column: string): boolean =>
+        listTables(write).some((tableId) => containsClock(clocks, tableId, column));
+      return [keyValueColumn, ...columns].some(hasClock) && runs.some((run) => outrunsClock(runs[0] ?? run, run));
+    }
+
+    const ignored = columns.filter((column) =>
+      listTables(write).some((tableId) => clocks.get(toClockId(tableId, { column, field: '' }))),
+    );
+    const mayAdjustThem = difference.kind === 'repeated' && write.action === 'adjust' && !columns.some(countsAttempts);
+    return ignored.length > 0 && (mayAdjustThem || ignored.length === columns.length);
+  }
+
   /** Whether rows without damage prove that the finding does no harm. */
   #isRefuted({ difference, write, isReplaced }: StatementFinding, expected: ExpectedWrite): boolean {
     const isExact = listTables(write).every(
@@ -277,9 +301,8 @@ class Comparison {
     if (this.#hasWorker && isCall(write)) return false;
     if (difference.kind === 'changed') return true;
     if (difference.kind === 'repeated') {
-      const isUnmeasured = write.columns.length > 0 && write.columns.every(countsAttempts);
       const isCompared = this.#leavesRows(expected) && !this.#setsFreshColumn(write);
-      if (write.action === 'adjust' && write.columns.some(countsAttempts)) return !isUnmeasured;
+      if (write.action === 'adjust' && write.columns.some(countsAttempts)) return true;
       return write.action === 'adjust' ? isCompared : write.action === 'set' || !this.#setsFreshColumn(write);
     }
 

@@ -1,6 +1,8 @@
 /** Turns a request's net change into numbers, which can be compared with those of another request. It is pure. */
 import { countsAttempts, isActivityColumn } from '../trace/purpose.ts';
-import { type Cell, generalize, listCells, listSteps, parseTime } from './cells.ts';
+import { listSteps } from '../trace/values.ts';
+import { type Cell, generalize, generalizeField, listCells, parseTime } from './cells.ts';
+import { type Clocks, toClockId } from './clocks.ts';
 import { type OnServer, type StoredChange, toTableId } from './types.ts';
 
 /**
@@ -45,7 +47,14 @@ export type Measure = OnServer & {
 };
 export type Measures = ReadonlyMap<string, Measure>;
 
-/** A time that moves by less has followed the clock. */
+/** What clean requests have shown about how to measure. */
+export type MeasureRules = {
+  /** The rows that every request updates. Each is measured alone, and the other rows of a table together. */
+  readonly fixedRows: ReadonlySet<string>;
+  readonly clocks: Clocks;
+};
+
+/** A clock's smaller steps are ignored. */
 const minPostponedSeconds = 60;
 const emptyValues = [null, '', '0'];
 
@@ -53,16 +62,19 @@ export const toRowId = (change: StoredChange): string => `${toTableId(change)} $
 export const toMeasureId = (cell: string, quantity: Quantity, value: string | null = null): string =>
   JSON.stringify([cell, quantity, value]);
 
+/** Removes the error of floating-point sums, but keeps a tiny step. */
+const round = (sum: number): number => Number(sum < 0.001 ? sum.toPrecision(4) : sum.toFixed(6));
+
 class Measurement {
   readonly measures = new Map<string, Measure>();
   readonly #id: string | undefined;
-  readonly #fixedRows: ReadonlySet<string>;
+  readonly #rules: MeasureRules;
   readonly #addedKeys: ReadonlySet<string | null>;
   readonly #counted = new Set<string>();
 
-  constructor(changes: readonly StoredChange[], id: string | undefined, fixedRows: ReadonlySet<string>) {
+  constructor(changes: readonly StoredChange[], id: string | undefined, rules: MeasureRules) {
     this.#id = id;
-    this.#fixedRows = fixedRows;
+    this.#rules = rules;
     this.#addedKeys = new Set(changes.filter(({ before, key }) => !before && key !== null).map(({ key }) => key));
     for (const change of changes) {
       if (change.after === null) this.#add(change, null, 'removed');
@@ -75,7 +87,7 @@ class Measurement {
     this.#add(change, null, 'added');
     for (const cell of listCells(change.after).values()) {
       if (countsAttempts(cell.column)) continue;
-      const value = cell.value && generalize(cell.value, this.#id);
+      const value = cell.value && generalize(cell.value, this.#id, this.#isClock(change, cell));
       this.#add(change, cell, 'initial', 1, value);
       if (!emptyValues.includes(value)) this.#add(change, cell, 'filled');
       const isFirst = this.#isFirst(toTableId(change), cell.column, cell.field, cell.value);
@@ -93,24 +105,37 @@ class Measurement {
     }
   }
 
+  /** A time in whole seconds may change in no clean request. Such a cell is a clock unless its number falls. */
+  #isClock(change: StoredChange, cell: Cell, earlier: string | null = null): boolean {
+    const hasFallen = Number(cell.value) < Number(earlier);
+    return !hasFallen && this.#rules.clocks.get(toClockId(toTableId(change), cell)) !== false;
+  }
+
   #measureCell(change: StoredChange, cell: Cell, earlier: string | null): void {
-    const time = parseTime(cell.value);
-    const earlierTime = parseTime(earlier);
+    const isClock = this.#isClock(change, cell, earlier);
+    const time = parseTime(cell.value, isClock);
+    const earlierTime = parseTime(earlier, isClock);
     if (time !== null && earlierTime !== null) {
       const seconds = Math.round(time - earlierTime);
-      if (seconds >= minPostponedSeconds) this.#add(change, cell, 'postponed', seconds);
+      const isMeasured = isClock ? seconds >= minPostponedSeconds : seconds !== 0;
+      if (isMeasured) this.#add(change, cell, seconds > 0 ? 'postponed' : 'down', Math.abs(seconds));
       return;
     }
     if (time !== null && isActivityColumn(cell.column + cell.field)) return;
 
-    const value = cell.value && generalize(cell.value, this.#id);
+    const value = cell.value && generalize(cell.value, this.#id, isClock);
     if (change.key === null || this.#isFirst(toRowId(change), cell.column, cell.field)) {
       this.#add(change, cell, 'updated');
       this.#add(change, cell, 'set', 1, value);
       if (this.#addedKeys.has(cell.value)) this.#add(change, cell, 'linked');
     }
     if (earlier !== null && cell.value !== null)
-      this.#measureSteps(change, cell, generalize(earlier, undefined), generalize(cell.value, undefined));
+      this.#measureSteps(
+        change,
+        cell,
+        generalize(earlier, undefined, isClock),
+        generalize(cell.value, undefined, isClock),
+      );
   }
 
   #measureSteps(change: StoredChange, cell: Cell, before: string, after: string): void {
@@ -126,20 +151,19 @@ class Measurement {
 
   #add(change: StoredChange, place: Cell | null, quantity: Quantity, amount = 1, value: string | null = null): void {
     const { server, system, table } = change;
-    const row = place !== null && this.#fixedRows.has(toRowId(change)) ? toRowId(change) : toTableId(change);
-    // A field's name may be an id.
-    const field = generalize(place?.field ?? '', this.#id).replace(/[^.]*\d[^.]*/g, '?');
+    const row = place !== null && this.#rules.fixedRows.has(toRowId(change)) ? toRowId(change) : toTableId(change);
+    const field = generalizeField(place?.field ?? '', this.#id);
     const column = place?.column ?? null;
     const cell = [row, column, field].join('\0');
     const id = toMeasureId(cell, quantity, value);
-    const sum = Number((amount + (this.measures.get(id)?.amount ?? 0)).toFixed(6));
+    const sum = round(amount + (this.measures.get(id)?.amount ?? 0));
     this.measures.set(id, { server, system, table, column, cell, quantity, value, amount: sum });
   }
 }
 
-/** `changes` are net changes. Each of `fixedRows` is measured alone, and the other rows of a table together. */
+/** `changes` are net changes. */
 export const measureChanges = (
   changes: readonly StoredChange[],
   id: string | undefined,
-  fixedRows: ReadonlySet<string>,
-): Measures => new Measurement(changes, id, fixedRows).measures;
+  rules: MeasureRules,
+): Measures => new Measurement(changes, id, rules).measures;

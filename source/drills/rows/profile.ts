@@ -4,7 +4,8 @@ import { type ExpectedWrite, learnWrites } from '../trace/expected.ts';
 import { findPurposeByName, isActivityColumn, maxRateWindowMs, type WritePurpose } from '../trace/purpose.ts';
 import { type TracedStatement, toStatementKey } from '../trace/types.ts';
 import { hideId } from '../trace/values.ts';
-import { type Measure, type Measures, measureChanges, type Quantity, toRowId } from './measure.ts';
+import { type Clocks, learnClocks } from './clocks.ts';
+import { type Measure, type MeasureRules, type Measures, measureChanges, type Quantity, toRowId } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
 import { allTables, type ObservedRequest, type StoredChange, toTableId } from './types.ts';
 
@@ -24,12 +25,10 @@ export type TableProfile = {
   readonly freshColumns: ReadonlySet<string | null>;
 };
 
-export type Profile = {
+export type Profile = MeasureRules & {
   readonly writes: readonly ExpectedWrite[];
   /** By `toTableId`. */
   readonly tables: ReadonlyMap<string, TableProfile>;
-  /** The rows that every request updates. */
-  readonly fixedRows: ReadonlySet<string>;
   readonly samples: readonly ObservedRequest[];
   readonly accepted: readonly string[];
 };
@@ -55,9 +54,13 @@ export function hasRead({ rows }: ObservedRequest, tableId: string): boolean {
   return isUnread === false;
 }
 
-export function findTablePurpose(change: StoredChange, id: string | undefined, accepted: readonly string[]) {
+export function findTablePurpose(
+  change: StoredChange,
+  id: string | undefined,
+  { accepted, clocks }: Pick<Profile, 'accepted' | 'clocks'>,
+) {
   const { table, exactKey, ttlMs, isElement, after } = change;
-  const steps = measureChanges([change], id, new Set());
+  const steps = measureChanges([change], id, { fixedRows: new Set(), clocks });
   const isNumber = /^-?\d+$/.test(after?.[keyValueColumn] ?? '');
   const addsUp = [...steps.values()].some(({ quantity }) => quantity === 'up');
   const isExpiringCopy = ttlMs != null && (!(addsUp || isElement) || ttlMs <= maxRateWindowMs);
@@ -115,19 +118,25 @@ function addTablesOfAllRuns(write: ExpectedWrite, runs: ReadonlyMap<string, Trac
   return { ...write, example: { ...write.example, statement: { ...statement, tables: [...tables] } } };
 }
 
-export function learnProfile(samples: readonly ObservedRequest[], accepted: readonly string[] = []): Profile {
+/** `knownClocks` take precedence over what these samples show. */
+export function learnProfile(
+  samples: readonly ObservedRequest[],
+  accepted: readonly string[] = [],
+  knownClocks: Clocks = new Map(),
+): Profile {
   const netChanges = samples.map(({ rows }) => listNetChanges(rows?.changes ?? []));
   const fixedRows = findFixedRows(netChanges);
+  const clocks = new Map([...learnClocks(netChanges), ...knownClocks]);
   const measured = samples.map((sample, index) => ({
     sample,
-    measures: measureChanges(netChanges[index] ?? [], sample.id, fixedRows),
+    measures: measureChanges(netChanges[index] ?? [], sample.id, { fixedRows, clocks }),
   }));
 
   const purposes = new Map<string, WritePurpose>();
   for (const { id, rows } of samples) {
     for (const change of rows?.changes ?? []) {
       if (purposes.get(toTableId(change)) !== 'data')
-        purposes.set(toTableId(change), findTablePurpose(change, id, accepted));
+        purposes.set(toTableId(change), findTablePurpose(change, id, { accepted, clocks }));
     }
   }
 
@@ -141,5 +150,5 @@ export function learnProfile(samples: readonly ObservedRequest[], accepted: read
     toStatementKey,
   );
   const writes = learnWrites(samples, accepted, purposes).map((write) => addTablesOfAllRuns(write, runs));
-  return { writes, tables, fixedRows, samples, accepted };
+  return { writes, tables, fixedRows, clocks, samples, accepted };
 }

@@ -1,6 +1,7 @@
 /** Judges two equal requests that overlapped. They must store what they would have stored in sequence. It is pure. */
 import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
 import { listStoredWrites } from '../trace/stored.ts';
+import { idValue } from '../trace/values.ts';
 import {
   condense,
   countsRows,
@@ -83,4 +84,16 @@ export function compareRace(profiles: RaceProfiles, race: ObservedRequest, ackno
     return { result: 'raced', committed: [], differences: closest };
   const differences = [...closest, ...listBlindSpots(profiles, race)];
   return { result: countSerious(differences) > 0 ? 'unknown' : 'all', committed: [], differences };
+}
+
+/** Lists the tables in which a request that is sent twice in sequence stores its id twice. */
+export function listDoubledTables({ single, pair }: RaceProfiles): string[] {
+  const names = new Set<string>();
+  for (const [tableId, { measures, purpose }] of single.tables) {
+    for (const [id, { table, quantity, value, max }] of measures) {
+      const isDoubled = pair.tables.get(tableId)?.measures.get(id)?.min === 2 * max;
+      if (isDoubled && purpose === 'data' && quantity === 'initial' && value?.includes(idValue)) names.add(table);
+    }
+  }
+  return [...names];
 }

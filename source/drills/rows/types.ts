@@ -3,7 +3,8 @@ import type { RequestTrace } from '../trace/stored.ts';
 
 /** `server` is the index of its relay. */
 export type OnServer = { readonly server: number; readonly system: string };
-export type StoredChange = RowChange & OnServer;
+/** `readAt` is the time of its reading, by `Date.now()`. */
+export type StoredChange = RowChange & OnServer & { readonly readAt?: number };
 
 /** What one request has changed, in the order of the readings. */
 export type RequestRows = { readonly changes: StoredChange[]; readonly unread: (UnreadTable & OnServer)[] };

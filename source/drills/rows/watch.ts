@@ -48,10 +48,11 @@ class ServerWatch {
   async read(isIdle: boolean): Promise<void> {
     // A statement that ends during the reading may show in this one or in the next, so it counts for both.
     const ended = [...this.pending].filter(({ fate }) => fate !== 'open');
+    const readAt = Date.now();
     const reading = await this.#takeReading();
     const statements = this.#listWriters();
     if (reading === null) this.#markUnread(statements, allTables, this.#lastFailure);
-    else this.#distribute(reading, statements, isIdle);
+    else this.#distribute(reading, statements, isIdle, readAt);
     for (const statement of ended) this.pending.delete(statement);
   }
 
@@ -87,8 +88,13 @@ class ServerWatch {
     }
   }
 
-  #distribute({ changes, unread }: RowReading, statements: readonly TracedStatement[], isIdle: boolean): void {
-    const place = { server: this.#server, system: this.#source.system };
+  #distribute(
+    { changes, unread }: RowReading,
+    statements: readonly TracedStatement[],
+    isIdle: boolean,
+    readAt: number,
+  ): void {
+    const place = { server: this.#server, system: this.#source.system, readAt };
     for (const { table, why } of unread) this.#markUnread(this.#link(statements, table), table, why);
 
     for (const [table, rows] of Map.groupBy(changes, (change) => change.table)) {

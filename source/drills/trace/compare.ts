@@ -5,6 +5,7 @@ import { type ExpectedWrite, recordsActivity } from './expected.ts';
 import { judgeLoop } from './loops.ts';
 import { hasUsualValues, type Matching, matchWrites } from './match.ts';
 import { findPurposeByName, isErrorLog } from './purpose.ts';
+import { judgeRewrite } from './rewrites.ts';
 import { areEqual, isInDoubt, isStored, listAllValues, listWrites, type RequestTrace, type Write } from './stored.ts';
 
 export const maxStatementColumns = 200;
@@ -52,6 +53,13 @@ function toRepeated(expected: ExpectedWrite, areEqualRuns: boolean): WriteDiffer
   return toDifference(example, 'repeated', weigh(expected, isCertain));
 }
 
+function judgeRepetition(expected: ExpectedWrite, first: Write, others: readonly Write[], trace: RequestTrace) {
+  if (expected.example.action !== 'set') return toRepeated(expected, haveEqualValues([first, ...others]));
+  const effects = others.map((run) => judgeRewrite(first, run, expected, trace));
+  if (effects.includes('applied-again')) return toDifference(expected.example, 'repeated', weigh(expected, true));
+  return toRepeated(expected, !effects.includes('unknown'));
+}
+
 /** Returns how many times over the write is stored. A batch may be stored row by row, and then only in part. */
 function countCopies({ example, rows, isRegular }: ExpectedWrite, runs: readonly Write[]): number {
   if (example.action !== 'add' || !isRegular || !rows) return runs.length;
@@ -73,7 +81,7 @@ function findDifference(expected: ExpectedWrite, runs: readonly Write[], trace: 
   const copies = countCopies(expected, runs);
   if (first === undefined || copies < 1) return isRequired ? toMissing(expected) : null;
   if (!isRegular) return findLoopDifference(expected, runs, trace);
-  if (copies > 1 && runs.length > 1) return toRepeated(expected, haveEqualValues(runs));
+  if (copies > 1 && runs.length > 1) return judgeRepetition(expected, first, runs.slice(1), trace);
 
   const isComparable = first.statement.text === example.statement.text && first.rows === example.rows;
   if (isComparable && expected.isJudged && example.action !== 'opaque' && !hasUsualValues(first, expected))
@@ -95,13 +103,16 @@ function weighUnexpected(write: Write, expected: readonly ExpectedWrite[], accep
   return { weight: isData && !recordsActivity(write) ? 'unknown' : 'harmless' };
 }
 
+/** A DELETE within WITH is opaque. */
+const isRemoval = ({ action, verb }: Write): boolean => action === 'remove' || verb === 'DELETE';
+
 /** A job or a lock that stays, and does not expire, may have its effect long after the rehearsal. */
 function isLeftOver(removal: ExpectedWrite, { runs }: Matching): boolean {
   const { example, purpose, isRequired, isJudged } = removal;
-  if (purpose !== 'transient' || example.action !== 'remove' || !isRequired || isJudged) return false;
+  if (purpose !== 'transient' || !isRemoval(example) || !isRequired || isJudged) return false;
   const related = [...runs].filter(([write]) => write.example.target === example.target);
   const stored = related.flatMap(([, writes]) => writes);
-  return stored.length > 0 && !stored.some(({ action, expires }) => action === 'remove' || expires);
+  return stored.length > 0 && !stored.some((write) => isRemoval(write) || write.expires);
 }
 
 function isReplaced({ example, purpose }: ExpectedWrite, kind: Kind, { runs, unexpected }: Matching): boolean {

@@ -24,6 +24,8 @@ export type ExpectedWrite = {
   readonly isRegular: boolean;
   /** The selector, and then the values. Null where they vary. */
   readonly constants: readonly (string | null)[];
+  /** The same write in the next clean request, which shows how its numbers move. */
+  readonly successor: Write;
   readonly loop: Loop;
   /** Null if the number varies. */
   readonly rows: number | null;
@@ -90,9 +92,11 @@ function findPurpose(
   const purpose = byRows.includes('data') ? 'data' : (byRows[0] ?? byName);
   if (byName === 'accepted' || purpose === 'accepted') return 'accepted';
 
-  const isPoll =
-    write.action !== 'add' && related.some(({ key, statement }) => key === write.key && statement.deliversJob);
-  if (isPoll || isTransient(related)) return 'transient';
+  const polls = related.filter(({ statement }) => statement.deliversJob);
+  const isPoll = write.action !== 'add' && polls.some(({ key }) => key === write.key);
+  // A function may have added the job, so that no INSERT matches its DELETE.
+  const removesJob = write.verb === 'DELETE' && polls.length > 0;
+  if (isPoll || removesJob || isTransient(related)) return 'transient';
   if (purpose !== 'data') return purpose;
   return isBookkeeping(write, isConstant) ? 'bookkeeping' : 'data';
 }
@@ -103,6 +107,7 @@ function describeSamples(example: Write, samples: readonly Write[]) {
   const isConstant = (value: string, index: number): boolean => valueLists.every((list) => list[index] === value);
   return {
     constants: listAllValues(example).map((value, index) => (isConstant(value, index) ? value : null)),
+    successor: samples[1] ?? example,
     rows: samples.every(({ rows }) => rows === example.rows) ? example.rows : null,
   };
 }

@@ -3,7 +3,7 @@ import type { Change, CommandResult } from '../../systems/kit/relay/effects.ts';
 import type { RelayedStatement } from '../../systems/kit/relay/types.ts';
 import type { Relay } from '../relay/relay.ts';
 import type { TracedChange, TracedStatement } from './types.ts';
-import { normalizeValues } from './values.ts';
+import { listTimes, normalizeValues } from './values.ts';
 
 /** `relayed.text` and `bytes` may contain secrets, and `bytes` are valid only during the call. */
 export type TraceListener = {
@@ -32,7 +32,8 @@ function createNumbering(): (item: object) => number {
 
 function toTracedChange(change: Change): TracedChange {
   const selector = normalizeValues(change.selector);
-  return { ...change, selector, values: normalizeValues(change.values), rows: null, fate: 'open' };
+  const times = change.action === 'set' ? listTimes(change.values) : [];
+  return { ...change, selector, times, values: normalizeValues(change.values), rows: null, fate: 'open' };
 }
 
 function applyResults({ traced, commands }: Entry, results: readonly CommandResult[]): void {

@@ -2,7 +2,12 @@
 import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { Change, Fate, StatementEffect } from '../../systems/kit/relay/effects.ts';
 
-export type TracedChange = Change & { rows: number | null; fate: Fate };
+export type TracedChange = Change & {
+  /** For `set`: what looks like a time in its values, in seconds since 1970. `values` has only their days. */
+  readonly times?: readonly number[];
+  rows: number | null;
+  fate: Fate;
+};
 
 /** Only `changes` contains the application's values. The fields that are not read-only change as answers arrive. */
 export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'> & {

@@ -5,6 +5,7 @@ import { learnProfile } from '../../../source/drills/rows/profile.ts';
 import { compareRace } from '../../../source/drills/rows/race-judge.ts';
 import { compareTotals } from '../../../source/drills/trace/compare.ts';
 import { normalizeValues } from '../../../source/drills/trace/values.ts';
+import { transaction } from '../../ui/trace/statements.ts';
 import { cases, judgeRecording, type Recording, recordingsPath, withoutRows } from './programs.ts';
 
 const lines = readFileSync(recordingsPath, 'utf8').trim().split('\n');
@@ -67,9 +68,44 @@ test.each([
   'a debit is repeated',
   'a rolled-back transfer is retried',
   'a COPY is repeated',
+  'a value is read and written back twice',
+  'a list is read and extended twice',
+  'a date is extended twice',
+  'a month is added twice',
+  'a new token replaces the first',
   'MULTI is repeated',
 ])('without rows, plain statements keep their verdict: %s', (name) => {
   expect(judgeRecording(loadStatements(name)).split(';')[0]).toBe(judgeRecording(load(name)).split(';')[0]);
+});
+
+function judgeRewrites(toSql: (value: string) => string[], clean: string[], cut: string[]): string {
+  const save = (value: string) => transaction(0, ...toSql(value));
+  const profile = learnProfile(clean.map((value) => ({ statements: save(value) })));
+  return compareRequest(profile, { statements: cut.flatMap(save) }, true).result;
+}
+
+const saveCart = (doc: string) => ['SELECT doc FROM carts', `UPDATE carts SET doc = '${normalizeValues([doc])}'`];
+
+test.each([
+  ['{"items":["pen"],"total":5}', '{"items":["pen","pen"],"total":10}', 'repeated'],
+  ['{red,green,blue}', '{green,blue}', 'repeated'],
+  ['{"token":"kqzvw"}', '{"token":"hbxrtm"}', 'all'],
+  ['{"state":"paid"}', '{"state":"sent"}', 'unknown'],
+])('without rows, a value that is read again, and goes from %s to %s, is judged as %s', (first, second, result) => {
+  expect(judgeRewrites(saveCart, ['a', 'b'], [first, second])).toBe(result);
+});
+
+test('without rows, a long document is written back twice', () => {
+  const save = (items: string) => saveCart(`{"items":[${items}],"note":"${'lorem '.repeat(60)}"}`);
+  expect(judgeRewrites(save, ['', '7'], ['7,7', '7,7,7'])).toBe('repeated');
+});
+
+test.each([
+  ['960', 'repeated'],
+  ['970', 'all'],
+])('without rows, a retry that stores a balance of %s after 970, without a read, is judged as %s', (second, result) => {
+  const save = (balance: string) => [`UPDATE accounts SET balance = ${balance}`];
+  expect(judgeRewrites(save, ['990', '980'], ['970', second])).toBe(result);
 });
 
 test("a repetition does not pass if a trigger's table cannot be read", () => {

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import type { Clients, Program } from './tracer.ts';
 
 export const slotsSchema = `create table entries (slot int, id text, unique (slot, id));
-  create table cells (slot int primary key, n int default 0, ref text default '', doc jsonb default '{}', updated_at timestamptz);
+  create table cells (slot int primary key, n bigint default 0, ref text default '', doc jsonb default '{}', updated_at timestamptz);
   insert into cells select generate_series(0, 5);
   create function bump(int) returns void language sql as 'update cells set n = n + 1 where slot = $1';
   create table signals (slot int, id text, primary key (slot, id));
@@ -28,7 +28,7 @@ const counters = {
     ),
   async rewrite({ sql }, slot) {
     const { rows } = await sql('SELECT n FROM cells WHERE slot = $1', slot);
-    await sql('UPDATE cells SET n = $1 WHERE slot = $2', rows[0].n + 1, slot);
+    await sql('UPDATE cells SET n = $1 WHERE slot = $2', Number(rows[0].n) + 1, slot);
   },
 } satisfies Record<string, Writer>;
 
@@ -58,6 +58,12 @@ const anyStep = fc.record({
 });
 type Step = typeof anyStep extends fc.Arbitrary<infer Value> ? Value : never;
 export const anySteps = fc.array(anyStep, { minLength: 1, maxLength: 3 });
+
+/** The counters begin at any magnitude that a double can count in, or at what looks like a Unix time. */
+export const anyStart = fc.oneof(
+  fc.nat(15).map((digits) => 2 * 10 ** digits),
+  fc.constantFrom(1_700_000_000, 1_900_000_000_000),
+);
 
 export const listSlots = (steps: readonly Step[]) =>
   steps.flatMap(({ writes }, index) => writes.map((name, offset) => ({ name, slot: 2 * index + offset })));

@@ -26,6 +26,7 @@ export const casesSchema = `create table tags as select 1 as id;
   create table carts (id int primary key, status text, prefs jsonb default '{}', items jsonb default '[]', total int,
     price float8 default 0, version int default 0, last_sale int, paid_until date default '2030-01-01', updated_at timestamptz);
   insert into carts values (7);
+  insert into accounts values (3, 2000000000), (4, extract(epoch from now()));
   create table lines (key uuid, ref text, line int);
   create table objectcache (ref text);
   create table tasks (id serial primary key, ref text, state text, attempts int default 0, deleted_at timestamptz);
@@ -169,6 +170,24 @@ export const cases: readonly Case[] = [
   ['a rolled-back transfer is retried', retried(inTransaction(debit, credit)), 'after UPDATE', 'all'],
   ['a transaction is not committed', inTransaction(order), 'before COMMIT', 'nothing; missing orders'],
   ['a value is read and written back twice', retried(rewrite(1, -10)), 'after UPDATE', 'repeated; repeated accounts'],
+  [
+    'a balance of two billion is debited twice',
+    inOrder(order, retried(rewrite(3, -500))),
+    'after UPDATE',
+    'repeated; repeated accounts',
+  ],
+  [
+    'a balance that equals the Unix time is credited twice',
+    inOrder(order, retried(rewrite(4, 1))),
+    'after UPDATE',
+    'repeated; repeated accounts',
+  ],
+  [
+    'a balance of two billion is restored',
+    inOrder(rewrite(3, -500), undoneBy(order, rewrite(3, 500))),
+    'before INSERT',
+    'nothing; missing orders; missing accounts',
+  ],
   [
     'a new token replaces the first',
     retried(inOrder(run('SELECT 1'), renewToken)),

@@ -8,7 +8,7 @@ import { compareRequest } from '../../../source/drills/rows/judge.ts';
 import { learnProfile } from '../../../source/drills/rows/profile.ts';
 import type { ObservedRequest } from '../../../source/drills/rows/types.ts';
 import { isDamaged } from '../../../source/systems/kit/drills/rehearsal-types.ts';
-import { anySteps, judgeTables, listSlots, slotsSchema, toProgram, totalsSql } from './generated.ts';
+import { anyStart, anySteps, judgeTables, listSlots, slotsSchema, toProgram, totalsSql } from './generated.ts';
 import '../../setup/fixed-seed.ts';
 import { type ShopServers, startShopServers } from '../rehearsal/shops.ts';
 import { cases, casesSchema, judgeRecording, type Recording, recordingsPath, withoutRows } from './programs.ts';
@@ -76,10 +76,12 @@ test('for generated programs, the judge agrees with the tables', async () => {
   }
 
   const seen = new Set<string>();
-  const property = fc.asyncProperty(anySteps, async (steps) => {
+  const property = fc.asyncProperty(anySteps, anyStart, fc.gen(), async (steps, start, draw) => {
+    await direct.query('update cells set n = $1', [start]);
     const program = toProgram(steps);
     const { clean, points } = await tracer.learn(program);
-    for (const point of points.filter(({ isWrite }) => isWrite)) {
+    const cuts = points.filter(({ isWrite }) => isWrite);
+    for (const point of draw(() => fc.shuffledSubarray(cuts, { minLength: cuts.length }))) {
       const before = await readTotals('none');
       const cut = await tracer.cut(program, point);
       const after = await readTotals(cut.id);

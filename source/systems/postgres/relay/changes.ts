@@ -1,5 +1,7 @@
-/** Reads from an SQL command which tables it changes, and how. Any but the plainest form is `opaque`. */
+/** Reads from an SQL command which tables it changes, and how. What it cannot tell is `opaque`. */
 import { type Change, type ChangeAction, computedValue, timeValue } from '../../kit/relay/effects.ts';
+import { removeSchema } from '../../kit/relay/rows.ts';
+import { classifyAssignment } from './assignments.ts';
 import { flatten, isName, isSyntax, readClause, readQualifiedName, splitAt, type Terms } from './sql-terms.ts';
 
 export type SqlContext = {
@@ -10,6 +12,9 @@ export type SqlContext = {
 
 const writingVerbs = ['insert', 'update', 'delete', 'merge'];
 const clocks = /^(now|current_(timestamp|date|time)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$/;
+const generators = /^(nextval|random|gen_random_\w+|uuid_generate_v[14]\w*|uuidv[47])$/;
+/** Optimistic locking counts the updates of a row, so its column differs after any harmless repetition. */
+const lockColumn = /^(lock_?|row_?)?version$/i;
 
 export function createChange(action: ChangeAction, verb: string, target: string): Change {
   const isCounted = action !== 'opaque';
@@ -56,7 +61,7 @@ function readWith(terms: Terms, context: SqlContext): readonly Change[] {
   const nested = queries.flatMap(({ content }) => readChanges(content, context));
   const hidden = nested.map((change): Change => ({ ...change, action: 'opaque', isCounted: false }));
   const main = readChanges(terms.slice(queries.length), context);
-  return [...hidden, ...main];
+  return [...hidden, ...main.map((change) => applyChoice(change, queries, []))];
 }
 
 /** Lists the functions that may write. */
@@ -101,36 +106,49 @@ function isGiven(expression: Terms): boolean {
   });
 }
 
-/** Knows `n = 1` and `n = n + 1`. A minus before a string removes a key from jsonb. */
-function classifyAssignment(assignment: Terms): ChangeAction {
-  const expression = flatten(readClause(assignment, '='));
-  if (isGiven(expression)) return 'set';
-  const [column, operator, amount, ...rest] = expression.slice(isSyntax(expression[1], '.') ? 2 : 0);
-  const isAmount = (amount?.kind === 'number' || amount?.kind === 'parameter') && isGiven(rest);
-  return column?.text === assignment[0]?.text && isSyntax(operator, '+', '-') && isAmount ? 'adjust' : 'opaque';
+function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'action' | 'columns' | 'values'> {
+  const all = splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
+  const withoutLock = all.filter(([column]) => !lockColumn.test(column?.text ?? ''));
+  const columns = all.flatMap(listAssignedColumns);
+  const actions = new Set<ChangeAction>();
+  const values: string[] = [];
+  for (const assignment of withoutLock.length > 0 ? withoutLock : all) {
+    const names = listAssignedColumns(assignment);
+    const otherColumns = columns.filter((column) => !names.includes(column));
+    const expression = readClause(assignment, '=');
+    const constants = listValues(expression, context);
+    const mayWrite = listCalls(expression, context).length > 0;
+    actions.add(mayWrite ? 'opaque' : classifyAssignment(names, expression, otherColumns, constants));
+    values.push(...constants);
+  }
+  const action = (['adjust', 'opaque'] as const).find((candidate) => actions.has(candidate)) ?? 'set';
+  return { action, columns, values };
 }
 
-function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'action' | 'columns' | 'values'> {
-  const assignments = splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
-  const actions = assignments.map(classifyAssignment);
-  return {
-    action: (['adjust', 'opaque'] as const).find((action) => actions.includes(action)) ?? 'set',
-    columns: assignments.flatMap(listAssignedColumns),
-    values: assignments.flatMap((assignment) => listValues(readClause(assignment, '='), context)),
-  };
+/**
+ * A query that chooses the rows, as in "the first free coupon", finds others in a second run if it reads what the UPDATE
+ * sets. With LIMIT alone, it may. `sources` that read the updated table may pass on its old values.
+ */
+function applyChoice(update: Change, sources: Terms, conditions: Terms): Change {
+  if (update.action !== 'set') return update;
+  const query = readClause(flatten([...sources, ...conditions]), 'select');
+  const isLimited = query.some((term) => isSyntax(term, 'limit', 'fetch', 'min', 'max'));
+  const filtersByColumn = listNames(readClause(query, 'where')).some((name) => update.columns.includes(name));
+  if (isLimited && filtersByColumn) return { ...update, action: 'adjust' };
+  const readsTarget = listNames(flatten(sources)).includes(removeSchema(update.target));
+  return isLimited || filtersByColumn || readsTarget ? { ...update, action: 'opaque' } : update;
 }
 
 function readUpdate(terms: Terms, context: SqlContext): Change {
   const joined = readClause(terms, 'from', ['where']);
-  const choice = [...joined, ...readClause(terms, 'where', ['returning'])];
+  const conditions = splitAt(readClause(terms, 'where', ['returning']), 'and');
+  const selecting = conditions.filter((condition) => !condition.some(({ text }) => lockColumn.test(text))).flat();
   const update = {
     ...createChange('set', 'update', readQualifiedName(terms.slice(1))),
     ...readAssignments(terms, context),
-    selector: listValues(choice, context),
+    selector: listValues([...joined, ...selecting], context),
   };
-  // A query, such as "the first free coupon", may choose other rows in a second run.
-  const hasQuery = joined.length > 0 || flatten(choice).some((term) => isSyntax(term, 'select'));
-  return hasQuery && update.action === 'set' ? { ...update, action: 'opaque' } : update;
+  return applyChoice(update, joined, selecting);
 }
 
 function readInsert(terms: Terms, context: SqlContext): Change {
@@ -144,6 +162,12 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   const columns = listNames(table.find(({ kind }) => kind === 'group')?.content);
   const keyColumns = listNames(conflict[0]?.content);
   const rows = readClause(source, 'values', ['on']);
+  const firstRow = splitAt(rows[0]?.content ?? [], ',');
+  // A key that the server generates never conflicts. Without a list of columns, `id` is taken to be the first.
+  const order = columns.length > 0 ? columns : ['id'];
+  const key = flatten(keyColumns.flatMap((name) => firstRow[order.indexOf(name)] ?? []));
+  if (listNames(key).some((name) => generators.test(name))) return insert;
+
   const hasKey = keyColumns.length > 0 && keyColumns.every((name) => columns.includes(name));
   const assignments = readAssignments(conflict, context);
   const isPlain = assignments.action === 'adjust' || (hasKey && rows.length > 0 && isGiven(rows));

@@ -1,0 +1,81 @@
+/** Learns which cells follow the clock. A balance may look like a Unix time, but it moves differently. It is pure. */
+import { findTimes, isNumber, listSteps, toSeconds } from '../trace/values.ts';
+import { type Cell, generalizeField, listCells } from './cells.ts';
+import { type StoredChange, toTableId } from './types.ts';
+
+/** Tells for each cell that looks like a time, by `toClockId`, whether it follows the clock. */
+export type Clocks = ReadonlyMap<string, boolean>;
+
+/** A new value that looks like a time. `step` is NaN if the cell had none, and `readAt` is in seconds. */
+type Move = { readonly text: string; readonly step: number; readonly readAt: number };
+
+const presentSeconds = 60;
+/** A row is read up to two seconds after it was written, and its time may be in whole seconds. */
+const maxDriftSeconds = 3;
+
+export const toClockId = (tableId: string, { column, field }: Pick<Cell, 'column' | 'field'>): string =>
+  [tableId, column, generalizeField(field)].join('\0');
+
+/** Whether the column, or a field of its document, follows the clock. */
+export function containsClock(clocks: Clocks, tableId: string, column: string): boolean {
+  const prefix = toClockId(tableId, { column, field: '' });
+  return [...clocks].some(([id, isClock]) => isClock && id.startsWith(prefix));
+}
+
+const measureRange = (numbers: readonly number[]): number => Math.max(...numbers) - Math.min(...numbers);
+
+function measureStep(before: string | undefined, after: string): number {
+  if (before === undefined) return Number.NaN;
+  return isNumber(after) ? (listSteps(before, after)?.[0] ?? Number.NaN) : Date.parse(after) - Date.parse(before);
+}
+
+function listMoves(changes: readonly StoredChange[]): Map<string, Move[]> {
+  const movesByCell = new Map<string, Move[]>();
+  for (const change of changes) {
+    const before = listCells(change.before);
+    const readAt = (change.readAt ?? Number.NaN) / 1_000;
+    for (const [name, cell] of listCells(change.after)) {
+      const earlier = findTimes(before.get(name)?.value ?? '');
+      for (const [index, text] of findTimes(cell.value ?? '').entries()) {
+        if (earlier.includes(text)) continue;
+        const id = toClockId(toTableId(change), cell);
+        const moves = movesByCell.get(id) ?? [];
+        moves.push({ text, step: measureStep(earlier[index], text), readAt });
+        movesByCell.set(id, moves);
+      }
+    }
+  }
+  return movesByCell;
+}
+
+/** `moves` are those of one value, in the requests that changed it. */
+function followsClock(moves: readonly Move[], requestCount: number): boolean {
+  const steps = moves.map(({ step }) => step);
+  // The first clean request follows a pause, so a clock never has the same step in all.
+  if (requestCount > 1 && moves.length === requestCount && measureRange(steps) === 0) return false;
+  if (!moves.every(({ text }) => isNumber(text))) return true;
+  if (steps.some((step) => step < 0)) return false;
+
+  const offsets = moves.map(({ text, readAt }) => toSeconds(text) - readAt);
+  if (requestCount === 1 || offsets.every((offset) => Math.abs(offset) < presentSeconds)) return true;
+
+  // An expiry advances, and keeps its distance from the present.
+  const seconds = moves.map(({ text }) => toSeconds(text));
+  const hasAdvanced = steps.some((step) => step > 0) || measureRange(seconds) > 0;
+  const rounding = seconds.every(Number.isInteger) ? 1 : 0;
+  const elapsed = measureRange(moves.map(({ readAt }) => readAt));
+  return hasAdvanced && measureRange(offsets) <= Math.min(maxDriftSeconds, rounding + elapsed / 2);
+}
+
+/** `requests` are the net changes of clean requests. */
+export function learnClocks(requests: readonly (readonly StoredChange[])[]): Clocks {
+  const samples = requests.filter(({ length }) => length > 0).map(listMoves);
+  const clocks = new Map<string, boolean>();
+  for (const id of new Set(samples.flatMap((sample) => [...sample.keys()]))) {
+    const lists = samples.map((sample) => sample.get(id)).filter((moves) => moves !== undefined);
+    const series = (lists[0] ?? []).map((_, position) => lists.flatMap((moves) => moves[position] ?? []));
+    const isClock = series.every((moves) => followsClock(moves, samples.length));
+    clocks.set(id, isClock);
+  }
+  return clocks;
+}

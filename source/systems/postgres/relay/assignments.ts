@@ -1,0 +1,75 @@
+/** Decides what a second run of `SET column = expression` does. A use of the old value is harmless only in known forms. */
+import type { ChangeAction } from '../../kit/relay/effects.ts';
+import { flatten, isName, isSyntax, readClause, splitAt, type Terms } from './sql-terms.ts';
+
+const accumulators = ['+', '-', '*', '/', 'not', 'concat', 'array_append', 'array_prepend', 'array_cat'];
+/** Each gives the same result again when it gets its own. */
+const repeatableFunctions = ['coalesce', 'greatest', 'least', 'nullif', 'jsonb_set', 'array_remove', 'lower', 'upper'];
+
+function readsAny(columns: readonly string[], expression: Terms): boolean {
+  return flatten(expression).some((term, index, terms) => {
+    const isProposedRow = isSyntax(terms[index - 1], '.') && terms[index - 2]?.text === 'excluded';
+    const isType = isSyntax(terms[index - 1], ':', 'as');
+    return isName(term) && columns.includes(term.text) && !isProposedRow && !isType;
+  });
+}
+
+function removeCast(expression: Terms): Terms {
+  const castAt = expression.findIndex((term) => isSyntax(term, ':'));
+  const isOnlyType = expression.slice(castAt).every(({ kind, text }) => kind !== 'symbol' || text === ':');
+  return castAt > 0 && isOnlyType ? expression.slice(0, castAt) : expression;
+}
+
+/** Whether the expression either keeps the old value of `columns`, or does not depend on it. */
+function isRepeatable(columns: readonly string[], expression: Terms): boolean {
+  if (!readsAny(columns, expression)) return true;
+  const terms = removeCast(expression);
+  const [first, second] = terms;
+  const areRepeatable = (parts: readonly Terms[]): boolean => parts.every((part) => isRepeatable(columns, part));
+
+  if (terms.every((term, index) => (index % 2 === 0 ? isName(term) : isSyntax(term, '.')))) return true;
+  if (terms.length === 1) return areRepeatable(splitAt(first?.content ?? [], ','));
+  if (terms.length === 2 && isSyntax(first, ...repeatableFunctions))
+    return areRepeatable(splitAt(second?.content ?? [], ','));
+  // In a subquery, the name is usually that of another table's column.
+  if (isSyntax(first, 'select')) return !accumulates(flatten(terms));
+  if (!isSyntax(first, 'case') || !isSyntax(terms.at(-1), 'end')) return false;
+
+  return splitAt(terms.slice(1, -1), 'when').every((branch) => {
+    const [condition = []] = splitAt(branch, 'then');
+    return !readsAny(columns, condition) && areRepeatable(splitAt(readClause(branch, 'then'), 'else'));
+  });
+}
+
+const concatenates = (terms: Terms): boolean =>
+  terms.some((term, index) => isSyntax(term, '|') && isSyntax(terms[index + 1], '|'));
+
+function accumulates(terms: Terms): boolean {
+  // `->` selects a field, `IS NOT` compares, and `*` has no operand in `count(*)`.
+  const calculates = terms.some(
+    (term, index) =>
+      isSyntax(term, ...accumulators) && !isSyntax(terms[index + 1], '>') && !isSyntax(terms[index - 1], 'is', 'count'),
+  );
+  return calculates || concatenates(terms);
+}
+
+/** `otherColumns` are assigned by the same command, so a second run reads their new values. `values` are its constants. */
+export function classifyAssignment(
+  columns: readonly string[],
+  expression: Terms,
+  otherColumns: readonly string[],
+  values: readonly string[],
+): ChangeAction {
+  const terms = flatten(expression);
+  const hasSubquery = terms.some((term) => isSyntax(term, 'select'));
+  if (isRepeatable(columns, expression)) return !hasSubquery && readsAny(otherColumns, expression) ? 'opaque' : 'set';
+
+  // For jsonb, || merges into an object, and a minus removes a key (PostgreSQL manual, "JSON Functions and Operators").
+  const mayBeObject =
+    values.length === 0 ||
+    values.some((value) => value.includes('{')) ||
+    terms.some(({ text }) => /json|hstore/.test(text));
+  const removesKey = terms.some((term, index) => isSyntax(term, '-') && terms[index + 1]?.kind === 'string');
+  const isAmbiguous = hasSubquery || removesKey || (concatenates(terms) && mayBeObject);
+  return accumulates(terms) && !isAmbiguous ? 'adjust' : 'opaque';
+}
