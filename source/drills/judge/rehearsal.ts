@@ -34,6 +34,8 @@ export type RehearsedFault = {
   readonly unreadTables: readonly string[];
   /** The queues whose producer does not use the relay. */
   readonly unfedQueues: readonly string[];
+  /** The tables in which two equal requests in sequence both store their id. */
+  readonly doubledTables: readonly string[];
   readonly hasRaces: boolean;
   /** The number of cuts that were not reached, and would have touched no data. */
   readonly negligibleTrials: number;
@@ -82,7 +84,7 @@ function findGeneralDoubts(fault: RehearsedFault): readonly DrillReason[] {
 }
 
 function listCoverageNotes(fault: RehearsedFault, trials: readonly ClassifiedTrial[]): string[] {
-  const { unreadTables, unfedQueues, hasWrite, hasRaces } = fault;
+  const { unreadTables, unfedQueues, doubledTables, hasWrite, hasRaces } = fault;
   const notes: string[] = [];
   if (unreadTables.length > 0)
     notes.push(`Only statements were judged where the rows could not be read: ${clip(unreadTables.join(', '), 400)}`);
@@ -93,6 +95,15 @@ function listCoverageNotes(fault: RehearsedFault, trials: readonly ClassifiedTri
   if (trials.some(({ outcome, why }) => outcome === 'refused' && /^HTTP 5/.test(why ?? '')))
     notes.push(
       'In a race, one request gets a server error, although the data is correct; a conflict such as 409 would say more',
+    );
+  if (doubledTables.length > 0)
+    notes.push(
+      `The request is unsafe to repeat: even without a race, the same {id} is stored twice in ${formatList(doubledTables)}`,
+    );
+  const restarted = trials.filter(({ isRestarted }) => isRestarted).map(({ id }) => id);
+  if (restarted.length > 0)
+    notes.push(
+      `The application was restarted after ${clip(formatList(restarted), 200)}, because the next request made other writes than usual`,
     );
   if (hasWrite && !hasRaces) notes.push('Add --race to test a retry that arrives while the first request still runs');
   return notes;

@@ -1,5 +1,10 @@
 /** One bug fails many trials. This groups them by their damage, so that it is confirmed and reported once. It is pure. */
-import type { TrialOutcome, TrialResult, WriteComparison } from '../../systems/kit/drills/rehearsal-types.ts';
+import type {
+  TrialOutcome,
+  TrialResult,
+  WriteComparison,
+  WriteDifference,
+} from '../../systems/kit/drills/rehearsal-types.ts';
 import { removeSchema } from '../../systems/kit/relay/rows.ts';
 
 /** A wrong amount or a silent loss is worse than an error that the user has seen. */
@@ -21,6 +26,9 @@ const worstFirst: readonly TrialOutcome[] = [
 export function listDecisive({ result, differences }: WriteComparison) {
   return differences.filter(({ weight }) => weight === (result === 'unknown' ? 'unknown' : 'damage'));
 }
+
+export const listLeftovers = (data: WriteComparison | undefined): readonly WriteDifference[] =>
+  data?.differences.filter(({ kind, weight }) => kind === 'left' && weight !== 'harmless') ?? [];
 
 function listDamagedTables(data: WriteComparison | null | undefined): ReadonlySet<string> {
   const decisive = data ? listDecisive(data) : [];
@@ -50,9 +58,13 @@ export function groupByDamage<Item>(
   return [...groups.values()].map((group) => group.map(({ item }) => item));
 }
 
-/** Each fault has a fix of its own for an application that does not recover. */
-const identifyProblem = ({ id, outcome, statement, health }: TrialResult): string =>
-  statement === undefined && health !== 'working' ? id : outcome;
+/** Each fault has a fix of its own for an application that does not recover. A column may matter less than a row does. */
+function identifyProblem({ id, outcome, statement, health, data }: TrialResult): string {
+  if (health !== 'working') return statement === undefined ? id : outcome;
+  const lacksOnlyColumns =
+    data?.result === outcome && listDecisive(data).every(({ kind, rows }) => kind === 'missing' && rows?.column);
+  return lacksOnlyColumns ? `${outcome} columns` : outcome;
+}
 
 /** A write locates the code better than a read, a BEGIN or an empty COMMIT does. */
 const isVague = ({ statement }: TrialResult): boolean =>

@@ -197,7 +197,7 @@ export class Application {
 
     await expectation.waitForWork(last, signal);
     const countMissing = async (): Promise<number> => {
-      if (!writes.hasRead) return recent.filter((request) => expectation.hasStoredNothing(request)).length;
+      if (!writes.hasRead) return recent.filter((request) => expectation.isUnprocessed(request)).length;
       await writes.readBack(listIds(recent));
       return writes.tally(recent).lostIds.length;
     };
@@ -217,9 +217,9 @@ export class Application {
     if (writes.hasRead) return writes.waitUntilStored(request.id, waitMs, () => this.hasExited());
     const hasDropped = (): boolean => expectation.compareStatements(request, true).result === 'dropped';
     const isDone = (): boolean =>
-      !expectation.hasStoredNothing(request) && !(expectation.timing.hasWorker && hasDropped());
+      !expectation.isUnprocessed(request) && !(expectation.timing.hasWorker && hasDropped());
     if (await waitUntil(isDone, { intervalMs: retryIntervalMs, timeoutMs: waitMs, signal })) return true;
     // Whether a missing part matters is for the judge of the trace to say.
-    return waitMs > 0 && !expectation.hasStoredNothing(request);
+    return waitMs > 0 && !expectation.isUnprocessed(request);
   }
 }

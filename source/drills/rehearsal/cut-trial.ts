@@ -4,6 +4,7 @@ import { clip, formatSeconds } from '../../base/format.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
 import { isDamaged, type TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
 import { maxStatementColumns } from '../trace/compare.ts';
+import type { ExpectedWrite } from '../trace/expected.ts';
 import { listStoredWrites } from '../trace/stored.ts';
 import { toHealth } from './application.ts';
 import { isResent } from './evidence.ts';
@@ -73,24 +74,34 @@ function describeOpenWork(expectation: Expectation, request: TracedRequest): str
     : interrupted.map(({ summary }) => clip(summary, maxStatementColumns)).join('\n');
 }
 
+/** A job that stays in its table is reported, so its DELETE matters even if it is not judged. */
+const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
+  isJudged || (purpose === 'transient' && example.verb === 'DELETE');
+
 /** A queue's own scripts carry only its job's number, but the work that they lead to is what counts. */
 function isLateWorkTraceable({ writes }: Expectation): boolean {
-  const judged = writes.filter(({ isJudged, isRequired }) => isJudged && isRequired);
-  const visible = judged.filter(({ example }) => example.action !== 'opaque');
+  const judged = writes.filter((write) => isAwaited(write) && write.isRequired);
+  const visible = judged.filter(({ example }) => example.action !== 'opaque' || example.isCounted);
   return judged.some(({ isTraceable }) => isTraceable) && visible.every(({ isTraceable }) => isTraceable);
+}
+
+/** Returns the text of the cut statement if it commits by itself. Each of these may have its own handling of errors. */
+function findCutCommit({ cut, statements }: TracedRequest): string | null {
+  const hasBegin = statements.some(({ role, transaction }) => role === 'begin' && transaction === cut?.transaction);
+  return cut?.role === 'end' || (cut?.role === 'write' && !hasBegin) ? cut.text : null;
 }
 
 /** A late write without the id would be taken for the next request's, so none is sent meanwhile. */
 async function waitForLateWrite(context: CutContext, request: TracedRequest, openWork: string): Promise<void> {
   const { application, expectation, fruitlessWaits, lostWrites, signal, print } = context;
   const timeoutMs = findLateWaitMs(context);
-  const isKnownLoss = openWork.split('\n').every((statement) => lostWrites.has(statement));
-  if (isKnownLoss || fruitlessWaits.has(openWork) || timeoutMs === 0) return;
+  const commit = findCutCommit(request);
+  const situation = JSON.stringify([openWork, commit, expectation.compareStatements(request, true).committed]);
+  const isKnownLoss = commit === null && openWork.split('\n').every((statement) => lostWrites.has(statement));
+  if (isKnownLoss || fruitlessWaits.has(situation) || timeoutMs === 0) return;
 
   print(`    waiting up to ${formatSeconds(timeoutMs)} for a late retry`);
-  const texts = new Set(
-    expectation.writes.filter(({ isJudged }) => isJudged).map(({ example }) => example.statement.text),
-  );
+  const texts = new Set(expectation.writes.filter(isAwaited).map(({ example }) => example.statement.text));
   const countWrites = (): number =>
     request.statements.filter(({ text, fate }) => texts.has(text) && fate === 'committed').length;
   const earlierWrites = countWrites();
@@ -99,7 +110,7 @@ async function waitForLateWrite(context: CutContext, request: TracedRequest, ope
   await waitUntil(isOver, { intervalMs: 5 * intervalMs, timeoutMs, signal });
   await waitForQuiet(request, signal);
   if (countWrites() > earlierWrites || application.hasExited()) return;
-  fruitlessWaits.add(openWork);
+  fruitlessWaits.add(situation);
   // A queue may treat each step of a job differently.
   if (expectation.timing.hasWorker || !isDamaged(expectation.compare(request, request.isAcknowledged))) return;
   for (const { statement } of listMissing(expectation.compareStatements(request, true))) lostWrites.add(statement);

@@ -209,6 +209,7 @@ export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): Rehea
     backgroundTargets: writes?.log.background.listTargets().slice(0, maxListedStatements) ?? [],
     unreadTables: listUnreadTables(rehearsal),
     unfedQueues: listUnfedQueues(rehearsal),
+    doubledTables: path?.expectation.listDoubledTables() ?? [],
     hasRaces: rehearsal.hasRaces,
     negligibleTrials: runs.length - reported.length,
     unusedServers: rehearsal.unused.map(({ name }) => name),

@@ -4,11 +4,12 @@ import { waitUntil } from '../../base/wait.ts';
 import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
 import { compareRequest } from '../rows/judge.ts';
 import { learnProfile, type Profile } from '../rows/profile.ts';
-import { compareRace } from '../rows/race-judge.ts';
+import { compareRace, listDoubledTables } from '../rows/race-judge.ts';
 import type { ObservedRequest } from '../rows/types.ts';
 import type { RowWatch } from '../rows/watch.ts';
 import { compareTotals } from '../trace/compare.ts';
 import type { ExpectedWrite } from '../trace/expected.ts';
+import { listStoredWrites } from '../trace/stored.ts';
 import type { TracedRequest } from './request-log.ts';
 
 export const quietMs = 120;
@@ -80,7 +81,11 @@ export class Expectation {
 
   addPair(request: TracedRequest): void {
     const { samples, accepted } = this.#pairProfile;
-    this.#pairProfile = learnProfile([...samples, toSample(request)], accepted);
+    this.#pairProfile = learnProfile([...samples, toSample(request)], accepted, this.profile.clocks);
+  }
+
+  listDoubledTables(): string[] {
+    return listDoubledTables({ single: this.profile, pair: this.#pairProfile });
   }
 
   compare(request: TracedRequest, isAcknowledged: boolean): WriteComparison {
@@ -113,6 +118,21 @@ export class Expectation {
 
   hasStoredNothing(request: TracedRequest): boolean {
     return this.isVisible && this.compareStatements(request, false).result === 'nothing';
+  }
+
+  /** Whether it has no run at all of a write that every clean request has made. */
+  lacksWrite(request: TracedRequest): boolean {
+    const stored = new Set(listStoredWrites(request).map(({ key }) => key));
+    const isAbsent = ({ isRequired, isJudged, purpose, example }: ExpectedWrite): boolean =>
+      isRequired && (isJudged || purpose === 'transient') && !stored.has(example.key);
+    return this.writes.some(isAbsent) && !this.isComplete(request);
+  }
+
+  /** Whether it has stored nothing, or only a job that no worker has fetched. */
+  isUnprocessed(request: TracedRequest): boolean {
+    const isDelivered = ({ statements }: ObservedRequest): boolean => statements.some(({ deliversJob }) => deliversJob);
+    const isWaiting = this.timing.hasWorker && this.profile.samples.every(isDelivered) && !isDelivered(request);
+    return this.hasStoredNothing(request) || (isWaiting && this.lacksWrite(request));
   }
 
   isComplete(request: TracedRequest): boolean {

@@ -3,12 +3,17 @@
 import { type ClientFault, type ClientLibrary, formatAdvice } from '../../systems/kit/drills/client-libraries.ts';
 import type { TrialOutcome, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
 import { trialKinds } from '../../systems/kit/drills/trial-kinds.ts';
+import { listLeftovers } from '../judge/trial-groups.ts';
 import { isUnheardError } from '../workload/output.ts';
 
 const repeatFix =
   'Make the write safe to repeat, as with a unique key for its request: after a lost connection, it may already be stored.';
 const lossFix =
   'Acknowledge a write, or remove its job, only once it is stored. A new connection needs the whole transaction again.';
+const leftoverFix =
+  "The job or lock is still stored. Release it after a lost connection, or shorten the queue's lock timeout, and set --settle above that.";
+const exitFix =
+  'Handle the error of a lost connection, also in background work. If the exit is intended, let a supervisor restart the process.';
 const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
   duplicated: repeatFix,
   repeated: repeatFix,
@@ -26,14 +31,11 @@ function findClientFault({ outcome, kind, output }: TrialResult): ClientFault | 
   return outcome === 'exited' && output?.some(isUnheardError) ? 'crash' : null;
 }
 
-/** Says only what follows from the trial itself. */
-function describeRule({ outcome, kind }: TrialResult): string | null {
-  return outcome === 'exited' ? null : (trialKinds[kind].fix ?? null);
-}
-
 export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[]): readonly string[] {
   // The user's checks do not run in a race.
   if (trial.kind === 'race' && trial.outcome === 'unverified') return [];
+  const isUndone = ['dropped', 'lost', 'stalled'].includes(trial.outcome);
+  if (isUndone && listLeftovers(trial.data).length > 0) return [leftoverFix];
   const dataFix = dataFixes[trial.outcome];
   if (dataFix !== undefined) return [dataFix];
   if (trial.health === 'working') return [];
@@ -43,5 +45,6 @@ export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[
     const advice = fault === null ? null : formatAdvice(library, fault);
     if (advice !== null) fixes.push(`${advice} See ${library.source}`);
   }
-  return [describeRule(trial), ...fixes].filter((text) => text !== null);
+  if (trial.outcome === 'exited') return fixes.length > 0 ? fixes : [exitFix];
+  return [trialKinds[trial.kind].fix, ...fixes].filter((text) => text !== undefined);
 }

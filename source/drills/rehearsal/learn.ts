@@ -91,6 +91,9 @@ export async function learnWritePath(context: LearningContext): Promise<WritePat
 const unsteadyError = (problem: string): StackError =>
   new StackError('precondition.app-unsteady', `Without any fault, ${problem}`);
 
+export const lastingDamageError = (): StackError =>
+  unsteadyError('requests now lack a write that they made at first; look for a lock or a job that a trial has left');
+
 /** @throws StackError `precondition` */
 export async function sendCleanWrite(writes: TestWrites): Promise<TracedRequest> {
   const { request, failure } = await writes.start();

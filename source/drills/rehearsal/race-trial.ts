@@ -6,23 +6,26 @@ import { listStoredWrites } from '../trace/stored.ts';
 import { toHealth } from './application.ts';
 import type { CutContext } from './cut-trial.ts';
 import { quietMs, waitForQuiet } from './expectation.ts';
-import { sendCleanWrite } from './learn.ts';
+import { lastingDamageError, sendCleanWrite } from './learn.ts';
 import type { TracedRequest } from './request-log.ts';
 
 const intervalMs = 10;
 /** A statement without an answer for this long is waiting for a lock of the first request. */
 const lockWaitMs = 300;
 
-/** Sends requests twice in sequence. A race must store the same. */
+/** Sends requests twice in sequence. A race must store the same. @throws StackError `precondition` */
 export async function learnPairs(context: CutContext, count: number): Promise<void> {
   const { writes, expectation, signal } = context;
+  const pairs: TracedRequest[] = [];
   for (let sent = 0; sent < count; sent++) {
     const request = await sendCleanWrite(writes);
     await expectation.waitForWork(request, signal);
     await writes.sendTwin(request);
     await waitForBoth(context, request);
-    expectation.addPair(request);
+    pairs.push(request);
   }
+  if (pairs.every((pair) => expectation.lacksWrite(pair))) throw lastingDamageError();
+  for (const pair of pairs) expectation.addPair(pair);
 }
 
 /** The twin may cause no work at all, so the wait for a worker can only end early if both are complete. */

@@ -8,15 +8,18 @@ import { isDamaged } from '../../systems/kit/drills/rehearsal-types.ts';
 import { nameStatement } from '../judge/trial.ts';
 import { groupByDamage } from '../judge/trial-groups.ts';
 import { compareRun, findCutRequest } from './evidence.ts';
-import { sendCleanWrite } from './learn.ts';
+import { lastingDamageError, sendCleanWrite } from './learn.ts';
 import { findCutContext } from './plan.ts';
 import { learnPairs } from './race-trial.ts';
+import type { TracedRequest } from './request-log.ts';
 import { findLateWaitMs, settle } from './settle.ts';
 import type { PlannedTrial, Rehearsal, TrialRun } from './state.ts';
 import { listIds } from './writes.ts';
 
 /** A write that every second request makes passes for a constant one in 1 of 256 runs. */
 const furtherCleanWrites = 5;
+/** Likewise, such a write is absent from this many requests in a row in 1 of 256 runs. */
+const maxIncompleteWrites = 8;
 const cleanPairs = 3;
 const usualFaultMs = 8_000;
 const intervalMs = 100;
@@ -55,7 +58,7 @@ async function runTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<Tr
   return run;
 }
 
-/** Leaves the application working, so that the next trial is not blamed for this one. */
+/** Leaves the application working, so that the next trial is not blamed for this one. @throws StackError `precondition` */
 async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   const { planned, observation, requests } = run;
   const { application, path, writes } = rehearsal;
@@ -67,23 +70,45 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   const last = requests.at(-1);
   if (path === null || writes === null || last === undefined || planned.point === undefined) return;
   const { result } = path.expectation.compareStatements(last, true);
-  if (result === 'dropped') {
-    // Only a fresh process shows whether the cut has broken this write, or whether not every request makes it.
+  if (result === 'dropped' || result === 'repeated') {
+    // Only a fresh process shows whether the cut has broken this write, or whether clean requests differ in it.
+    run.observation = { ...observation, isRestarted: true };
     await restart(rehearsal);
-    await learnFromCleanWrites(rehearsal, 1);
-    return;
+    if (await learnFromCleanWrites(rehearsal)) return;
+    run.observation = {
+      ...observation,
+      health: 'stalled',
+      why: 'new writes are acknowledged, but stored only in part',
+    };
+    throw lastingDamageError();
   }
   // After damage, the next request may repair it, and so change more than a clean one does.
-  const isClean = requests.length === 2 && !showsDamage(rehearsal, run) && result !== 'repeated';
+  const isClean = requests.length === 2 && !showsDamage(rehearsal, run);
   if (isClean && path.expectation.isComplete(last)) path.expectation.addSample(last);
 }
 
-async function learnFromCleanWrites({ path, writes, limitMs, signal }: Rehearsal, count: number): Promise<void> {
-  for (let sent = 0; sent < count && path !== null && writes !== null; sent++) {
+/**
+ * Damage can outlast a restart, as a lock in a table does. A request that lacks a write therefore counts as clean only
+ * between two that have it. Returns whether any request was complete.
+ */
+async function learnFromCleanWrites({ path, writes, limitMs, signal }: Rehearsal): Promise<boolean> {
+  if (path === null || writes === null) return false;
+  const { expectation } = path;
+  let incomplete: TracedRequest[] = [];
+  let learned = 0;
+  while (learned < furtherCleanWrites && incomplete.length < maxIncompleteWrites) {
     const request = await sendCleanWrite(writes);
-    await path.expectation.waitForWork(request, signal, limitMs);
-    path.expectation.addSample(request);
+    await expectation.waitForWork(request, signal, limitMs);
+    if (expectation.lacksWrite(request)) {
+      incomplete.push(request);
+      continue;
+    }
+    const samples = learned === 0 ? [request] : [...incomplete, request];
+    for (const sample of samples) expectation.addSample(sample);
+    learned += samples.length;
+    incomplete = [];
   }
+  return learned > 0;
 }
 
 async function verify(rehearsal: Rehearsal, run: TrialRun, mayBeLate: boolean): Promise<void> {
@@ -156,7 +181,7 @@ async function confirmDamage(rehearsal: Rehearsal, runs: readonly TrialRun[]): P
   // A value that was the same by chance looks like a constant.
   const isUnclear = runs.some((run) => compareRun(rehearsal, run)?.result === 'unknown');
   if (!isUnclear && groupDamagedRuns(rehearsal, runs).length === 0) return;
-  await learnFromCleanWrites(rehearsal, furtherCleanWrites);
+  await learnFromCleanWrites(rehearsal);
 
   const groups = groupDamagedRuns(rehearsal, runs);
   const repetitions = await repeatGroups(rehearsal, groups);

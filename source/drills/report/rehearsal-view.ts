@@ -14,7 +14,7 @@ import { listTrialKinds, trialKinds } from '../../systems/kit/drills/trial-kinds
 import { systemTitle } from '../../systems/systems.ts';
 import { joinSentences } from '../judge/reasons.ts';
 import { classifyData, describeTrial, isFailure, nameStatement } from '../judge/trial.ts';
-import { groupTrials, listDecisive } from '../judge/trial-groups.ts';
+import { groupTrials, listDecisive, listLeftovers } from '../judge/trial-groups.ts';
 
 /** A trial is undefined if it does not exist, or was not selected. */
 type TrialRow = { readonly name: string; readonly trials: readonly (TrialResult | undefined)[] };
@@ -171,7 +171,7 @@ export function formatDifference({ target, rows, statement }: WriteDifference, i
 }
 
 function listDifferenceFacts({ data, kind }: TrialResult): Fact[] {
-  const serious = data === undefined ? [] : listDecisive(data);
+  const serious = data === undefined ? [] : [...listDecisive(data), ...listLeftovers(data)];
   const labels = new Map(serious.map((item) => [formatDifference(item, kind === 'race'), differenceLabels[item.kind]]));
   const facts = [...labels].slice(0, maxDifferencesShown).map(([text, label]): Fact => [label, text]);
   if (labels.size > facts.length) facts.push(['and', `${labels.size - facts.length} more`]);
@@ -189,6 +189,14 @@ function formatAcceptance(trials: readonly TrialResult[]): string {
     serious.map(({ target }) => (/^[a-z_][\w.]*$/i.test(target) ? target : JSON.stringify(target))),
   );
   return names.size === 0 ? '' : `rehearse: { accept: [${[...names].join(', ')}] }`;
+}
+
+/** A group ends with its smallest damage. That may be harmless although the rest is not, so it is accepted alone. */
+function formatLeastAcceptance(group: readonly TrialResult[]): string {
+  const least = formatAcceptance(group.slice(-1));
+  const covered = group.filter((trial) => formatAcceptance([...group.slice(-1), trial]) === least);
+  if (least === '' || covered.length === group.length) return least;
+  return `${least}  # covers only ${clip(covered.map(({ id }) => id).join(', '), 60)}`;
 }
 
 export function toTrialProblem(trial: TrialResult): TrialProblem {
@@ -237,7 +245,7 @@ export function listTrialProblems({ trials }: RehearsalResult): readonly TrialPr
     if (alike.length > ids.length) ids.push(`and ${alike.length - ids.length} more`);
     const ofGroup: Fact[] = [
       ['also in', ids.join(', ')],
-      ['to accept', formatAcceptance([trial, ...alike])],
+      ['to accept', formatLeastAcceptance([trial, ...alike])],
     ];
     problems.push({ ...problem, facts: [...problem.facts, ...ofGroup.filter(([, text]) => text !== '')] });
     shown.push(trial);

@@ -41,6 +41,7 @@ const fault: RehearsedFault = {
   backgroundTargets: [],
   unreadTables: [],
   unfedQueues: [],
+  doubledTables: [],
   hasRaces: false,
   negligibleTrials: 0,
   unusedServers: [],
@@ -156,7 +157,8 @@ test('one bug is one entry, the worst is first, and the summary fits a screen', 
   const { verdict, rehearsal } = judge({ trials });
   const problems = listTrialProblems(rehearsal);
   const accepted = problems.map(({ facts }) => parse(Object.fromEntries(facts)['to accept'] ?? '').rehearse.accept);
-  expect(accepted).toEqual([['stats'], ['lines', 'stats'], ['mail:?']]);
+  expect(accepted).toEqual([['stats'], ['stats'], ['mail:?']]);
+  expect(Object.fromEntries(problems[1]?.facts ?? [])['to accept']).toContain('# covers only commit-0,');
   expect(problems[0]?.title).toContain('COMMIT of orders');
 
   const text = formatRehearsalText({ verdict } as DrillReport, rehearsal, { width: 80, color: false, ascii: false });
@@ -168,7 +170,22 @@ test.each<[Partial<RehearsedFault>, string]>([
   [{ isBypassed: true, unusedServers: ['db'], cleanAnswer: 'HTTP 302' }, 'HTTP 302'],
   [{ unfedQueues: ['celery'] }, 'celery'],
   [{ unreadTables: ['stock (permission denied)'] }, 'stock (permission denied)'],
+  [{ trials: [{ ...trial, isRestarted: true }] }, trial.id],
   [{}, '--race'],
 ])('the remarks for %j name %s', (changes, text) => {
   expect(judge(changes).rehearsal.remarks.join()).toContain(text);
+});
+
+test('a missing column is not one entry with a missing row', () => {
+  const trials = [losing(1, 'partial', 'member', 'session'), losing(2, 'partial', 'session')];
+  const rows = { column: 'activeOrganizationId', clean: '1 updated', trial: '0' };
+  for (const { data } of trials) Object.assign(data?.differences.at(-1) ?? {}, { rows });
+  const problems = listTrialProblems(judge({ trials }).rehearsal);
+  const accepted = problems.map(({ facts }) => parse(Object.fromEntries(facts)['to accept'] ?? '').rehearse.accept);
+  expect(accepted).toEqual([['member', 'session'], ['session']]);
+});
+
+test('the summary does not count the unfinished work of an application that has exited as dropped', () => {
+  const trials: Trial[] = [losing(1, 'dropped', 'shipments'), { ...losing(2, 'dropped', 'jobs'), health: 'exited' }];
+  expect(listHeadlines(judge({ trials }).rehearsal)[0]?.[1]).toContain('1 DROPPED, 1 effect unknown');
 });

@@ -70,7 +70,10 @@ describe.concurrent('paws-top rehearse without a read', { timeout: 300_000 }, ()
 
   test('does not pass an application that dies while retries are awaited', async ({ expect }) => {
     const { code, trials } = await rehearseShop(servers, { name: 'late-crash' }, 'buggy', ['--only', 'answer-lost']);
-    expect({ code, trials }).toMatchObject({ code: 1, trials: [{ outcome: 'exited', fixes: [] }] });
+    expect({ code, trials }).toMatchObject({
+      code: 1,
+      trials: [{ outcome: 'exited', fixes: [expect.stringContaining('supervisor')] }],
+    });
   });
 
   test('does not pass a write whose text varies', async ({ expect }) => {

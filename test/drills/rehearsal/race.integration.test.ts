@@ -23,7 +23,7 @@ describe.concurrent('paws-top rehearse --race', { timeout: 300_000 }, () => {
       ['check-and-insert', { target: 'orders', rows: { clean: '1 row', trial: '2' } }],
     ] as const),
   )('finds the bug of %s', async ([name, difference], { expect }) => {
-    const { code, trials, report } = await race(name, 'buggy');
+    const { code, trials, report } = await race(name, 'buggy', 'update accounts set balance = 2000000000');
     expect(code, report.why).toBe(1);
     expect(trials[0]).toMatchObject({ code: 'drill.app-race', isConfirmed: true, data: { differences: [difference] } });
   });
@@ -37,6 +37,13 @@ describe.concurrent('paws-top rehearse --race', { timeout: 300_000 }, () => {
     const { code, trials, report } = await race(name, 'correct');
     expect({ code, outcomes: trials.map(({ outcome }) => outcome) }, report.why).toEqual({ code: 0, outcomes });
     expect(report.why.includes('409')).toBe(outcomes[0] === 'refused');
+    expect(report.why).not.toContain('unsafe to repeat');
+  });
+
+  test('notes a request that is stored twice even in sequence', async ({ expect }) => {
+    const { code, report } = await race('forgotten-response', 'correct');
+    expect(code, report.why).toBe(0);
+    expect(report.rehearsal?.remarks).toContainEqual(expect.stringMatching(/unsafe to repeat.* orders$/));
   });
 
   if (runsLongScenarios()) {

@@ -49,7 +49,22 @@ async function repeatForever(work) {
 
 const storeOnce = (id) => transaction((client) => client.query(insertOnce, [id]));
 
+/** A job whose fetch is lost stays locked. A job that fails runs again after 2 s. */
+function startLockingQueue(condition) {
+  const next = `SELECT min(number) FROM tasks WHERE NOT is_locked AND run_at < now() AND ${condition}`;
+  const release = "UPDATE tasks SET is_locked = false, run_at = now() + '2 s' WHERE number = $1";
+  void repeatForever(async () => {
+    const [task] = (await pool.query(`UPDATE tasks SET is_locked = true WHERE number = (${next}) RETURNING *`)).rows;
+    if (task === undefined) return sleep(100);
+    const [{ status }] = await Promise.allSettled([pool.query(insertOnce, [task.id])]);
+    await pool.query(status === 'fulfilled' ? 'DELETE FROM tasks WHERE number = $1' : release, [task.number]);
+  });
+  return { write: (id) => pool.query('SELECT add_task($1)', [id]) };
+}
+
 const shops = {
+  'locking-queue': () => startLockingQueue('true'),
+  'serial-queue': () => startLockingQueue('NOT EXISTS (SELECT FROM tasks WHERE is_locked)'),
   'repeated-transaction': () => ({
     write: (id) => retry(() => transaction((client) => client.query(isBuggy ? insert : insertOnce, [id]))),
   }),

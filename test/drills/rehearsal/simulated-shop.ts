@@ -3,6 +3,7 @@ import { vi } from 'vitest';
 import type { AppRequest } from '../../../source/base/app.ts';
 import { pause, withTimeout } from '../../../source/base/wait.ts';
 import * as requests from '../../../source/drills/app/app.ts';
+import * as points from '../../../source/drills/rehearsal/points.ts';
 import { reportRehearsal } from '../../../source/drills/rehearsal/report.ts';
 import type { RehearsalSettings } from '../../../source/drills/rehearsal/state.ts';
 import { runOnSimulatedClock } from '../../helpers/simulated-clock.ts';
@@ -21,6 +22,9 @@ export type Shop = {
   readonly exitsAfterRetry?: boolean;
   /** After this many failures, its worker stores nothing until a restart. */
   readonly stallsAfterFailures?: number;
+  /** After a failure, it never updates the stock again, not even after a restart. */
+  readonly leavesStockLocked?: boolean;
+  readonly skipsStock?: (orderNumber: number) => boolean;
   readonly keepsReadOnlyConnections?: boolean;
   readonly hasNoQueryTimeout?: boolean;
   readonly connectsPerRequest?: boolean;
@@ -33,6 +37,7 @@ function simulateShop(shop: Shop) {
   const server = simulateServer();
   const orders = new Map<string, { rows: number; stockUpdates: number; isAcknowledged: boolean }>();
   const pool: Connection[] = [];
+  let isStockLocked = false;
   let process = { hasExited: true, failures: 0 };
 
   function findOrder(id: string) {
@@ -46,7 +51,7 @@ function simulateShop(shop: Shop) {
     const text = `INSERT INTO orders VALUES ('${id}')${shop.isIdempotent ? ' ON CONFLICT DO NOTHING' : ''}`;
     const isSkipped = shop.isIdempotent && order.rows > 0;
     const writes: Query[] = [isSkipped ? { text, rows: 0 } : { text, rows: 1, store: () => order.rows++ }];
-    if (shop.updatesStock && !isSkipped)
+    if (shop.updatesStock && !isSkipped && !isStockLocked && !shop.skipsStock?.(orders.size))
       writes.push({ text: 'UPDATE stock SET n = n - 1 WHERE id = 1', rows: 1, store: () => order.stockUpdates++ });
     return shop.usesTransaction ? [{ text: 'BEGIN' }, ...writes, { text: 'COMMIT' }] : writes;
   }
@@ -57,6 +62,7 @@ function simulateShop(shop: Shop) {
     for (const query of listQueries(id)) if (answer === 'ok') answer = await server.send(connection, query);
     if (answer === 'silence') await (shop.hasNoQueryTimeout ? new Promise(() => {}) : pause(queryTimeoutMs));
 
+    if (answer !== 'ok' && shop.leavesStockLocked) isStockLocked = true;
     const isKept = answer === 'ok' || (answer === 'read-only' && shop.keepsReadOnlyConnections);
     if (isKept && !shop.connectsPerRequest) pool.push(connection);
     else server.close(connection);
@@ -113,7 +119,12 @@ function simulateShop(shop: Shop) {
   return { relay: server.relay, launcher, answer, isDamaged };
 }
 
-export async function rehearseSimulatedShop(shop: Shop, settings: Partial<RehearsalSettings> & { hasRead?: boolean }) {
+type Settings = Partial<RehearsalSettings> & {
+  readonly hasRead?: boolean;
+  readonly reorder?: (cuts: points.CutPoint[]) => points.CutPoint[];
+};
+
+export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, ...settings }: Settings) {
   const { relay, launcher, answer, isDamaged } = simulateShop(shop);
   const url = 'http://127.0.0.1/{id}';
   const read = { request: { url }, withinMs: 0 };
@@ -140,6 +151,8 @@ export async function rehearseSimulatedShop(shop: Shop, settings: Partial<Rehear
   };
 
   const spy = vi.spyOn(requests, 'sendAppRequest').mockImplementation(answer);
+  const { selectPoints } = points;
+  const order = vi.spyOn(points, 'selectPoints').mockImplementation((...args) => reorder([...selectPoints(...args)]));
   try {
     return await runOnSimulatedClock(async () => {
       const { verdict, why, rehearsal } = await reportRehearsal(options, String);
@@ -150,5 +163,6 @@ export async function rehearseSimulatedShop(shop: Shop, settings: Partial<Rehear
     });
   } finally {
     spy.mockRestore();
+    order.mockRestore();
   }
 }

@@ -31,6 +31,24 @@ test('a stall that needs an earlier cut is repeated with all cuts', async () => 
   ]);
 });
 
+test.each([undefined, 50])('damage that outlasts a restart is not learned as usual (worker: %s)', async (workerMs) => {
+  const shop = { workerMs, updatesStock: true, leavesStockLocked: true };
+  const { verdict, trials } = await rehearseSimulatedShop(shop, { only: ['cut-before'] });
+  expect(verdict).toBe('failed');
+  expect(trials).toMatchObject([{ outcome: 'stalled' }]);
+});
+
+test('a write that only most requests make is learned as optional', async () => {
+  const shop = {
+    updatesStock: true,
+    usesTransaction: true,
+    skipsStock: (order: number) => order > 5 && order % 3 === 1,
+  };
+  const { verdict, why, trials } = await rehearseSimulatedShop(shop, { only: ['cut-before'] });
+  expect(verdict, why).toBe('passed');
+  expect(trials.some(({ isRestarted }) => isRestarted)).toBe(true);
+});
+
 test('a longer timeout finds a later retry', async () => {
   const result = await rehearseSimulatedShop({ retryMs: 30_000 }, { only: ['answer-lost'], limitMs: 40_000 });
   expect(result.outcomes).toEqual(['insert:answer-lost repeated']);
@@ -57,8 +75,9 @@ test('a rehearsal fails if the tables are damaged, and passes if they are not', 
     connectsPerRequest: fc.boolean(),
   });
   const selections = fc.constantFrom([], ['answer-lost'], ['cut-before'], ['outage']);
-  const property = fc.asyncProperty(shops, fc.boolean(), selections, async (shop, hasRead, only) => {
-    const { verdict, why, isDamaged } = await rehearseSimulatedShop(shop, { hasRead, only });
+  const property = fc.asyncProperty(shops, fc.boolean(), selections, fc.gen(), async (shop, hasRead, only, draw) => {
+    const reorder = <Cut>(cuts: Cut[]) => draw(() => fc.shuffledSubarray(cuts, { minLength: cuts.length }));
+    const { verdict, why, isDamaged } = await rehearseSimulatedShop(shop, { hasRead, only, reorder });
     expect(verdict, why).toBe(isDamaged ? 'failed' : 'passed');
   });
   await fc.assert(property, { numRuns: 20 });

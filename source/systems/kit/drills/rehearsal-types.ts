@@ -38,6 +38,8 @@ export type TrialObservation = {
   readonly isAcknowledged?: boolean;
   /** For a cut: the application acknowledged the write without sending the statement again, so it may do that later. */
   readonly mayRetryLater?: boolean;
+  /** The application still answered, but was restarted, because its next request made other writes than usual. */
+  readonly isRestarted?: boolean;
   /** For a fault: the time from its start, or from the end of an outage, until requests succeeded steadily. */
   readonly recoveryMs?: number | null;
   /** The application's last error. */
