@@ -106,7 +106,7 @@ export function openMonitor({
       async load() {
         const { createInspector } = await import('../evidence/inspector.ts');
         const { createFailoverTracker } = await import('../drills/report/failovers.ts');
-        return (options) => createInspector(options, createFailoverTracker({ ...options, env }), flags.clientProbes);
+        return (options) => createInspector(options, createFailoverTracker({ ...options, env }), flags);
       },
       isContinuous,
     },

@@ -2,7 +2,7 @@
 
 import type { ProbedMember } from '../model/by-system.ts';
 import { conditionOf, describeCode, type Finding, fixOf } from '../model/finding.ts';
-import { groupByCause, idOf, isLoggedAbout, kindOf, listContext } from '../stack/causes.ts';
+import { findExplanation, groupByCause, idOf, isLoggedAbout, kindOf, listContext } from '../stack/causes.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/kit/check.ts';
@@ -132,15 +132,23 @@ const isCustomStack = (facts: DoctorFacts): boolean =>
 const repeatsAcceptedFinding = ({ reasons }: Result): boolean =>
   reasons.length > 0 && reasons.every(({ isAccepted }) => isAccepted);
 
+/** The checks guess from the messages of servers, whereas an inspection has looked at the facts. */
+function saysMoreThanCheck(reason: Finding, { stackState }: DoctorFacts): boolean {
+  const explanation = stackState === null ? undefined : findExplanation(reason, stackState.snapshot);
+  return explanation !== undefined && (reason.system === 'containers' || explanation.diagnosis !== undefined);
+}
+
 function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): DoctorEntry {
   const { id, area, what, why, source } = check;
   const outage = reasons.find(({ level }) => level === 'down');
   // The verdict knows a member's role and an application's error, and so whether starting it is safe and would help.
   const stopped = reasons.find((reason) => kindOf(reason) === 'stopped' || reason.code === 'containers.not-running');
-  const { evidence = [], quotesLog } = finding;
+  const explained = reasons.find((reason) => saysMoreThanCheck(reason, facts));
+  const { evidence = [], quotesLog } = explained ?? finding;
   const verdictEvidence = quotesLog ? [] : reasons.flatMap((other) => other.evidence ?? []);
   const defaultFix = isCustomStack(facts) ? (check.customStackFix ?? check.fix) : check.fix;
-  const { fix = defaultFix, risk } = stopped?.fix === undefined ? finding : stopped;
+  const adviser = stopped?.fix === undefined ? finding : stopped;
+  const { fix = defaultFix, risk } = explained === undefined ? adviser : { ...explained, fix: fixOf(explained) };
 
   return {
     check: id,
@@ -149,7 +157,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     what,
     level: finding.level === 'down' || outage !== undefined ? 'bad' : 'warning',
     subject: finding.member ?? null,
-    text: finding.text,
+    text: (explained ?? finding).text,
     ...(outage && { effect: outage.text }),
     ...(finding.cause && { cause: finding.cause }),
     how: [...new Set([...evidence, ...verdictEvidence, ...listContext(reasons)])].join('; '),

@@ -1,4 +1,5 @@
 import type { Finding } from '../model/finding.ts';
+import { adviseOnFailure } from '../model/member-reasons.ts';
 import type { ContainerRow, MemberRowBase, Report } from '../model/report.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { DoctorEntry } from '../systems/kit/check.ts';
@@ -32,7 +33,10 @@ export function suggestFixForReason(reason: Finding, { report, findings, allowsA
     const lastFixLine = finding.mend.split('\n').at(-1)?.trim();
     return `${lastFixLine} (D)`; // D is the key that opens the doctor
   }
-  return row === undefined || isKubernetes ? null : suggestContainerFix(row, allowsActions, isShippedStack(report));
+  if (row === undefined || isKubernetes) return null;
+  // A container whose error is quoted would fail again.
+  if (reason.evidence?.length && row.state !== 'paused') return adviseOnFailure(row.replica ?? row.service ?? row.name);
+  return suggestContainerFix(row, allowsActions, isShippedStack(report));
 }
 
 /** Suggests a fix for an engine problem. Returns null if the engine is connected but its containers cannot be read. */

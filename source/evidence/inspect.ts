@@ -49,6 +49,7 @@ import { createPrerequisiteCheck } from './prerequisites/prerequisites.ts';
 export type InspectionInput = StackState &
   Pick<InspectionContext, 'platform' | 'access' | 'containers' | 'allContainers' | 'logins' | 'probesClients'> & {
     readonly readLog: ReadLog;
+    readonly isReadOnly?: boolean;
     /** The errors of clients, which are read while the inspection runs. Never rejects. */
     readonly errors?: Promise<readonly ErrorRow[]>;
   };

@@ -29,7 +29,7 @@ const maxOneShotAttempts = 3;
 export function createInspector(
   options: Parameters<CreateInspector>[0],
   readFailovers: InspectionOptions['readFailovers'],
-  allowsClientProbes = true,
+  { clientProbes = true, readOnly = false }: Readonly<{ clientProbes?: boolean; readOnly?: boolean }> = {},
 ): Inspector {
   const { isContinuous, getState, onEvidence, emit, now } = options;
   const links = new LinkInspection();
@@ -63,10 +63,10 @@ export function createInspector(
     inspections = await loadInspections(state);
 
     const { access = [], logins = [] } = discovered ?? {};
-    const probesClients = allowsClientProbes && discovered?.probesClients !== false;
+    const probesClients = clientProbes && discovered?.probesClients !== false;
     const errors = clientWatch.collect(inspections);
     const input = { ...state, platform, containers, allContainers: details, access, logins, probesClients, errors };
-    const inspected = await inspectStack({ ...input, readLog: clientWatch.readLog }, inspections);
+    const inspected = await inspectStack({ ...input, readLog: clientWatch.readLog, isReadOnly: readOnly }, inspections);
     await errors;
     const overdue = deadlines.findOverdue(state, inspections, inspected.recurringLogLines);
     const newEvidence = overdue.length === 0 ? inspected : { ...inspected, overdue };

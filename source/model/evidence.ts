@@ -62,6 +62,10 @@ export type Explanation = FindingId & {
   readonly quote: string;
   /** Further such lines, the most telling first. */
   readonly otherQuotes?: readonly string[];
+  /** What a look at the subject of the quoted error has shown. It continues the finding's text. */
+  readonly diagnosis?: string;
+  /** The finding of the service that the quoted error is about. */
+  readonly cause?: FindingId;
   /** Present if the quoted error is a known one. */
   readonly fix?: string;
   readonly risk?: string;

@@ -31,6 +31,12 @@ export function createObstacle(system: SystemName, member: string, text: string,
 export const isSameFinding = (a: FindingId, b: FindingId): boolean =>
   a.code === b.code && a.member === b.member && a.cluster === b.cluster;
 
+/** For a container that has failed for an unknown reason, and would probably fail again. */
+export function adviseOnFailure(name: string, startError?: string): string {
+  if (startError !== undefined) return 'Correct what the engine reports; the program itself has not run.';
+  return `Look for the cause in its log: paws-top logs ${sanitizeLine(name)}`;
+}
+
 /** Formats a member's name with its role: `patroni2 (leader)`. */
 export const nameWithRole = (name: string, role: string | null): string => (role === null ? name : `${name} (${role})`);
 

@@ -9,6 +9,7 @@ import type { ContainerConfiguration, ContainerDetails, ContainerEvent, Containe
 import type { Deployer } from './deployment.ts';
 import type { PlatformFaults } from './faults/injector.ts';
 import type { NetworkAttachment } from './faults/undo-steps.ts';
+import type { FileInspector } from './files.ts';
 import type { OrchestratorStatus, ServiceRelay } from './orchestrator.ts';
 import type { ContainerStorage } from './storage.ts';
 
@@ -214,6 +215,8 @@ export type Platform = Partial<Capabilities> & {
   inspectImage?(nameOrId: string): Promise<ImageDetails | null>;
   /** Null if the container no longer exists. Absent on a platform of several hosts. @throws StackError */
   configuration?(id: string): Promise<ContainerConfiguration | null>;
+  /** Present only on a single engine. */
+  openFiles?(): Promise<FileInspector>;
   /** Whether a stack has any volume here. Absent on a platform of several hosts. */
   hasVolumes?(project: string): Promise<boolean>;
   close(): void;

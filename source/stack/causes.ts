@@ -8,6 +8,7 @@ import { findMemberByAddress } from '../base/members.ts';
 import { displayName } from '../base/replicas.ts';
 import type { Container, SystemName } from '../base/topology.ts';
 import type { ProbedMember } from '../model/by-system.ts';
+import type { Explanation } from '../model/evidence.ts';
 import { conditionOf, type Finding, type FindingId, fixOf } from '../model/finding.ts';
 import type { LinkStep } from '../model/link.ts';
 import { isSameFinding } from '../model/member-reasons.ts';
@@ -228,7 +229,9 @@ export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, r
     const rules = (possibleCauses[kind] ?? []).filter(
       (rule) => !hasQuote || [clientIsFailing, hasOwnDiagnosis, serviceIsClosed, upstreamIsOut].includes(rule),
     );
-    const cause = findMostDirectCause(effect, rules, candidates);
+    const named = findExplanation(finding, snapshot)?.cause;
+    const isNamedInError: Explains = (other) => named !== undefined && isSameFinding(other.finding, named);
+    const cause = findMostDirectCause(effect, [...rules, isNamedInError], candidates);
     if (cause !== undefined) causes.set(finding, cause.finding);
   }
 
@@ -286,16 +289,25 @@ export const idOf = ({ code, member, cluster }: FindingId): FindingId => ({
 
 /** Adds the log line that an inspection has quoted for this finding. Returns the same object if there is none. */
 function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
-  const explanation = snapshot.evidence?.explanations?.find((candidate) => {
+  const explanation = findExplanation(finding, snapshot);
+  if (explanation === undefined) return finding;
+
+  const { quote, otherQuotes = [], diagnosis, member } = explanation;
+  const separator = member === finding.member ? ':' : `; ${member}:`;
+  // The error that a diagnosis rests on replaces another line of the same log.
+  const earlier = (finding.evidence ?? []).filter((line) => !diagnosis || !line.startsWith(`${member} logs: `));
+  const text = diagnosis === undefined ? finding.text : `${finding.text}${separator} ${diagnosis}`;
+  return withFix({ ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] }, adviceOf(explanation));
+}
+
+export function findExplanation(finding: Finding, snapshot: Snapshot): Explanation | undefined {
+  return snapshot.evidence?.explanations?.find((candidate) => {
+    if (candidate.code === finding.code && finding.members?.includes(candidate.member ?? '')) return true;
     if (candidate.exitCode === undefined) return isSameFinding(candidate, finding);
 
     const isAboutMember = candidate.member === finding.member && candidate.code.startsWith(`${finding.system}.`);
     return isAboutMember && isExplainedByExit(finding, candidate.exitCode, snapshot);
   });
-  if (explanation === undefined) return finding;
-
-  const evidence = [explanation.quote, ...(explanation.otherQuotes ?? []), ...(finding.evidence ?? [])];
-  return withFix({ ...finding, evidence }, adviceOf(explanation));
 }
 
 /**
@@ -314,7 +326,7 @@ function isExplainedByExit(finding: Finding, quotedExitCode: number | null, snap
 const membersOf = (snapshot: Snapshot, system: string): readonly Member[] => snapshot[system as SystemName] ?? [];
 
 /** A finding of the platform names a container in place of a member. */
-function findContainer({ system, member }: Finding, snapshot: Snapshot): Container | undefined {
+export function findContainer({ system, member }: Finding, snapshot: Snapshot): Container | undefined {
   if (member === undefined) return undefined;
 
   const probed = systemByName(system) ? membersOf(snapshot, system).find(({ name }) => name === member) : undefined;

@@ -11,6 +11,8 @@ export function findKnownFix(
   { inspections, report }: ExplainInput,
 ): Pick<Explanation, 'fix'> {
   if (details === null) return {};
+  if (system === null && line === 'out of memory')
+    return { fix: 'Raise its memory limit (mem_limit) or that of the engine, or reduce its memory use.' };
   if (system === null) return findStalePidFix(line, details);
 
   const systemCauses = inspections.get(system)?.log.knownCauses ?? [];

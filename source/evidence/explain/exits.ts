@@ -1,39 +1,36 @@
-/** Quotes why a container has stopped by itself. */
-import { findLastError } from '../../logs/last-error.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { idOf } from '../../stack/causes.ts';
-import { logTimeoutMs } from './messages.ts';
 import { chooseQuotes, type QuoteInput, type Quotes, toQuotedText } from './quotes.ts';
-import { exitWindowMs, rankBeforeExit } from './rank.ts';
+import { rankBeforeExit } from './rank.ts';
 import type { Scope, Source } from './scope.ts';
 
 /** The signals HUP, INT, QUIT, KILL and TERM. What such a process logged last is not why it ended. */
-const signalExitCodes: readonly (number | null)[] = [129, 130, 131, 137, 143, null];
+export const signalExitCodes: readonly (number | null)[] = [129, 130, 131, 137, 143, null];
 /** 128 + SIGKILL. */
 const killedExitCode = 137;
 
+/** Returns why the engine could not start a container, or has ended it. */
+export function findEngineError({ container, startError, oomKilled }: ContainerDetails): string | null {
+  if (container.state === 'running' || container.state === 'paused') return null;
+  // The flag stays set if the kernel killed only a child process, which the server may have survived.
+  return startError ?? (oomKilled && container.exitCode === killedExitCode ? 'out of memory' : null);
+}
+
 /** Resolves with null if the container was stopped on request, or if nothing shows why it has stopped. */
 export async function quoteExit(source: Source, scope: Scope, input: QuoteInput): Promise<Quotes | null> {
-  const { details, system, name } = source;
+  const { details } = source;
   if (details === null || details.container.state === 'paused') return null;
 
   const { exitCode } = details.container;
-  const quoteOne = (origin: string, error: string): Quotes => {
-    const text = toQuotedText(error, source, input);
-    const about = { ...idOf(scope.finding), ...(system !== null && { exitCode }) };
-    return {
-      explanation: { ...about, quote: `${origin}: ${text}`, ...input.findKnownFix(text, source, input) },
-      facts: [],
-    };
-  };
-  if (details.startError !== undefined) return quoteOne('the engine reports', details.startError);
-  // The flag stays set if the kernel killed only a child process, which the server may have survived.
-  if (details.oomKilled && exitCode === killedExitCode) return quoteOne('the engine reports', 'out of memory');
-  if (signalExitCodes.includes(exitCode)) return null;
-  if (system !== null) return quoteMemberExit(source, scope, input);
+  const error = findEngineError(details);
+  if (error === null) return signalExitCodes.includes(exitCode) ? null : quoteMemberExit(source, scope, input);
 
-  const error = await findApplicationError(name, details, input);
-  return error === null ? null : quoteOne(`${name} logs`, error);
+  const text = toQuotedText(error, source, input);
+  const quote = `the engine reports: ${text}`;
+  return {
+    explanation: { ...idOf(scope.finding), exitCode, quote, ...input.findKnownFix(text, source, input) },
+    facts: [],
+  };
 }
 
 async function quoteMemberExit(source: Source, scope: Scope, input: QuoteInput): Promise<Quotes | null> {
@@ -52,20 +49,4 @@ async function quoteMemberExit(source: Source, scope: Scope, input: QuoteInput):
 
   const { explanation, facts } = chooseQuotes(ranked, scope, input);
   return { explanation: explanation && { ...explanation, exitCode }, facts };
-}
-
-async function findApplicationError(
-  name: string,
-  details: ContainerDetails,
-  input: QuoteInput,
-): Promise<string | null> {
-  const { id, exitCode, finishedAt } = details.container;
-  if (exitCode === 0 || finishedAt == null) return null;
-
-  const log = await input.unchecked.attempt(`the log of ${name}`, () => input.readLog(details), logTimeoutMs);
-  const texts = (log?.lines ?? []).filter(({ at }) => at >= finishedAt - exitWindowMs).map(({ text }) => text);
-  // A job's last line is its result, whether or not it looks like an error.
-  const isJob = input.report.containers.some((row) => row.id === id && row.isJob);
-  const lastLine = isJob ? texts.findLast((text) => text.trim() !== '') : undefined;
-  return findLastError(texts) ?? lastLine ?? null;
 }

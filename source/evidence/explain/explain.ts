@@ -9,6 +9,7 @@ import { idOf } from '../../stack/causes.ts';
 import { expensiveCheckIntervalMs } from '../../systems/kit/inspection.ts';
 import { createReadFailureCollector } from '../../systems/kit/read-failures.ts';
 import { findKnownFix } from '../advise/known-fix.ts';
+import type { ExplainFailure } from '../failures/failures.ts';
 import { type ChangeInput, listChanges, listVacantAddresses } from './changes.ts';
 import { type Difference, listDifferences } from './differences.ts';
 import { quoteExit } from './exits.ts';
@@ -19,7 +20,7 @@ import { createSettingsReader, type ReadSettings } from './settings.ts';
 import { classifyWording } from './wording.ts';
 
 type Explain = (polled: Omit<ExplainInput, 'unchecked' | keyof Vocabulary>, evidence: Evidence) => Promise<Evidence>;
-type Input = ChangeInput & { readonly readSettings: ReadSettings };
+type Input = ChangeInput & { readonly readSettings: ReadSettings; readonly explainFailure: ExplainFailure };
 
 const maxFindings = 12;
 const maxDifferences = 3;
@@ -30,6 +31,7 @@ const detectionMs = expensiveCheckIntervalMs;
 /** Returns a function that completes an inspection's evidence. It remembers the stack as it was without a problem. */
 export function createExplainer(vocabulary: Vocabulary = { classifyWording, findKnownFix }): Explain {
   const readSettings = createSettingsReader();
+  let explainFailure: ExplainFailure | undefined;
   let healthyAt = 0;
   let healthyContainers: readonly ContainerDetails[] = [];
 
@@ -40,9 +42,17 @@ export function createExplainer(vocabulary: Vocabulary = { classifyWording, find
       return evidence;
     }
 
+    explainFailure ??= (await import('../failures/failures.ts')).createFailureExplainer();
     const report = assessSnapshot({ ...polled.snapshot, evidence });
     const stack = { ...polled, ...vocabulary, report, unchecked: createReadFailureCollector() };
-    const input = { ...stack, healthyAt, healthyContainers, readSettings, readMessages: createMessageReader(stack) };
+    const input = {
+      ...stack,
+      healthyAt,
+      healthyContainers,
+      readSettings,
+      explainFailure,
+      readMessages: createMessageReader(stack),
+    };
     const searches = problemsOf(report.verdict)
       .filter((finding, index, all) => all.findIndex((other) => isSameFinding(other, finding)) === index)
       .map((finding) => ({ finding, scopes: listScopes(finding, input) }))
@@ -63,12 +73,17 @@ export function createExplainer(vocabulary: Vocabulary = { classifyWording, find
 
 async function explainFinding(finding: Finding, scopes: readonly Scope[], input: Input) {
   const results = await Promise.all(scopes.map((scope) => explainScope(scope, input)));
-  const explanation = results.find((result) => result?.explanation)?.explanation ?? null;
+  const quoted = results.find((result) => result?.explanation)?.explanation ?? null;
+  const subject = scopes[0]?.subjects.find(({ name, system }) => system === null || name === finding.member);
+  const explanation = subject === undefined ? quoted : await input.explainFailure(finding, subject, quoted, input);
   const facts = new Map(results.flatMap((result) => result?.facts ?? []).map((fact) => [fact.text, fact]));
   return { explanation, context: { ...idOf(finding), facts: [...facts.values()] } };
 }
 
 async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> {
+  // The ranking needs a server's log, which has levels and no requests.
+  if (scope.finding.system === 'containers' && scope.finding.code !== 'containers.proxy-failed') return null;
+
   const stopped = scope.subjects.find((source) => !isRunning(source));
   const quotes = await (stopped ? quoteExit(stopped, scope, input) : quoteOngoing(scope, input));
   if (quotes === null || scope.finding.system === 'containers') return quotes;

@@ -14,9 +14,9 @@ import type { Wording } from './wording.ts';
 
 export type ExplainInput = Pick<
   InspectionContext,
-  'snapshot' | 'report' | 'platform' | 'access' | 'containers' | 'inspections' | 'unchecked'
+  'snapshot' | 'report' | 'platform' | 'access' | 'containers' | 'allContainers' | 'inspections' | 'unchecked'
 > &
-  Vocabulary & { readonly readLog: ReadLog };
+  Vocabulary & { readonly readLog: ReadLog; readonly isReadOnly?: boolean };
 
 /** What is known about the words of messages, beyond each system's `LogRules`. */
 export type Vocabulary = {
@@ -54,7 +54,8 @@ const maxSources = 6;
 /** These findings already name the session, the file or the command that is responsible. */
 const selfExplainingPattern =
   /^(?:lock-wait|old-transaction|clock-skew|certificate-expired|program-missing|limit-near|slot-unused|maintenance|member-not-polled)$/;
-const containerCodes: readonly string[] = ['containers.not-running', 'containers.unhealthy', 'containers.proxy-failed'];
+/** These findings about a container do not mean that its program has failed. */
+const errorlessPattern = /^(?:starting|port-misrouted|backlog-unread|link-.*|client-errors|fenced|pending)$/;
 
 /** The findings whose state a cluster should end by itself, by choosing a leader. */
 export const isElectionPending = ({ code }: Finding): boolean =>
@@ -77,10 +78,12 @@ export function listScopes(finding: Finding, input: ExplainInput): readonly Scop
 }
 
 function findContainerScope(finding: Finding, { report, containers }: ExplainInput): Scope | null {
-  const row = report.containers.find((container) => formatContainerLabel(container) === finding.member);
+  // Containers that share a finding mostly share its cause.
+  const name = finding.member ?? (kindOf(finding) && finding.members?.[0]);
+  const row = report.containers.find((container) => formatContainerLabel(container) === name);
   const details = containers.find(({ container }) => container.id === row?.id);
   // A container that waits for another has no log yet.
-  if (!containerCodes.includes(finding.code) || !row || !details || row.waitsFor !== undefined) return null;
+  if (errorlessPattern.test(conditionOf(finding.code)) || !row || !details || row.waitsFor !== undefined) return null;
 
   const subject = { name: formatContainerLabel(row), system: null, member: null, details };
   if (isRunning(subject) && finding.cause !== undefined) return null;

@@ -133,7 +133,7 @@ export function createContainerControl(docker: Docker): ContainerControl {
 type Query = Readonly<Record<string, string | number | boolean>>;
 
 /** Label with the helper's creation time, in epoch ms on this machine's clock. */
-const createdAtLabel = 'paws-top.made';
+export const createdAtLabel = 'paws-top.made';
 /** A helper that has not started after this long was left by a process that died. */
 const orphanedAfterMs = 1_500;
 
@@ -230,10 +230,14 @@ export async function removeHelper(docker: Docker, path: string): Promise<void> 
 }
 
 /** Removes orphaned helpers. The engine auto-removes a helper when it exits, but not one that never started. */
-async function removeOrphanedHelpers(docker: Docker, project: string): Promise<void> {
+export async function removeOrphanedHelpers(
+  docker: Docker,
+  project: string,
+  minAgeMs = orphanedAfterMs,
+): Promise<void> {
   const filters = JSON.stringify({ label: [`${helperContainerLabel}=${project}`], status: ['created'] });
   const list = { operation: 'list helpers', path: '/containers/json', query: { all: 1, filters }, timeoutMs };
   const helpers = (await getJson(docker, list)) as { Id?: string; Labels?: Readonly<Record<string, string>> | null }[];
-  const orphaned = helpers.filter(({ Labels }) => Date.now() - Number(Labels?.[createdAtLabel]) > orphanedAfterMs);
+  const orphaned = helpers.filter(({ Labels }) => Date.now() - Number(Labels?.[createdAtLabel]) > minAgeMs);
   for (const { Id = '' } of orphaned) await removeHelper(docker, `/containers/${encodeURIComponent(Id)}`);
 }

@@ -280,6 +280,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       return volumes.length > 0;
     },
     configuration: (id) => readConfiguration(docker, id),
+    openFiles: async () => (await import('./files.ts')).createFileInspector(docker),
     isFolderEmpty: async (id, path) => (await import('./volumes.ts')).isFolderEmpty(docker, id, path),
     async storage(details) {
       const { describeEngineStorage } = await import('./storage.ts');

@@ -19,15 +19,21 @@ export async function isVolumeInMemory(docker: Docker, name: string): Promise<bo
   return Options?.type === 'tmpfs' || Options?.type === 'ramfs';
 }
 
-/** Returns the path's own entry and the first of those below it; none if it is missing. */
-async function readFirstEntries(docker: Docker, id: string, path: string): Promise<ReturnType<typeof readTarHeaders>> {
+/** Returns the beginning of a path's archive; null if the path is missing. */
+export async function readArchiveHead(docker: Docker, id: string, path: string): Promise<Buffer | null> {
   const call = { operation: 'list folder', path: `/containers/${encodeURIComponent(id)}/archive`, timeoutMs };
   try {
-    return readTarHeaders(await getBytes(docker, { ...call, query: { path } }, headBytes));
+    return await getBytes(docker, { ...call, query: { path } }, headBytes);
   } catch (error) {
-    if (isNotFoundError(error)) return [];
+    if (isNotFoundError(error)) return null;
     throw error;
   }
+}
+
+/** Returns the path's own entry and the first of those below it; none if it is missing. */
+async function readFirstEntries(docker: Docker, id: string, path: string): Promise<ReturnType<typeof readTarHeaders>> {
+  const archive = await readArchiveHead(docker, id, path);
+  return archive === null ? [] : readTarHeaders(archive);
 }
 
 export async function isFolderEmpty(docker: Docker, id: string, path: string): Promise<boolean> {

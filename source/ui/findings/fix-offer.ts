@@ -63,6 +63,9 @@ function findAction(finding: Finding, { view, actions }: ScreenModel): FixOffer 
     session === ''
       ? (actionsByCode[finding.code] ?? actionsByCode[conditionOf(finding.code)] ?? [])
       : [`${finding.system}.end-session`];
+  // A container whose error is quoted would fail again.
+  if (ids === startActions && finding.evidence?.length) return null;
+
   const subjects = listSubjects(finding, view);
   for (const action of ids.flatMap((id) => actions.list().filter((candidate) => candidate.id === id))) {
     const item = toActionMenuItem(action, subjects, view);

@@ -1,0 +1,128 @@
+/** Explains a service's error in three steps: find its subject, observe that, and judge the facts. */
+import { existsSync } from 'node:fs';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { parseListeningPorts, readTcpSocketTables } from '../../platform/processes.ts';
+import type { ExplainInput } from '../explain/scope.ts';
+import { isNameOf } from '../prerequisites/addresses.ts';
+import { judgeAddress, type OpenPorts } from './judge-address.ts';
+import { judgeFile } from './judge-file.ts';
+import { type FileAccess, type FileFacts, observeFile } from './observe-file.ts';
+import type { Diagnosis, ErrorLine, FailingService, FileSubject, NetworkSubject, Subject } from './types.ts';
+
+/** Long enough for a helper container to be removed before a single `status` exits. */
+const lookTimeoutMs = 30_000;
+const socketTimeoutMs = 3_000;
+const maxSubjects = 5;
+const maxSocketReads = 12;
+const maxRemembered = 200;
+
+/** Remembers what it has read, so that a failure that lasts costs the engine nothing more. */
+export class Diagnostician {
+  readonly #files = new Map<string, Promise<FileFacts | null>>();
+  readonly #images = new Map<string, Promise<readonly string[]>>();
+  readonly #ports = new Map<string, Promise<OpenPorts | null>>();
+
+  /** Returns the first diagnosis that has a fix, or else the first at all. */
+  async diagnose(
+    subjects: readonly Subject[],
+    { origin }: ErrorLine,
+    service: FailingService,
+    input: ExplainInput,
+  ): Promise<Diagnosis | null> {
+    let first: Diagnosis | null = null;
+    for (const subject of subjects.slice(0, maxSubjects)) {
+      let diagnosis: Diagnosis | null;
+      if ('host' in subject) {
+        diagnosis = judgeAddress({
+          ...subject,
+          ...(await this.#observeNetwork(subject, service, input)),
+          origin,
+          service,
+        });
+      } else {
+        const observe = () => this.#observeFile(subject, service, input);
+        const facts = await input.unchecked.attempt(`the files of ${service.name}`, observe, lookTimeoutMs);
+        if (facts?.hidden === null)
+          input.unchecked.add(`the image of ${service.name}: --read-only allows no temporary container`);
+        diagnosis = facts && judgeFile({ ...subject, ...facts, origin, service });
+      }
+      if (diagnosis?.fix !== undefined) return diagnosis;
+      first ??= diagnosis;
+    }
+    return first;
+  }
+
+  async #observeFile(
+    subject: FileSubject,
+    { details }: FailingService,
+    input: ExplainInput,
+  ): Promise<FileFacts | null> {
+    const { platform, isReadOnly } = input;
+    const files = await platform.openFiles?.();
+    if (files === undefined) return null;
+
+    const access: FileAccess = {
+      ...files,
+      sharesHostFiles:
+        (platform.local || platform.machine.forwardsPorts === true) && existsSync(details.origin.folder ?? '/'),
+      findInImage: async (id, paths) =>
+        isReadOnly ? null : remember(this.#images, [id, paths], () => files.findInImage(id, paths)),
+    };
+    const key = [details.container.id, details.lastStartAt, details.startError, subject];
+    return remember(this.#files, key, () => observeFile(subject, details, access));
+  }
+
+  async #observeNetwork({ kind, host }: NetworkSubject, service: FailingService, input: ExplainInput) {
+    const { platform, unchecked, snapshot, allContainers = input.containers } = input;
+    const { details, peers, name } = service;
+    const ports = new Map<ContainerDetails, OpenPorts>();
+    if (kind !== 'address') return { ports, dependencies: [], allContainers };
+
+    const configuration = await unchecked.attempt(`the dependencies of ${name}`, async () =>
+      platform.configuration?.(details.container.id),
+    );
+    const servers = configuration?.dependencies.filter(([, condition]) => !condition.includes('completed')) ?? [];
+    const dependencies = peers.filter(({ container }) => servers.some(([server]) => server === container.service));
+    const likeliestFirst = new Set([
+      details,
+      ...peers.filter((peer) => isNameOf(host, peer)),
+      ...dependencies,
+      ...peers,
+    ]);
+    const running = [...likeliestFirst].filter(({ container }) => container.state === 'running');
+    // On a remote engine, each read starts a process.
+    const period = platform.local ? snapshot.at : Math.floor(snapshot.at / lookTimeoutMs);
+    const reads = running.slice(0, maxSocketReads).map(async (other) => {
+      const read = () =>
+        remember(this.#ports, [other.container.id, other.pid, period], () => readOpenPorts(other, input));
+      const open = await unchecked.attempt(`the listeners of ${other.container.name}`, read, socketTimeoutMs);
+      if (open !== null) ports.set(other, open);
+    });
+    await Promise.all(reads);
+    return { ports, dependencies, allContainers };
+  }
+}
+
+async function readOpenPorts(
+  { container, pid }: ContainerDetails,
+  { platform }: ExplainInput,
+): Promise<OpenPorts | null> {
+  const command = platform.local ? null : platform.control?.command;
+  const table = command === undefined ? '' : await readTcpSocketTables({ id: container.id, pid }, command);
+  if (!table.includes('local_address')) return null;
+  return { reachable: parseListeningPorts(table), all: parseListeningPorts(table, { includesLoopback: true }) };
+}
+
+/** A read that fails is tried again by the next call. */
+async function remember<T>(results: Map<string, Promise<T>>, inputs: unknown, read: () => Promise<T>): Promise<T> {
+  const key = JSON.stringify(inputs);
+  if (results.size > maxRemembered) results.clear();
+  const result = results.get(key) ?? read();
+  results.set(key, result);
+  try {
+    return await result;
+  } catch (error) {
+    results.delete(key);
+    throw error;
+  }
+}

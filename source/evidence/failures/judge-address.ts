@@ -1,0 +1,186 @@
+/** Decides from the containers' names, networks and sockets why an address could not be used. Pure. */
+import { isIP } from 'node:net';
+import { formatList } from '../../base/format.ts';
+import { isLoopback } from '../../base/members.ts';
+import { closestMatch } from '../../base/nearest.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { isNameOf } from '../prerequisites/addresses.ts';
+import { formatRestart, thenApply, thenBuild } from './steps.ts';
+import type { Diagnosis, ErrorLine, FailingService, NetworkSubject } from './types.ts';
+
+/** The ports on which a container listens: for the network, and also for itself. */
+export type OpenPorts = { readonly reachable: readonly number[]; readonly all: readonly number[] };
+
+export type AddressCase = NetworkSubject &
+  Pick<ErrorLine, 'origin'> & {
+    readonly service: FailingService;
+    /** It has no entry for a container whose sockets were not read. */
+    readonly ports: ReadonlyMap<ContainerDetails, OpenPorts>;
+    /** The peers that the service depends on. */
+    readonly dependencies: readonly ContainerDetails[];
+    /** Those of other projects too. */
+    readonly allContainers: readonly ContainerDetails[];
+  };
+
+const nameOf = ({ container }: ContainerDetails): string => container.service ?? container.name;
+const isRunning = ({ container }: ContainerDetails): boolean => container.state === 'running';
+const shareNetwork = (a: ContainerDetails, b: ContainerDetails): boolean =>
+  a.networks.some(({ name }) => b.networks.some((other) => other.name === name));
+const findInnerPort = ({ ports }: ContainerDetails, published: number | null): number | undefined =>
+  ports.find(({ hostPort }) => hostPort !== null && hostPort === published)?.port;
+
+export function judgeAddress(facts: AddressCase): Diagnosis | null {
+  const { kind, host, service } = facts;
+  const { container, origin, extraHosts } = service.details;
+  if (kind === 'published-port') return judgeTakenPort(facts);
+  // These have routes that the containers do not show.
+  if (/^(?:host$|container:)/.test(container.network ?? '') || origin.isReplaceable || extraHosts?.includes(host))
+    return null;
+  if (isLoopback(host)) return facts.origin === 'health-check' ? judgeOwnPort(facts) : judgeLoopback(facts);
+
+  const target = service.peers.find((peer) => isNameOf(host, peer));
+  if (isIP(host) !== 0) return judgeNumericAddress(target, facts);
+  return target === undefined ? judgeUnknownName(facts) : judgeTarget(target, facts);
+}
+
+function judgeTakenPort({ port, allContainers, service }: AddressCase): Diagnosis | null {
+  const holder = allContainers.find((other) => isRunning(other) && findInnerPort(other, port) !== undefined);
+  const owner = holder === undefined ? 'was in use' : `is published by the container ${holder.container.name}`;
+  return { text: `the host's port ${port} ${owner}`, fix: thenApply('Free that port, or publish another', service) };
+}
+
+function judgeOwnPort({ host, port, ports, service }: AddressCase): Diagnosis | null {
+  const { all = [], reachable = [] } = ports.get(service.details) ?? {};
+  if (host === '::1' && all.includes(port ?? 0)) {
+    const fix = thenBuild('Use 127.0.0.1 instead of localhost in the healthcheck', service);
+    return { text: `the check uses IPv6, on which ${service.name} does not listen`, fix };
+  }
+  if (port === null || all.includes(port) || reachable.length === 0) return null;
+
+  const open = formatList(reachable.map(String));
+  return {
+    text: `the check uses port ${port}, but ${service.name} listens on ${open}`,
+    fix: thenBuild('Use the same port in the healthcheck and the application', service),
+  };
+}
+
+function judgeLoopback(facts: AddressCase): Diagnosis | null {
+  const { host, port, ports, service } = facts;
+  const isOwnPort = service.details.ports.some((own) => own.port === port);
+  if (port === null || isOwnPort || ports.get(service.details)?.all.includes(port)) return null;
+
+  const publisher = service.peers.find((peer) => findInnerPort(peer, port) !== undefined);
+  const target = publisher ?? findOnlyListener(facts);
+  if (target === undefined) return null;
+
+  const address = `${nameOf(target)}:${findInnerPort(target, port) ?? port}`;
+  return {
+    text: `${host} is its own container, and port ${port} belongs to ${nameOf(target)}`,
+    fix: adviseAddress(address, facts),
+  };
+}
+
+/** A program that looks a name up only once keeps the address after that container has been replaced. */
+function judgeNumericAddress(holder: ContainerDetails | undefined, facts: AddressCase): Diagnosis | null {
+  const { host, port, service, dependencies, allContainers } = facts;
+  const { details, name } = service;
+  const moved = findOnlyListener(facts);
+  const isMeant = holder !== undefined && (holder === moved || mayServe(holder, facts));
+  const hasMoved = moved !== undefined && (moved.lastStartAt ?? 0) > (details.lastStartAt ?? Infinity);
+  if (holder !== undefined && (isMeant || !hasMoved)) return judgeTarget(holder, facts);
+
+  // The first address of a network is the host's.
+  const toSubnet = (address: string | null): string | undefined => address?.replace(/\d+$/, '');
+  if (host.endsWith('.1') || !details.networks.some(({ address }) => toSubnet(address) === toSubnet(host))) return null;
+
+  const owner = allContainers.find((other) => isRunning(other) && isNameOf(host, other));
+  const state = `${host} now belongs to ${owner === undefined ? 'no container' : nameOf(owner)}`;
+  const culprit = dependencies.find((peer) => !isRunning(peer) && !(peer.container.exitCode === 0 && hasMoved));
+  if (culprit !== undefined) return { text: state, culprit };
+  if (moved === undefined) return { text: state };
+  if (!hasMoved || Object.values(details.env).some((value) => value.includes(host)))
+    return {
+      text: `${state}, and ${nameOf(moved)} listens on port ${port}`,
+      fix: adviseAddress(`${nameOf(moved)}:${port}`, facts),
+    };
+  return {
+    text: `${name} uses an old address: ${state}, and ${nameOf(moved)} was started after ${name}`,
+    fix: `Restart ${name}, so that it looks up ${nameOf(moved)} again: ${formatRestart(service)}`,
+  };
+}
+
+/** A container that was there before the client cannot have taken over its server's address. */
+function mayServe(peer: ContainerDetails, { port, ports, service, dependencies }: AddressCase): boolean {
+  const isOlder = (peer.lastStartAt ?? 0) < (service.details.lastStartAt ?? 0);
+  const isDeadDependency = dependencies.includes(peer) && ports.get(peer)?.reachable.length === 0;
+  return (
+    isOlder ||
+    isDeadDependency ||
+    findInnerPort(peer, port) !== undefined ||
+    ports.get(peer)?.all.includes(port ?? 0) === true
+  );
+}
+
+function judgeUnknownName({ kind, host, service, allContainers }: AddressCase): Diagnosis | null {
+  if (kind !== 'name') return null;
+  if (host === 'host.docker.internal') {
+    const fix = thenApply(`Add ${host}:host-gateway to the extra_hosts of ${service.name}`, service);
+    return { text: `this engine does not define ${host}`, fix };
+  }
+  const isKnown = allContainers.some((other) => shareNetwork(other, service.details) && isNameOf(host, other));
+  if (host.includes('.') || isKnown) return null;
+
+  const similar = closestMatch(host, service.peers.map(nameOf));
+  return { text: `no container on its networks has the name ${host}${similar ? `; there is ${similar}` : ''}` };
+}
+
+function judgeTarget(target: ContainerDetails, facts: AddressCase): Diagnosis | null {
+  const { port, ports, service } = facts;
+  const name = nameOf(target);
+  if (!isRunning(target)) return { text: `${name} is not running`, culprit: target };
+
+  const network = target.networks[0]?.name.replace(`${target.container.project}_`, '');
+  if (network !== undefined && network !== 'host' && !shareNetwork(service.details, target)) {
+    const fix = thenApply(`Add ${network} to the networks of ${service.name}`, service);
+    return { text: `${service.name} and ${name} share no network`, fix };
+  }
+
+  const open = ports.get(target);
+  if (port === null || open?.reachable.includes(port)) {
+    if (service.details.container.state !== 'exited') return null;
+    const step = `To make it wait, give ${name} a healthcheck, and ${service.name} depends_on with condition: service_healthy`;
+    return { text: `${name} is available now, but was not then`, fix: thenApply(step, service) };
+  }
+  if (open === undefined) return null;
+  if (open.all.includes(port)) {
+    const fix = `Make ${name} listen on 0.0.0.0, and restart it.`;
+    return { text: `${name} listens only on localhost, inside its own container`, fix, culprit: target };
+  }
+
+  const inner = findInnerPort(target, port);
+  if (inner !== undefined && open.reachable.includes(inner)) {
+    const text = `${port} is the port published on the host; inside the network, ${name} listens on ${inner}`;
+    return { text, fix: adviseAddress(`${name}:${inner}`, facts) };
+  }
+  if (open.reachable.length === 0) return { text: `${name} listens on no port`, culprit: target };
+  return {
+    text: `${name} listens on ${formatList(open.reachable.map(String))}, and not on ${port}`,
+    fix: `Use the same port in ${service.name} and ${name}.`,
+    culprit: target,
+  };
+}
+
+/** Returns the one service that listens on the port, or else the one such dependency. */
+function findOnlyListener({ port, ports, service, dependencies }: AddressCase): ContainerDetails | undefined {
+  const listens = (peer: ContainerDetails): boolean =>
+    shareNetwork(peer, service.details) && ports.get(peer)?.reachable.includes(port ?? 0) === true;
+  const isNewer = ({ lastStartAt = 0 }: ContainerDetails): boolean => lastStartAt > (service.details.lastStartAt ?? 0);
+  const groups = [service.peers, dependencies, dependencies.filter(isNewer)].map((peers) => peers.filter(listens));
+  return groups.find((group) => new Set(group.map(nameOf)).size === 1)?.[0];
+}
+
+function adviseAddress(address: string, { port, service }: AddressCase): string {
+  const variables = Object.entries(service.details.env).filter(([, value]) => new RegExp(`:${port}\\b`).test(value));
+  if (variables.length === 1) return thenApply(`Use ${address} in ${variables[0]?.[0]}`, service);
+  return `Use ${address} in the configuration of ${service.name}. Then rebuild it, or restart it if that file is mounted.`;
+}

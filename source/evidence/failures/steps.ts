@@ -1,0 +1,21 @@
+/** The commands with which a fix ends. A container that Compose did not create has no `up`. */
+import { quoteForShell } from '../../base/shell.ts';
+import type { FailingService } from './types.ts';
+
+const isFromCompose = ({ details }: FailingService): boolean => details.origin.folder !== undefined;
+
+export const thenApply = (step: string, service: FailingService): string =>
+  isFromCompose(service) ? `${step}, then run: ${service.upCommand}` : `${step}, then create the container again.`;
+
+export const thenBuild = (step: string, service: FailingService): string =>
+  service.hasBuild ? `${thenApply(step, service)} --build` : thenApply(step, service);
+
+/** `up` also starts what waits for a stopped container, but it leaves a running one alone. */
+export function formatRestart(service: FailingService): string {
+  const { name, state } = service.details.container;
+  const isStopped = state === 'exited' || state === 'created';
+  return isStopped && isFromCompose(service) ? service.upCommand : `docker restart ${name}`;
+}
+
+export const formatServiceFlag = ({ details, name }: FailingService): string =>
+  `--service ${quoteForShell(details.container.service ?? name)}`;

@@ -1,0 +1,44 @@
+import type { Advice } from '../../base/finding.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+
+/** What an error says is wrong with a file. */
+export type Complaint = 'missing' | 'denied' | 'read-only' | 'directory' | 'format';
+
+/**
+ * A `program` is searched on the PATH, a `package` as Node.js does it, and a `module` as Python does it. A `script` is
+ * only a suspect: it was running, but the error is not about it.
+ */
+export type FileSubject = {
+  readonly kind: 'path' | 'program' | 'package' | 'module' | 'script';
+  readonly name: string;
+  readonly complaint: Complaint;
+};
+
+/** An `address` could not be reached, a `name` not be resolved, and a `published-port` not be bound. */
+export type NetworkSubject = {
+  readonly kind: 'address' | 'name' | 'published-port';
+  readonly host: string;
+  readonly port: number | null;
+};
+
+/** The thing that an error is about. */
+export type Subject = FileSubject | NetworkSubject;
+
+/** `text` is not redacted. */
+export type ErrorLine = { readonly origin: 'log' | 'engine' | 'health-check'; readonly text: string };
+
+export type FailingService = {
+  readonly name: string;
+  readonly details: ContainerDetails;
+  /** The other containers of its stack. */
+  readonly peers: readonly ContainerDetails[];
+  readonly hasBuild: boolean;
+  readonly upCommand: string;
+};
+
+/** `text` states only what was observed. It has no fix if the facts allow several. */
+export type Diagnosis = Partial<Advice> & {
+  readonly text: string;
+  /** The container whose own trouble this is a consequence of. */
+  readonly culprit?: ContainerDetails;
+};

@@ -1,0 +1,65 @@
+import { posix } from 'node:path';
+import type Docker from 'dockerode';
+import { StackError } from '../../base/errors.ts';
+import type { FileEntry, FileInspector } from '../files.ts';
+import { createdAtLabel, removeHelper, removeOrphanedHelpers } from './control.ts';
+import { helperContainerLabel } from './details.ts';
+import { getJson, sendMutatingRequest } from './request.ts';
+import { firstTarEntry, readTarHeaders } from './tar.ts';
+import { readArchiveHead } from './volumes.ts';
+
+const timeoutMs = 10_000;
+const maxLinks = 8;
+/** In place of a project's name, so that a drill does not take the helper for one of its own that never started. */
+const helperOwner = 'paws-top.image-files';
+const helperLifetimeMs = 3 * timeoutMs;
+
+export function createFileInspector(docker: Docker): FileInspector {
+  return {
+    readEntry: (id, path) => readEntry(docker, id, path, maxLinks),
+    findInImage: (imageId, paths) => findInImage(docker, imageId, paths),
+    async readArchitecture() {
+      const response = await getJson(docker, { operation: 'version', path: '/version', timeoutMs });
+      return (response as { Arch?: string }).Arch ?? '';
+    },
+  };
+}
+
+async function readEntry(docker: Docker, id: string, path: string, linksLeft: number): Promise<FileEntry | null> {
+  const archive = await readArchiveHead(docker, id, path);
+  if (archive === null) return null;
+
+  const [header, child] = readTarHeaders(archive);
+  if (header?.kind === 'folder') return { ...header, head: Buffer.alloc(0), isEmpty: child === undefined };
+
+  const entry = firstTarEntry(archive);
+  if (entry?.kind === 'link' && linksLeft > 0)
+    return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.target), linksLeft - 1);
+  if (header === undefined || entry?.kind !== 'file')
+    throw new StackError('rejected.not-a-file', `${path} in the container is neither a file nor a folder`);
+  return { ...header, head: entry.content, isEmpty: entry.size === 0 };
+}
+
+/** The API serves single files only from containers, and with their mounts in place. */
+async function findInImage(docker: Docker, imageId: string, paths: readonly string[]): Promise<readonly string[]> {
+  await removeOrphanedHelpers(docker, helperOwner, helperLifetimeMs);
+  const body = {
+    Image: imageId,
+    Entrypoint: ['never-started'],
+    // An image that Compose has built would pass on the label of its project.
+    Labels: {
+      [helperContainerLabel]: helperOwner,
+      [createdAtLabel]: `${Date.now()}`,
+      'com.docker.compose.project': '',
+    },
+    HostConfig: { NetworkMode: 'none', AutoRemove: true },
+  };
+  const call = { method: 'POST', operation: 'create helper', path: '/containers/create', body, timeoutMs } as const;
+  const { Id } = (await sendMutatingRequest(docker, call)) as { Id: string };
+  try {
+    const archives = await Promise.all(paths.map((path) => readArchiveHead(docker, Id, path)));
+    return paths.filter((_, index) => archives[index] !== null);
+  } finally {
+    await removeHelper(docker, `/containers/${Id}`);
+  }
+}
