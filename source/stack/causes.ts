@@ -294,8 +294,10 @@ function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
 
   const { quote, otherQuotes = [], diagnosis, member } = explanation;
   const separator = member === finding.member ? ':' : `; ${member}:`;
-  // The error that a diagnosis rests on replaces another line of the same log.
-  const earlier = (finding.evidence ?? []).filter((line) => !diagnosis || !line.startsWith(`${member} logs: `));
+  // One line of a service's log is enough.
+  const earlier = (finding.evidence ?? []).filter(
+    (line) => finding.system !== 'containers' || !line.startsWith(`${member} logs: `),
+  );
   const text = diagnosis === undefined ? finding.text : `${finding.text}${separator} ${diagnosis}`;
   return withFix({ ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] }, adviceOf(explanation));
 }

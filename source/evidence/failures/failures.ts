@@ -1,7 +1,7 @@
 /** Quotes the error of a container that has a finding, and adds the cause and the fix that the facts show. */
 import { sanitizeLine } from '../../base/format.ts';
 import type { Explanation } from '../../model/evidence.ts';
-import { conditionOf, type Finding, problemsOf } from '../../model/finding.ts';
+import { type Finding, problemsOf } from '../../model/finding.ts';
 import { adviseOnFailure } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { findContainer, idOf } from '../../stack/causes.ts';
@@ -11,7 +11,7 @@ import { findEngineError, signalExitCodes } from '../explain/exits.ts';
 import { logTimeoutMs } from '../explain/messages.ts';
 import { createRedactor, toQuotedText } from '../explain/quotes.ts';
 import { exitWindowMs } from '../explain/rank.ts';
-import type { ExplainInput, Source } from '../explain/scope.ts';
+import { type ExplainInput, isRunning, type Source } from '../explain/scope.ts';
 import { Diagnostician } from './diagnose.ts';
 import { chooseCheckOutput, chooseError, selectLastWords, unwrapEngineError } from './error-lines.ts';
 import { listCheckSubjects, listSubjects, listSuspects } from './subjects.ts';
@@ -50,8 +50,7 @@ export function createFailureExplainer(): ExplainFailure {
 
   return async (finding, source, quoted, input) => {
     const { name, details, system } = source;
-    const isUnhealthy = /unhealthy$/.test(conditionOf(finding.code));
-    if (details === null || (system !== null && !isUnhealthy && quoted?.exitCode === undefined)) return quoted;
+    if (details === null || !needsLook(finding, source, quoted)) return quoted;
 
     const service: FailingService = {
       name,
@@ -60,7 +59,7 @@ export function createFailureExplainer(): ExplainFailure {
       hasBuild: findContainer({ ...finding, member: name }, input.snapshot)?.hasBuild === true,
       upCommand: upCommandOf(input.snapshot),
     };
-    const leads = await listLeads(service, quoted, input);
+    const leads = await listLeads(finding, service, quoted, input);
     const found = await findDiagnosis(leads, service, system !== null, input);
     if (found !== null && (quoted === null || found.diagnosis.fix !== undefined)) {
       const explanation = quoted?.exitCode === undefined ? quote([found.lead], finding, source, input) : quoted;
@@ -71,21 +70,29 @@ export function createFailureExplainer(): ExplainFailure {
     }
 
     const [first, ...others] = leads;
-    if (quoted !== null || first === undefined) return quoted;
-    return finding.evidence?.length && first.origin === 'log'
-      ? null
-      : quote([first, ...others], finding, source, input);
+    const isQuoted = quoted !== null || (finding.evidence !== undefined && finding.code !== 'containers.not-running');
+    if (isQuoted || first === undefined) return quoted;
+    return quote([first, ...others], finding, source, input);
   };
+}
+
+const isAboutHealthCheck = ({ code }: Finding): boolean => code.endsWith('unhealthy');
+
+function needsLook(finding: Finding, source: Source, quoted: Explanation | null): boolean {
+  if (source.system !== null) return isAboutHealthCheck(finding) || quoted?.exitCode !== undefined;
+  // A running service has a fix only if its cause is known.
+  return finding.fix === undefined || !isRunning(source);
 }
 
 /** Lists the errors, the most direct first. A container that was stopped on request has none. */
 async function listLeads(
+  finding: Finding,
   service: FailingService,
   quoted: Explanation | null,
   input: ExplainInput,
 ): Promise<readonly Lead[]> {
   const { details, name } = service;
-  const { id, health } = details.container;
+  const { id } = details.container;
   const toLead = (
     origin: Lead['origin'],
     text: string,
@@ -99,14 +106,15 @@ async function listLeads(
   if (engineError !== null) return [toLead('engine', unwrapEngineError(engineError))];
 
   const leads: Lead[] = [];
-  if (health === 'unhealthy') {
+  if (isAboutHealthCheck(finding)) {
     const read = async () => (await input.platform.configuration?.(id))?.healthCheck;
     const check = await input.unchecked.attempt(`the health check of ${name}`, read, logTimeoutMs);
     if (check)
       leads.push(toLead('health-check', unwrapEngineError(chooseCheckOutput(check)), listCheckSubjects(check.argv)));
   }
-  const logged = quoted?.quote.replace(/^\S+ logs: /, '') ?? (await readLoggedError(service, input));
-  return logged === null ? leads : [...leads, toLead('log', logged)];
+  const read = quoted === null ? await readLoggedError(service, input) : null;
+  const logged = read ?? /^\S+ logs: (.*)/.exec(quoted?.quote ?? finding.evidence?.[0] ?? '')?.[1];
+  return logged === undefined ? leads : [...leads, toLead('log', logged)];
 }
 
 async function readLoggedError({ name, details }: FailingService, input: ExplainInput): Promise<string | null> {
@@ -133,7 +141,7 @@ function quote(
   const { name, details } = source;
   const speakers = { log: `${name} logs`, engine: 'the engine reports', 'health-check': 'the health check reports' };
   const format = ({ origin, text }: Lead): string => `${speakers[origin]}: ${toQuotedText(text, source, input)}`;
-  const needsAdvice = finding.fix === undefined && details?.container.state !== 'running';
+  const needsAdvice = finding.fix === undefined && finding.code === 'containers.not-running';
   return {
     ...idOf({ ...finding, member: name }),
     quote: format(first),
