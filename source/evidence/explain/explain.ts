@@ -6,6 +6,7 @@ import { isSameFinding } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
 import { idOf } from '../../stack/causes.ts';
+import { assessContainers } from '../../stack/container-rules.ts';
 import { expensiveCheckIntervalMs } from '../../systems/kit/inspection.ts';
 import { createReadFailureCollector } from '../../systems/kit/read-failures.ts';
 import { findKnownFix } from '../advise/known-fix.ts';
@@ -36,14 +37,16 @@ export function createExplainer(vocabulary: Vocabulary = { classifyWording, find
   let healthyContainers: readonly ContainerDetails[] = [];
 
   return async (polled, evidence) => {
-    if ([...polled.report.verdict.reasons, ...evidence.reasons].every(({ level }) => level === 'ok')) {
+    const snapshot = { ...polled.snapshot, evidence };
+    const findings = [...polled.report.verdict.reasons, ...evidence.reasons, ...assessContainers(snapshot).reasons];
+    if (findings.every(({ level }) => level === 'ok')) {
       healthyAt = evidence.at - detectionMs;
       healthyContainers = polled.containers;
       return evidence;
     }
 
     explainFailure ??= (await import('../failures/failures.ts')).createFailureExplainer();
-    const report = assessSnapshot({ ...polled.snapshot, evidence });
+    const report = assessSnapshot(snapshot);
     const stack = { ...polled, ...vocabulary, report, unchecked: createReadFailureCollector() };
     const input = {
       ...stack,

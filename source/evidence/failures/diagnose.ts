@@ -1,10 +1,10 @@
 /** Explains a service's error in three steps: find its subject, observe that, and judge the facts. */
 import { existsSync } from 'node:fs';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { parseListeningPorts, readTcpSocketTables } from '../../platform/processes.ts';
+import { type Listeners, readListeners } from '../../platform/sockets.ts';
 import type { ExplainInput } from '../explain/scope.ts';
 import { isNameOf } from '../prerequisites/addresses.ts';
-import { judgeAddress, type OpenPorts } from './judge-address.ts';
+import { judgeAddress } from './judge-address.ts';
 import { judgeFile } from './judge-file.ts';
 import { type FileAccess, type FileFacts, observeFile } from './observe-file.ts';
 import type { Diagnosis, ErrorLine, FailingService, FileSubject, NetworkSubject, Subject } from './types.ts';
@@ -20,7 +20,7 @@ const maxRemembered = 200;
 export class Diagnostician {
   readonly #files = new Map<string, Promise<FileFacts | null>>();
   readonly #images = new Map<string, Promise<readonly string[]>>();
-  readonly #ports = new Map<string, Promise<OpenPorts | null>>();
+  readonly #ports = new Map<string, Promise<Listeners>>();
 
   /** Returns the first diagnosis that has a fix, or else the first at all. */
   async diagnose(
@@ -74,15 +74,13 @@ export class Diagnostician {
 
   async #observeNetwork({ kind, host }: NetworkSubject, service: FailingService, input: ExplainInput) {
     const { platform, unchecked, snapshot, allContainers = input.containers } = input;
-    const { details, peers, name } = service;
-    const ports = new Map<ContainerDetails, OpenPorts>();
+    const { details, peers } = service;
+    const ports = new Map<ContainerDetails, Listeners>();
     if (kind !== 'address') return { ports, dependencies: [], allContainers };
 
-    const configuration = await unchecked.attempt(`the dependencies of ${name}`, async () =>
-      platform.configuration?.(details.container.id),
-    );
-    const servers = configuration?.dependencies.filter(([, condition]) => !condition.includes('completed')) ?? [];
-    const dependencies = peers.filter(({ container }) => servers.some(([server]) => server === container.service));
+    const needed = snapshot.containers.find(({ id }) => id === details.container.id)?.dependencies ?? [];
+    const servers = snapshot.containers.filter((other) => needed.includes(other.service ?? '') && !other.isJob);
+    const dependencies = peers.filter(({ container }) => servers.some(({ id }) => id === container.id));
     const likeliestFirst = new Set([
       details,
       ...peers.filter((peer) => isNameOf(host, peer)),
@@ -93,24 +91,15 @@ export class Diagnostician {
     // On a remote engine, each read starts a process.
     const period = platform.local ? snapshot.at : Math.floor(snapshot.at / lookTimeoutMs);
     const reads = running.slice(0, maxSocketReads).map(async (other) => {
+      const container = { id: other.container.id, pid: other.pid };
       const read = () =>
-        remember(this.#ports, [other.container.id, other.pid, period], () => readOpenPorts(other, input));
+        remember(this.#ports, [container, period], () => readListeners(platform, container, () => false));
       const open = await unchecked.attempt(`the listeners of ${other.container.name}`, read, socketTimeoutMs);
       if (open !== null) ports.set(other, open);
     });
     await Promise.all(reads);
     return { ports, dependencies, allContainers };
   }
-}
-
-async function readOpenPorts(
-  { container, pid }: ContainerDetails,
-  { platform }: ExplainInput,
-): Promise<OpenPorts | null> {
-  const command = platform.local ? null : platform.control?.command;
-  const table = command === undefined ? '' : await readTcpSocketTables({ id: container.id, pid }, command);
-  if (!table.includes('local_address')) return null;
-  return { reachable: parseListeningPorts(table), all: parseListeningPorts(table, { includesLoopback: true }) };
 }
 
 /** A read that fails is tried again by the next call. */

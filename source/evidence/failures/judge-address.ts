@@ -4,18 +4,16 @@ import { formatList } from '../../base/format.ts';
 import { isLoopback } from '../../base/members.ts';
 import { closestMatch } from '../../base/nearest.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { Listeners } from '../../platform/sockets.ts';
 import { isNameOf } from '../prerequisites/addresses.ts';
 import { formatRestart, thenApply, thenBuild } from './steps.ts';
 import type { Diagnosis, ErrorLine, FailingService, NetworkSubject } from './types.ts';
-
-/** The ports on which a container listens: for the network, and also for itself. */
-export type OpenPorts = { readonly reachable: readonly number[]; readonly all: readonly number[] };
 
 export type AddressCase = NetworkSubject &
   Pick<ErrorLine, 'origin'> & {
     readonly service: FailingService;
     /** It has no entry for a container whose sockets were not read. */
-    readonly ports: ReadonlyMap<ContainerDetails, OpenPorts>;
+    readonly ports: ReadonlyMap<ContainerDetails, Listeners>;
     /** The peers that the service depends on. */
     readonly dependencies: readonly ContainerDetails[];
     /** Those of other projects too. */
@@ -26,6 +24,8 @@ const nameOf = ({ container }: ContainerDetails): string => container.service ??
 const isRunning = ({ container }: ContainerDetails): boolean => container.state === 'running';
 const shareNetwork = (a: ContainerDetails, b: ContainerDetails): boolean =>
   a.networks.some(({ name }) => b.networks.some((other) => other.name === name));
+const isBound = (port: number | null, listeners: Listeners | undefined): boolean =>
+  port !== null && listeners !== undefined && [...listeners.open, ...listeners.loopback].includes(port);
 const findInnerPort = ({ ports }: ContainerDetails, published: number | null): number | undefined =>
   ports.find(({ hostPort }) => hostPort !== null && hostPort === published)?.port;
 
@@ -50,14 +50,14 @@ function judgeTakenPort({ port, allContainers, service }: AddressCase): Diagnosi
 }
 
 function judgeOwnPort({ host, port, ports, service }: AddressCase): Diagnosis | null {
-  const { all = [], reachable = [] } = ports.get(service.details) ?? {};
-  if (host === '::1' && all.includes(port ?? 0)) {
+  const listeners = ports.get(service.details);
+  if (host === '::1' && isBound(port, listeners)) {
     const fix = thenBuild('Use 127.0.0.1 instead of localhost in the healthcheck', service);
     return { text: `the check uses IPv6, on which ${service.name} does not listen`, fix };
   }
-  if (port === null || all.includes(port) || reachable.length === 0) return null;
+  if (port === null || !listeners?.open.length || isBound(port, listeners)) return null;
 
-  const open = formatList(reachable.map(String));
+  const open = formatList(listeners.open.map(String));
   return {
     text: `the check uses port ${port}, but ${service.name} listens on ${open}`,
     fix: thenBuild('Use the same port in the healthcheck and the application', service),
@@ -67,7 +67,7 @@ function judgeOwnPort({ host, port, ports, service }: AddressCase): Diagnosis | 
 function judgeLoopback(facts: AddressCase): Diagnosis | null {
   const { host, port, ports, service } = facts;
   const isOwnPort = service.details.ports.some((own) => own.port === port);
-  if (port === null || isOwnPort || ports.get(service.details)?.all.includes(port)) return null;
+  if (port === null || isOwnPort || isBound(port, ports.get(service.details))) return null;
 
   const publisher = service.peers.find((peer) => findInnerPort(peer, port) !== undefined);
   const target = publisher ?? findOnlyListener(facts);
@@ -112,13 +112,8 @@ function judgeNumericAddress(holder: ContainerDetails | undefined, facts: Addres
 /** A container that was there before the client cannot have taken over its server's address. */
 function mayServe(peer: ContainerDetails, { port, ports, service, dependencies }: AddressCase): boolean {
   const isOlder = (peer.lastStartAt ?? 0) < (service.details.lastStartAt ?? 0);
-  const isDeadDependency = dependencies.includes(peer) && ports.get(peer)?.reachable.length === 0;
-  return (
-    isOlder ||
-    isDeadDependency ||
-    findInnerPort(peer, port) !== undefined ||
-    ports.get(peer)?.all.includes(port ?? 0) === true
-  );
+  const isDeadDependency = dependencies.includes(peer) && ports.get(peer)?.open.length === 0;
+  return isOlder || isDeadDependency || findInnerPort(peer, port) !== undefined || isBound(port, ports.get(peer));
 }
 
 function judgeUnknownName({ kind, host, service, allContainers }: AddressCase): Diagnosis | null {
@@ -145,26 +140,26 @@ function judgeTarget(target: ContainerDetails, facts: AddressCase): Diagnosis | 
     return { text: `${service.name} and ${name} share no network`, fix };
   }
 
-  const open = ports.get(target);
-  if (port === null || open?.reachable.includes(port)) {
+  const listeners = ports.get(target);
+  if (port === null || listeners?.open.includes(port)) {
     if (service.details.container.state !== 'exited') return null;
     const step = `To make it wait, give ${name} a healthcheck, and ${service.name} depends_on with condition: service_healthy`;
     return { text: `${name} is available now, but was not then`, fix: thenApply(step, service) };
   }
-  if (open === undefined) return null;
-  if (open.all.includes(port)) {
+  if (listeners === undefined) return null;
+  if (listeners.loopback.includes(port)) {
     const fix = `Make ${name} listen on 0.0.0.0, and restart it.`;
     return { text: `${name} listens only on localhost, inside its own container`, fix, culprit: target };
   }
 
   const inner = findInnerPort(target, port);
-  if (inner !== undefined && open.reachable.includes(inner)) {
+  if (inner !== undefined && listeners.open.includes(inner)) {
     const text = `${port} is the port published on the host; inside the network, ${name} listens on ${inner}`;
     return { text, fix: adviseAddress(`${name}:${inner}`, facts) };
   }
-  if (open.reachable.length === 0) return { text: `${name} listens on no port`, culprit: target };
+  if (listeners.open.length === 0) return { text: `${name} listens on no port`, culprit: target };
   return {
-    text: `${name} listens on ${formatList(open.reachable.map(String))}, and not on ${port}`,
+    text: `${name} listens on ${formatList(listeners.open.map(String))}, and not on ${port}`,
     fix: `Use the same port in ${service.name} and ${name}.`,
     culprit: target,
   };
@@ -173,7 +168,7 @@ function judgeTarget(target: ContainerDetails, facts: AddressCase): Diagnosis | 
 /** Returns the one service that listens on the port, or else the one such dependency. */
 function findOnlyListener({ port, ports, service, dependencies }: AddressCase): ContainerDetails | undefined {
   const listens = (peer: ContainerDetails): boolean =>
-    shareNetwork(peer, service.details) && ports.get(peer)?.reachable.includes(port ?? 0) === true;
+    shareNetwork(peer, service.details) && ports.get(peer)?.open.includes(port ?? 0) === true;
   const isNewer = ({ lastStartAt = 0 }: ContainerDetails): boolean => lastStartAt > (service.details.lastStartAt ?? 0);
   const groups = [service.peers, dependencies, dependencies.filter(isNewer)].map((peers) => peers.filter(listens));
   return groups.find((group) => new Set(group.map(nameOf)).size === 1)?.[0];

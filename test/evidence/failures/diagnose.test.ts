@@ -121,9 +121,9 @@ function judge(host: string, port: number, more: Partial<AddressCase> = {}) {
   const peers = [api, worker, search];
   const service = toService(peer('web', '10.0.0.4', 10), peers);
   const ports = new Map([
-    [api, { reachable: [3000], all: [3000, 9000] }],
-    [worker, { reachable: [], all: [] }],
-    [service.details, { reachable: [80], all: [80] }],
+    [api, { open: [3000], loopback: [9000] }],
+    [worker, { open: [], loopback: [] }],
+    [service.details, { open: [80], loopback: [] }],
   ]);
   return judgeAddress({
     kind: 'address',
