@@ -21,6 +21,8 @@ const pawsTopSchema = 'paws_top';
 
 /** The first release of each older major version whose psql has `\restrict` (CVE-2025-8714). */
 const firstWithRestrict: Readonly<Record<number, number>> = { 13: 22, 14: 19, 15: 14, 16: 10, 17: 6 };
+const hasRestrict = (version: number): boolean =>
+  version % 10_000 >= (firstWithRestrict[Math.floor(version / 10_000)] ?? 0);
 
 /**
  * Rewrites a dump so that it only fills the plan's new databases. `restore-sql.ts` handles roles, CREATE DATABASE and
@@ -30,9 +32,8 @@ export class DumpRewriter {
   readonly #plan: RestorePlan;
   readonly #splitter = createDumpSplitter();
   readonly #confine = createConfiner();
-  /** Between these, psql refuses every other command. They replace the file's own, which an older psql would not know. */
-  readonly #restrict: string = '';
-  readonly #unrestrict: string = '';
+  /** After `\restrict`, psql refuses every command but this one. Empty while there is no restriction. */
+  #unrestrict = '';
   /** Undefined before a cluster's first `\connect`, and inside a database that is not restored. */
   #database: SelectedDatabase | undefined;
   #isPawsTopObject = false;
@@ -41,16 +42,12 @@ export class DumpRewriter {
   constructor(plan: RestorePlan) {
     this.#plan = plan;
     this.#database = this.#findDatabase('');
-    const { version } = plan.server;
-    if (version % 10_000 < (firstWithRestrict[Math.floor(version / 10_000)] ?? 0)) return;
-    this.#restrict = ` \\restrict ${plan.runId}`;
-    this.#unrestrict = `\\unrestrict ${plan.runId} `;
   }
 
   /** Discards the output of queries. It has no newline, which would shift the line numbers. */
   start(): Buffer {
     const connect = this.#database === undefined ? '' : formatConnectCommand(loadedName(this.#plan, this.#database));
-    return Buffer.from(`\\o /dev/null ${connect}${this.#restrict} \\\\ `, 'latin1');
+    return Buffer.from(`\\o /dev/null ${connect} \\\\ `, 'latin1');
   }
 
   /** @throws StackError for a line that a scan would refuse, since an archive's rows are not scanned */
@@ -74,8 +71,9 @@ export class DumpRewriter {
 
   /** Commits a transaction that an edit has left open, which would otherwise take the loaded data with it. */
   end(): Buffer {
-    const last = Buffer.from(`; BEGIN; COMMIT;\n${this.#unrestrict}\n`);
-    return Buffer.concat([...this.push(Buffer.from('\n')), last, finishLoadSql(this.#plan)]);
+    const lastLine = this.push(Buffer.from('\n'));
+    const commit = Buffer.from(`; BEGIN; COMMIT;\n${this.#unrestrict}\n`);
+    return Buffer.concat([...lastLine, commit, finishLoadSql(this.#plan)]);
   }
 
   /** In a file of pg_dump, every name stands for the one database. */
@@ -117,10 +115,14 @@ export class DumpRewriter {
 
   #rewriteCommand(text: string): string | null {
     const name = parseConnectCommand(text);
+    if (/^\\(un)?restrict /.test(text) && hasRestrict(this.#plan.server.version)) {
+      this.#unrestrict = text.startsWith('\\un') ? '' : text.replace('restrict', 'unrestrict');
+      return text;
+    }
     if (name === null) return null;
     this.#database = this.#findDatabase(name);
     if (this.#database === undefined) return null;
-    return this.#unrestrict + formatConnectCommand(loadedName(this.#plan, this.#database)) + this.#restrict;
+    return formatConnectCommand(loadedName(this.#plan, this.#database));
   }
 }
 
