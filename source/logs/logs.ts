@@ -2,6 +2,7 @@ import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
 import { createLogFinder } from './finder/finder.ts';
 import { isEarlierTimestamp } from './follow/follow-bookmark.ts';
 import { createStackLogFollower, type StackLogFollowerOptions } from './follow/following.ts';
+import { withoutOwnStatements } from './own-statements.ts';
 import type { LogBufferBounds, LogLine, LogPipeline, LogSink, LogTimestamp, StackLogFollower } from './types.ts';
 
 /** Minimum interval between notifications to subscribers. */
@@ -89,7 +90,15 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
 
   const follower =
     follow?.(add) ??
-    createStackLogFollower({ connect, project, sink: add, maxLines: bounds.lines, includesOneOffs: true, now, after });
+    createStackLogFollower({
+      connect,
+      project,
+      sink: withoutOwnStatements(add),
+      maxLines: bounds.lines,
+      includesOneOffs: true,
+      now,
+      after,
+    });
   const unsubscribers = [finder.subscribe(markChanged), follower.subscribe(markChanged)];
 
   return {

@@ -35,6 +35,8 @@ export type MemberAccess = {
     readonly pooled?: true;
     /** The password is an application's, so it is never sent in cleartext without TLS, and is retried rarely. */
     readonly isApplicationLogin?: true;
+    /** The statements are sent as they are, and logged like any client's. Otherwise they are kept out of the log. */
+    readonly isLogged?: true;
     /** The server's own address, if `endpoint` is another route to it. Its shutdown ends the sessions on both. */
     readonly server?: Endpoint;
     /** The client certificate, in case the server requests one. TLS support itself is negotiated with the server. */

@@ -1,5 +1,8 @@
 /** Recognises paws-top's own statements in a server's statistics and log, which do not name the client. */
 
+/** Begins each statement that only watches. pg_stat_statements may keep it. */
+export const ownStatementTag = '/* paws-top */ ';
+
 const maxTexts = 300;
 /** A shorter statement, such as BEGIN, is as likely to be the application's. */
 const signatureLength = { min: 20, max: 120 };
@@ -17,6 +20,7 @@ const toSignature = (sql: string): string =>
 
 /** Whether this process has sent a statement that pg_stat_statements lists with this text. */
 export function isOwnStatement(text: string): boolean {
+  if (text.startsWith(ownStatementTag)) return true;
   const signature = toSignature(text.slice(0, 2_000));
   if (signature.length < signatureLength.min) return false;
 

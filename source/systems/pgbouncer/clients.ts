@@ -13,7 +13,8 @@ export const pgbouncerClientQueries: ClientQueries = {
       subject,
       endpoint,
       timeoutMs,
-      open: (address) => openPostgresClient(address, { credentials, database: adminConsoleDatabase, pooled: true }),
+      open: (address) =>
+        openPostgresClient(address, { credentials, database: adminConsoleDatabase, pooled: true, isLogged: true }),
       query: async (client) => parseSessions(await client.query<UnknownRecord>('show clients')),
       classifyError: (error) => classifyPostgresError(error, subject),
     });

@@ -21,7 +21,12 @@ const configMaxAgeMs = 30_000;
 const commandTimeoutMs = 5_000;
 
 export function openAdminConsole({ credentials }: MemberAccess, endpoint: Endpoint): AdminConsole {
-  const client = openPostgresClient(endpoint, { credentials, database: adminConsoleDatabase, pooled: true });
+  const client = openPostgresClient(endpoint, {
+    credentials,
+    database: adminConsoleDatabase,
+    pooled: true,
+    isLogged: true,
+  });
   const run = (command: string) => client.query<UnknownRecord>(command);
   let supportsShowState: boolean | undefined;
   let config: { readonly rows: readonly UnknownRecord[]; readonly at: number } | undefined;

@@ -18,9 +18,10 @@ import { loginOwnerOf, trackLogin } from '../find/login-backoff.ts';
 import type { ProbeConnection } from '../kit/connection.ts';
 import { type ConnectionPurpose, ConnectionSlot, loginRequest } from '../kit/connection-budget.ts';
 import { createProbeError, errorMessageOf, missingPasswordError, systemErrorCodeOf } from '../kit/failures.ts';
-import { rememberOwnStatement } from '../kit/own-statements.ts';
+import { ownStatementTag, rememberOwnStatement } from '../kit/own-statements.ts';
 import { guardAuthentication } from './login/authentication.ts';
 import { describeLoginAttempt, describeSession, describeStatement } from './login/describe.ts';
+import { type ChangedSetting, formatQuietOptions, formatSessionSetup } from './login/session-setup.ts';
 import { openPostgresSocket } from './login/socket.ts';
 import { isShutdownRefusal, registerOpenSession, releaseSessions } from './shutdown/open-sessions.ts';
 
@@ -52,11 +53,16 @@ export type PostgresClient = ProbeConnection & {
 
 type PostgresLogin = Pick<
   NonNullable<MemberAccess['postgres']>,
-  'credentials' | 'database' | 'pooled' | 'certificate' | 'isApplicationLogin' | 'server'
+  'credentials' | 'database' | 'pooled' | 'certificate' | 'isApplicationLogin' | 'server' | 'isLogged'
 > & { readonly purpose?: ConnectionPurpose };
 
 /** Statements that begin with this many equal characters count as one kind of request, as all test writes do. */
 const requestKindLength = 120;
+
+/** The startup options for each target that logs statements, and has let us turn that off. */
+const quietOptionsByTarget = new Map<string, string>();
+/** How they are refused by a pooler that has taken the address, by an older server, and once the role has lost the right. */
+const optionRefusals = ['08P01', '42704', '42501'];
 
 /** The protocol's Terminate message: the letter X, and its length. */
 const terminateMessage = Buffer.from([0x58, 0, 0, 0, 4]);
@@ -69,7 +75,7 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin, onS
   const connection = new PostgresConnection(endpoint, login, onShutdown);
   // Callers spread the client, which would lose the methods of a class.
   return {
-    target: [endpoint.host, endpoint.port, login.credentials.username, login.database].join(' '),
+    target: connection.target,
     ready: () => connection.ready(),
     hasSentPassword: () => connection.hasSentPassword,
     isPooled: () => connection.isPooled(),
@@ -84,6 +90,9 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin, onS
 
 class PostgresConnection {
   hasSentPassword = false;
+  readonly target: string;
+  readonly #isQuiet: boolean;
+  #majorVersion = 0;
   readonly #endpoint: Endpoint;
   readonly #login: PostgresLogin;
   readonly #onShutdown: () => void;
@@ -107,6 +116,8 @@ class PostgresConnection {
   constructor(endpoint: Endpoint, login: PostgresLogin, onShutdown?: () => void) {
     this.#endpoint = endpoint;
     this.#login = login;
+    this.target = [endpoint.host, endpoint.port, login.credentials.username, login.database].join(' ');
+    this.#isQuiet = !login.isLogged && login.purpose !== 'ledger';
     this.#onShutdown = onShutdown ?? (() => this.#release());
     this.#mode = endpoint.ssl?.mode ?? 'prefer';
     this.#certificate = endpoint.ssl?.libpq?.certificate ?? login.certificate ?? true;
@@ -128,7 +139,7 @@ class PostgresConnection {
   }
 
   isPooled(): Promise<boolean> {
-    this.#pooling ??= this.ready().then((client) => this.slot.track('pooling', () => adaptToPooler(client)));
+    this.#pooling ??= this.ready().then((client) => this.slot.track('pooling', () => this.#setUpSession(client)));
     return this.#pooling;
   }
 
@@ -139,7 +150,7 @@ class PostgresConnection {
       const client = await this.ready();
       const kind = config.text.slice(0, requestKindLength);
       rememberOwnStatement(kind, config.text);
-      const send = () => client.query({ ...config, values: [...values] });
+      const send = () => client.query({ ...config, text: this.#tag(config.text), values: [...values] });
       // node-postgres has its own error for a statement that it did not send.
       const outcome = this.#ended && this.#session?.destroyed ? send() : this.slot.track(kind, send);
       debug?.track(
@@ -186,6 +197,21 @@ class PostgresConnection {
     this.close();
   }
 
+  #tag(text: string): string {
+    return this.#isQuiet ? ownStatementTag + text : text;
+  }
+
+  /** Returns whether the address is a pooler's. */
+  async #setUpSession(client: Client): Promise<boolean> {
+    const announcedPid = announcedPidOf(client);
+    const text = formatSessionSetup({ announcedPid, majorVersion: this.#majorVersion, isQuiet: this.#isQuiet });
+    rememberOwnStatement('pooling', text);
+    const { rows } = await client.query<ChangedSetting>(ownStatementTag + text);
+    const options = formatQuietOptions(rows);
+    if (options !== '') quietOptionsByTarget.set(this.target, options);
+    return rows.some(({ name }) => name === 'application_name');
+  }
+
   async #toQueryConfig(statement: Statement) {
     const canPrepare = !(await this.isPooled());
     if (typeof statement === 'string') return { text: statement };
@@ -229,25 +255,37 @@ class PostgresConnection {
   }
 
   #openWithFallback(tls: TlsSetting): Promise<Client> {
-    const opening = this.#open(tls);
+    const options = this.#isQuiet ? quietOptionsByTarget.get(this.target) : undefined;
+    const opening = this.#open(tls, options);
     debug?.hide(this.#login.credentials.password);
     debug?.track('postgres', describeLoginAttempt(this.#endpoint, this.#login, tls), opening, () =>
       describeSession(this.#session),
     );
 
     return opening.catch((error: unknown) => {
-      const next = this.slot.isClosed() ? null : tlsFallback(this.#mode, tls, this.#certificate, error);
+      if (this.slot.isClosed()) throw error;
+      if (options !== undefined && optionRefusals.includes(systemErrorCodeOf(error))) {
+        quietOptionsByTarget.delete(this.target);
+        return this.#openWithFallback(tls);
+      }
+
+      const next = tlsFallback(this.#mode, tls, this.#certificate, error);
       if (next === null) throw error;
       return this.#openWithFallback(next);
     });
   }
 
-  async #open(tls: TlsSetting): Promise<Client> {
+  async #open(tls: TlsSetting, options: string | undefined): Promise<Client> {
     const socket = await openPostgresSocket(this.#endpoint, tls, this.slot.addSocket);
     const isEncrypted = socket instanceof TLSSocket;
     const { channelBinding = 'disable' } = this.#endpoint.ssl?.libpq ?? {};
     const client = newClient(this.#login, socket, isEncrypted && channelBinding !== 'disable', () => {
       this.hasSentPassword = true;
+    });
+    // Poolers refuse the startup parameter `options`, and pg has no setting that keeps it from sending PGOPTIONS.
+    Reflect.get(client, 'connectionParameters').options = options;
+    client.connection.on('parameterStatus', ({ parameterName, parameterValue }) => {
+      if (parameterName === 'server_version') this.#majorVersion = Number.parseInt(parameterValue, 10);
     });
 
     // If the server asks for a forbidden login method, we destroy the socket. pg then sees only a lost connection, so
@@ -292,18 +330,6 @@ class PostgresConnection {
 
 const announcedPidOf = (client: Client): number => Number(Reflect.get(client, 'processID'));
 
-/**
- * Returns whether the address is a pooler's. A pooler makes up the process ID that it announces at login
- * (BackendKeyData), so that ID differs from pg_backend_pid(). Only then does the query return a row and reset the
- * application name, which PgBouncer 1.18 would pass on to clients that have none (src/varcache.c, apply_var).
- */
-async function adaptToPooler(client: Client): Promise<boolean> {
-  const text = `select set_config('application_name', null, false) where pg_backend_pid() <> ${announcedPidOf(client)}`;
-  rememberOwnStatement('pooling', text);
-  const { rows } = await client.query(text);
-  return rows.length > 0;
-}
-
 /** The SQLSTATE class "Invalid Authorization Specification". */
 const authorizationErrorClass = /^28/;
 const invalidAuthorization = '28000';
@@ -347,7 +373,7 @@ function newClient(
   enableChannelBinding: boolean,
   onPasswordRequest: () => void,
 ): Client {
-  const client = new Client({
+  return new Client({
     user: username ?? 'postgres',
     // Pass a function, so that pg never looks for a password in the environment or in ~/.pgpass.
     password: () => {
@@ -364,9 +390,6 @@ function newClient(
     keepAlive: true,
     stream: () => alreadyConnected(socket),
   });
-  // Poolers refuse the startup parameter `options`, and pg has no setting that keeps it from sending PGOPTIONS.
-  Reflect.get(client, 'connectionParameters').options = undefined;
-  return client;
 }
 
 /** pg calls `connect` on the socket and waits for the event, so simulate both for an already connected socket. */

@@ -7,6 +7,18 @@ import type { PostgresClient } from './client.ts';
 import type { PeerAccess } from './login/monitoring-client.ts';
 import { querySections, type Sections } from './probes/sections.ts';
 
+/** For an action, which belongs in the server's log, and for reading the settings that monitoring changes for itself. */
+export const withLogging = (access: MemberAccess): MemberAccess => ({
+  ...access,
+  postgres: access.postgres && { ...access.postgres, isLogged: true },
+});
+
+export const inDatabase = (access: MemberAccess, database: string): MemberAccess & PeerAccess => ({
+  ...access,
+  postgres: access.postgres && { ...access.postgres, database },
+  peerDatabase: database,
+});
+
 /** Uses a new connection with the published login, as a client does, and closes it afterwards. @throws StackError */
 export const withPostgresClient = <T>(
   { member, postgres }: MemberAccess,

@@ -2,7 +2,7 @@ import type { MemberAccess } from '../../../model/access.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { loadPostgresQueries } from '../../postgres/index.ts';
 
-const { queryPostgresOnce } = await loadPostgresQueries();
+const { queryPostgresOnce, withLogging } = await loadPostgresQueries();
 
 /** A configuration parameter of one Postgres server (PostgreSQL documentation, view pg_settings). */
 export type PostgresParameter = {
@@ -24,7 +24,7 @@ from pg_settings where lower(name) = lower($1)`;
 
 /** Returns null if the server has no parameter with that name. @throws StackError */
 export async function readPostgresParameter(access: MemberAccess, name: string): Promise<PostgresParameter | null> {
-  const [row] = await queryPostgresOnce(access, query, [name]);
+  const [row] = await queryPostgresOnce(withLogging(access), query, [name]);
   if (row === undefined) return null;
 
   const toNumber = (value: unknown) => (value === null || value === undefined ? null : Number(value));

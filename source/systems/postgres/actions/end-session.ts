@@ -7,7 +7,7 @@ import { findMemberAccess } from '../../kit/actions/targets.ts';
 import { stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action } from '../../kit/types.ts';
-import { queryPostgresOnce } from '../query-once.ts';
+import { queryPostgresOnce, withLogging } from '../query-once.ts';
 import type { PostgresSystem } from '../servers.ts';
 
 /** Reads one session. Includes its query only if that has run for 3 s: a shorter one may end before the user confirms. */
@@ -81,7 +81,7 @@ export const createEndSessionAction = (system: PostgresSystem): Action => ({
     const access = await findMemberAccess(dependencies, system.name, target.member ?? target.name);
     const before = await readSession(access, input);
     const signalFunction = isCancel ? signalFunctions.cancel : signalFunctions.end;
-    await queryPostgresOnce(access, `select ${signalFunction}($1::int)`, [input]);
+    await queryPostgresOnce(withLogging(access), `select ${signalFunction}($1::int)`, [input]);
 
     const what = isCancel ? `the query of session ${input} has ended` : `session ${input} has ended`;
 

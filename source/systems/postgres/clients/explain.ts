@@ -64,7 +64,7 @@ export async function explainSessionQuery(access: MemberAccess, session: QueryEx
     subject,
     endpoint: postgres.endpoint,
     timeoutMs: 4_000,
-    open: (to) => openPostgresClient(to, { ...postgres, database: session.database }),
+    open: (to) => openPostgresClient(to, { ...postgres, database: session.database, isLogged: true }),
     async query(client) {
       // PgBouncer discards a session that its client leaves in a transaction, and the prepared statement with it.
       await client.query('begin read only');

@@ -14,7 +14,7 @@ import type { SystemUndo } from '../../kit/types.ts';
 import type { RunUndo } from '../../system.ts';
 import type { PostgresClient } from '../client.ts';
 import { isPostgresWritable } from '../markers.ts';
-import { withPostgresClient } from '../query-once.ts';
+import { withLogging, withPostgresClient } from '../query-once.ts';
 import { isApplicationSessionSql } from './open-connections.ts';
 
 const setting = 'default_transaction_read_only';
@@ -114,7 +114,7 @@ end $$`;
 /** Demotes its own session too, to see the effect. Resolves with the time of the fault in epoch ms. @throws StackError */
 export async function demoteOpenSessions(name: string, access: readonly MemberAccess[]): Promise<{ at: number }> {
   const server = requireMember(access, name);
-  const { at, isDemoted } = await withPostgresClient(server, timeoutMs, async (client) => {
+  const { at, isDemoted } = await withPostgresClient(withLogging(server), timeoutMs, async (client) => {
     await client.query(`alter system set ${setting} = on`);
     const signalledAt = Date.now();
     await client.query(signalSessionsSql);
@@ -134,7 +134,7 @@ export const undoDemotion: RunUndo = async ({ data: { member, stored } }, { acce
   const isValid = typeof member === 'string' && (stored === null || /^\w+$/.test(String(stored)));
   if (!isValid) throw new StackError('precondition.damaged-journal', 'invalid journal entry');
 
-  return withPostgresClient(requireMember(access, member), timeoutMs, async (client) => {
+  return withPostgresClient(withLogging(requireMember(access, member)), timeoutMs, async (client) => {
     const before = await readState(client);
     const hasDrillValue = before.stored === 'on' && stored !== 'on';
     if (hasDrillValue)

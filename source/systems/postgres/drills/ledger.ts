@@ -15,7 +15,7 @@ import {
 import { noEndpointError } from '../../kit/failures.ts';
 import { openPostgresClient, type PostgresClient } from '../client.ts';
 import { isPostgresWritable } from '../markers.ts';
-import { withPostgresClient } from '../query-once.ts';
+import { withLogging, withPostgresClient } from '../query-once.ts';
 import { readDurability } from './durability.ts';
 import { createMarkerStorage } from './marker-storage.ts';
 import { confirmWrite, type TestWriter, type TestWriteStorage } from './storage.ts';
@@ -33,7 +33,9 @@ export function openPostgresLedgerStore(
 ) {
   /** Runs `work` on a member; resolves with null instead if the member is not writable. */
   const onPrimary = <T>(member: MemberAccess, work: Work<T>, timeoutMs = ledgerRequestTimeoutMs) =>
-    withClient(member, timeoutMs, async (client) => ((await isPostgresWritable(client)) ? work(client) : null));
+    withClient(withLogging(member), timeoutMs, async (client) =>
+      (await isPostgresWritable(client)) ? work(client) : null,
+    );
   /** Runs `work` on the first writable member, trying them in list order. */
   const onAnyPrimary = async <T>(work: Work<T>, timeoutMs?: number): Promise<T> => {
     let lastError: unknown = null;

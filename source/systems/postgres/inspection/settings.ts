@@ -4,7 +4,8 @@ import { withMonitoringClient } from '../query-once.ts';
 
 /** Text settings are left out, because they hold each member's own paths and addresses, and may hold secrets. */
 const settingsQuery = `select name, current_setting(name) as value from pg_settings
-  where vartype <> 'string' and context <> 'internal' and name <> 'port' and category !~ 'Standby|Recovery'`;
+  where vartype <> 'string' and context <> 'internal' and name <> 'port' and category !~ 'Standby|Recovery'
+    and source not in ('client', 'session')`;
 
 /** Every role may read these columns. A subscription with disable_on_error is disabled if the new leader cannot apply it. */
 const subscriptionsQuery = `select 'the enabled subscription ' || subname || ' in ' || datname as name

@@ -21,7 +21,11 @@ export function openMonitoringClient(
 
   // In an application's database, its owner could shadow a function and have it run by the superuser (CVE-2018-1058).
   const peerLogin = { credentials: { username: 'postgres', password: null }, database: peerDatabase };
-  let client = openPostgresClient(peerEndpoint, { ...peerLogin, server: endpoint }, onShutdown);
+  let client = openPostgresClient(
+    peerEndpoint,
+    { ...peerLogin, server: endpoint, ...(login.isLogged && { isLogged: true }) },
+    onShutdown,
+  );
   let chosen: Promise<PostgresClient> | null = null;
   let expiresAt = Number.POSITIVE_INFINITY;
   let isClosed = false;

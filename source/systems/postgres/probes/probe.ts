@@ -10,6 +10,7 @@ import { takeOwnTransactions } from '../own-transactions.ts';
 import { shuttingDownError, watchForShutdown } from '../shutdown/watch.ts';
 import type { PostgresProbeResult, PostgresServerStatus } from '../types.ts';
 import { findSessionBlockers } from './blockers.ts';
+import { makeWayForDatabaseChanges } from './make-way.ts';
 import { querySections, type Sections } from './sections.ts';
 import {
   databaseSizeQuery,
@@ -65,6 +66,7 @@ export function openPostgresProbe(
     open: (to) => openSession(to, login, access, extension !== undefined),
     async query(session, hints) {
       const startedAt = performance.now();
+      session.isPolling = true;
       await session.ready();
       const { name = 'status', sections: added } = session.shutdownWatch?.nextSections() ?? {};
       const { row, refusals } = await querySections(session, name, { ...sections, ...added }, { isPolled: true });
@@ -95,6 +97,9 @@ export function openPostgresProbe(
 
       const remainingMs = budgetMs - (performance.now() - startedAt);
       const blockers = await readBlockers(session, row, refusals, remainingMs);
+      session.isPolling = false;
+      session.isPrimary = !status.value.inRecovery;
+      if (session.isUnusable) session.close();
       return {
         ...status.value,
         ...blockers,
@@ -116,6 +121,8 @@ type ProbeSession = PostgresClient & {
   readonly shutdownWatch: ReturnType<typeof watchForShutdown> | null;
   transactionRate: ReturnType<typeof updateTransactionRate>;
   isUnusable: boolean;
+  isPolling: boolean;
+  isPrimary: boolean;
 };
 
 /** Finds what blocks sessions. Queries that the server refuses are added to the `refusals` of the status query. */
@@ -163,11 +170,23 @@ function openSession(
     shutdownWatch,
     transactionRate: initialTransactionRateState,
     isUnusable: false,
+    isPolling: false,
+    isPrimary: false,
     isDead: () => session.isUnusable || (client.isDead?.() ?? false),
     close() {
+      stopMakingWay();
       session.shutdownWatch?.close();
       client.close();
     },
   };
+  const stopMakingWay = makeWayForDatabaseChanges(client, {
+    isPolling: () => session.isPolling,
+    isPrimary: () => session.isPrimary,
+    onQuery: () => countOwnQuery(session),
+    onInTheWay() {
+      session.isUnusable = true;
+      if (!session.isPolling) session.close();
+    },
+  });
   return session;
 }

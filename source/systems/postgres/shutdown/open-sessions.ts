@@ -37,6 +37,11 @@ export function releaseSessions(endpoint: Endpoint, askedAt: number, pids: reado
   }
 }
 
+/** Ends this process's sessions with these server processes. */
+export function closeSessions(pids: readonly number[]): void {
+  for (const { pid, release } of sessions) if (pids.includes(pid)) release();
+}
+
 /** SQLSTATE 57P03 also stands for a start and a recovery. Those are excluded by name, because the message may be translated. */
 export const isShutdownRefusal = (error: unknown): boolean =>
   systemErrorCodeOf(error) === '57P03' &&

@@ -1,9 +1,8 @@
 /** Reads what PostgreSQL knows about a statement that keeps failing. */
 import { StackError } from '../../../base/errors.ts';
-import type { MemberAccess } from '../../../model/access.ts';
 import { probeTimeoutMs } from '../../kit/inspection.ts';
 import type { StatementWork, WorkReading } from '../../kit/work.ts';
-import { withMonitoringClient } from '../query-once.ts';
+import { inDatabase, withMonitoringClient } from '../query-once.ts';
 import { buildSessionSql, buildWorkSql, type Catalog } from './catalog.ts';
 import { findCatalogCause } from './causes.ts';
 
@@ -18,12 +17,6 @@ async function queryRow<Row>(access: Parameters<typeof withMonitoringClient>[0],
   if (row === undefined) throw new StackError('garbage', 'the server returned no row');
   return row;
 }
-
-const inDatabase = (access: MemberAccess, database: string) => ({
-  ...access,
-  postgres: access.postgres && { ...access.postgres, database },
-  peerDatabase: database,
-});
 
 export const statementWork: StatementWork<Catalog> = {
   async read(access, target, pid) {
