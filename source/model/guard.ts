@@ -38,6 +38,8 @@ export type ContainerData = {
 /** By `storageKeyOf`, which is a container's name. */
 export type StackStorage = Readonly<Record<string, ContainerData>>;
 
+export type CrashLoss = { readonly container: string; readonly text: string };
+
 export type ContainerChange = {
   readonly container: string;
   /** `suspend`: it keeps running but does not answer. `wipe`: its data is deleted on purpose, and then copied again. */

@@ -267,6 +267,8 @@ export type SystemRequestFault = {
   readonly timestampClock?: 'ours' | 'engine';
   /** The platform's fault that has the same effect on the member. */
   readonly actsLike?: { readonly kind: 'pause' };
+  /** The server gets no chance to shut down. */
+  readonly isCrash?: true;
   /** The fault moves leadership to another member. */
   readonly movesLeader?: true;
   /** The old leader keeps running, unaware of the change, and may still accept writes. */

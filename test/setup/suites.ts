@@ -124,6 +124,7 @@ export const filesOutsideGate = [
   'drills/measure/own-trouble.integration.test.ts',
   'drills/measure/routes.integration.test.ts',
   'drills/report/report-html.integration.test.ts',
+  'drills/unlogged-tables.integration.test.ts',
   'drills/watches.e2e.test.ts',
   'drills/workload/workload.integration.test.ts',
   'evidence/corpus/probed-faults.e2e.test.ts',

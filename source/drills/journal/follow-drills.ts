@@ -109,7 +109,15 @@ const outcomes = {
 } as const;
 
 /** Returns a drill's result event: `drill cascade passed: writable after 20.9 s, redundant after 31.2 s, no data loss`. */
-export function drillOutcomeEvent({ drill, verdict, why, systems, apps = [], endedAt }: DrillReport): EventInput {
+export function drillOutcomeEvent({
+  drill,
+  verdict,
+  why,
+  systems,
+  apps = [],
+  endedAt,
+  crashLosses,
+}: DrillReport): EventInput {
   const metrics = systems.map(({ system, phases, writes }) => {
     const parts = [
       phases.writableMs === null ? 'writes did not resume' : `writable after ${formatSeconds(phases.writableMs)}`,
@@ -125,8 +133,8 @@ export function drillOutcomeEvent({ drill, verdict, why, systems, apps = [], end
   });
 
   const { code, level, verb } = outcomes[verdict];
-  const detail =
-    verdict === 'passed' && metrics.length > 0 ? [...metrics, ...appResults].join(' · ') : sanitizeLine(why);
+  const isPlainPass = verdict === 'passed' && metrics.length > 0 && crashLosses === undefined;
+  const detail = isPlainPass ? [...metrics, ...appResults].join(' · ') : sanitizeLine(why);
   const text = `drill ${sanitizeLine(drill)} ${verb}: ${detail}`;
   return { at: Date.parse(endedAt), source: 'paws-top', subject: null, level, code, text };
 }

@@ -91,6 +91,7 @@ export type DrillEvidence = {
   readonly measurements: readonly WriteMeasurement[];
   readonly apps: readonly AppDrillResult[];
   readonly workload?: WorkloadResult | undefined;
+  readonly crashLosses?: readonly string[] | undefined;
   /** The user's limits, by system. */
   readonly limits: LimitsBySystem;
   /** What a baseline allows, by `formatLedgerSubject`. It applies in addition to the limits and the expectations. */

@@ -2,10 +2,16 @@
  * Compares one ledger's measurements with what the drill expects of its system. A ledger is one stream of test writes.
  * `writes.lost` is null if the loss is unknown, and a `predicted.maxMs` of 0 predicts no downtime.
  */
+
 import { formatCount, plural } from '../../base/format.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
 import { describeDowntime } from '../report/client-view.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../report/format-durations.ts';
+import {
+  describeLostWrites,
+  formatDrillDuration,
+  formatPredictedRange,
+  formatTimeLimit,
+} from '../report/format-durations.ts';
 import {
   type DrillEvidence,
   formatLedgerSubject,
@@ -166,7 +172,7 @@ export function describePass(measurement: WriteMeasurement, evidence: DrillEvide
   const subject = formatLedgerSubject(measurement);
   const { twoPrimariesMs } = measurement;
   const splitBrain = twoPrimariesMs > 0 ? [`split brain for ${formatDrillDuration(twoPrimariesMs)}`] : [];
-  const lost = describeDataLoss(measurement);
+  const lost = describeDataLoss(measurement, evidence);
   return `${subject}: ${[describeRecovery(measurement, evidence), ...splitBrain, lost].join(', ')}`;
 }
 
@@ -189,9 +195,12 @@ function describeRecovery(measurement: WriteMeasurement, evidence: DrillEvidence
     : `${writable} (target ${formatTimeLimit(expects.targetMs)}, predicted ${range})`;
 }
 
-function describeDataLoss({ writes }: WriteMeasurement): string {
+function describeDataLoss(
+  { writes }: WriteMeasurement,
+  { crashLosses }: Pick<DrillEvidence, 'crashLosses'> = {},
+): string {
   const { lost, acked, durability, lossUnknown } = writes;
   if (lost === null) return `data loss is unknown: ${lossUnknown?.text ?? 'the test writes were not read back'}`;
-  if (lost === 0) return 'no data loss';
+  if (lost === 0) return describeLostWrites(lost, crashLosses);
   return `${formatCount(lost)} of ${formatCount(acked)} acknowledged writes lost (${durability})`;
 }

@@ -151,7 +151,7 @@ function judgeFault(evidence: DrillEvidence): FaultJudgement {
       return judgeRehearsal(fault);
     case 'injected':
     case 'unobserved':
-      return { failures: [], doubts: [], notes: [] };
+      return { failures: [], doubts: [], notes: evidence.crashLosses ?? [] };
   }
 }
 

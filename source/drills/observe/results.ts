@@ -86,6 +86,7 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
     measurements: measured.map(({ measurement }) => measurement),
     apps: measureApps(runData, direct, injectedAt),
     workload: runData.startedWorkload?.result(injectedAt + findFaultMs(plan, direct)),
+    crashLosses: plan.crashLosses,
     limits: plan.drill.limits ?? {},
     baseline: plan.drill.baseline ?? {},
   });
@@ -108,6 +109,7 @@ export function buildDrillReport(runData: DrillRunData): DrillReport {
     healed,
     ...(healingMs !== null && { healedMs: Math.round(healingMs) }),
     systems,
+    ...(plan.crashLosses && { crashLosses: plan.crashLosses }),
     ...(services.length > 0 && { services }),
     ...(apps.length > 0 && { apps }),
     timeline: recorder.timeline(),

@@ -1,5 +1,6 @@
 import process from 'node:process';
 import { doPartsOverlap } from '../../base/process/lock.ts';
+import { readCrashLosses } from '../../guard/crash-losses.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -43,10 +44,12 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
     return facts?.(details.filter(({ container }) => names.has(container.name)));
   });
 
+  const [storage, crashLosses] = await Promise.all([readStorage(context, details, access), readCrashLosses(access)]);
   const facts: StackFacts = {
     ...Object.assign({}, ...systemFacts),
     forbidden: await findForbiddenFaults(platform, access),
-    storage: await readStorage(context, details, access),
+    storage,
+    crashLosses,
     commandContext: { file: platform.membersFile, members: access.map(toCommandTarget) },
     withRandomPorts: details.filter(({ hasRandomPort }) => hasRandomPort).map(({ container }) => container.name),
     netem: before.netem,

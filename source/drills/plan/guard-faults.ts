@@ -13,20 +13,27 @@ function cutsOff(fault: Fault): boolean {
   return fault.kind === 'partition' || fault.kind === 'isolate';
 }
 
+const isCrash = (fault: Fault): boolean =>
+  findRequestFault(fault.kind)?.request.isCrash ?? traitsOf(fault)?.peersSee === 'crash';
+
 /** Asks the guard about a drill's faults, which are all in place at the same time. A danger that is allowed is a warning. */
 export function guardFaults(
   breaks: DrillPlan['breaks'],
   state: StackState,
-  { storage, allowed = [] }: DrillFacts,
-): { readonly blockers: readonly DrillReason[]; readonly warnings: readonly string[] } {
-  if (storage === undefined) return { blockers: [], warnings: [] };
+  { storage, crashLosses = [], allowed = [] }: DrillFacts,
+): {
+  readonly blockers: readonly DrillReason[];
+  readonly warnings: readonly string[];
+  readonly losses: readonly string[];
+} {
+  if (storage === undefined) return { blockers: [], warnings: [], losses: [] };
 
   const containers: ContainerChange[] = [];
   for (const { fault, targets } of breaks) {
     if (!makesMemberUnavailable(fault) && !cutsOff(fault)) continue;
 
-    const { disruption = 'suspend', peersSee } = traitsOf(fault) ?? {};
-    const change = { disruption, isCrash: peersSee === 'crash', isCutOff: cutsOff(fault) } as const;
+    const { disruption = 'suspend' } = traitsOf(fault) ?? {};
+    const change = { disruption, isCrash: isCrash(fault), isCutOff: cutsOff(fault) } as const;
     // Only a command can hit a member without a container, and its data is read only then.
     const hit = targets.filter((target) => target.container !== '' || storageKeyOf(target) in storage);
     for (const target of hit) containers.push({ container: storageKeyOf(target), ...change });
@@ -36,8 +43,11 @@ export function guardFaults(
   const { dangers, warnings } = guardChanges([{ containers, movesLeader, followsWrites: true }], state, storage);
   const refused = dangers.filter(({ harm }) => !allowed.includes(harm));
   const accepted = dangers.filter(({ harm }) => allowed.includes(harm));
+  const crashed = breaks.filter(({ fault }) => isCrash(fault)).flatMap(({ targets }) => targets.map(storageKeyOf));
+  const losses = crashLosses.filter(({ container }) => crashed.includes(container)).map(({ text }) => text);
   return {
+    losses,
     blockers: refused.map((danger) => ({ code: harmCodes[danger.harm], text: describeRefusal(danger) })),
-    warnings: [...accepted.map(({ text }) => text), ...warnings],
+    warnings: [...accepted.map(({ text }) => text), ...losses, ...warnings],
   };
 }

@@ -59,6 +59,7 @@ export function planDrill(drill: Drill, state: StackState, facts: DrillFacts): D
     missing: reasonTexts(blockers),
     missingCodes: reasonCodes(blockers),
     ...(warnings.length > 0 && { warnings }),
+    ...(guarded.losses.length > 0 && { crashLosses: guarded.losses }),
     ...(isKillAFreeze(adapted, state) && { isKillAFreeze: true }),
     ...commands.fields,
     // The user types this text to confirm. `facts.remote` is the name of a remote engine's machine, or null.

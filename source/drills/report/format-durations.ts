@@ -28,7 +28,8 @@ export const formatLostWrites = (lost: number | null): string =>
   lost === null ? 'unknown' : `${formatCount(lost)} ${lost === 1 ? 'write' : 'writes'}`;
 
 /** Formats data loss as a phrase: `no data loss`, `3 writes lost`, `data loss unknown`. */
-export function describeLostWrites(lost: number | null): string {
+export function describeLostWrites(lost: number | null, crashLosses?: readonly string[]): string {
+  if (lost === 0 && crashLosses !== undefined) return 'no test write lost';
   if (lost === null) return 'data loss unknown';
   return lost === 0 ? 'no data loss' : `${formatLostWrites(lost)} lost`;
 }

@@ -73,7 +73,7 @@ export function renderRunsTable(
   const rows = reports.map((report, index) => {
     const metrics = report.systems.map(
       ({ system, phases, writes }) =>
-        `<span>${system} ${formatDrillDuration(phases.writableMs)}, ${describeLostWrites(writes.lost)}</span>`,
+        `<span>${system} ${formatDrillDuration(phases.writableMs)}, ${describeLostWrites(writes.lost, report.crashLosses)}</span>`,
     );
     const timeOfDay = report.startedAt.slice(11, 19); // HH:MM:SS of an ISO timestamp
     const cells = [

@@ -113,7 +113,7 @@ export function nameClient(name: string, { apps = [], services = [] }: DrillRepo
 }
 
 /** Matches the end of the judge's sentence about an entry point that met its expectations, also in older reports. */
-const passEnding = /, (no data loss|[^,]+ acknowledged writes lost \(.*\))\.$/;
+const passEnding = /, (no data loss|no test write lost|[^,]+ acknowledged writes lost \(.*\))\.$/;
 
 /** Returns the verdict's reason without the sentences that the rows and facts repeat. Empty if nothing is left. */
 export function explainVerdict(report: DrillReport): string {

@@ -14,6 +14,8 @@ export type DataRules<Report = never> = {
   mayShareDirectory?(settings: ServerSettings): boolean;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
   isEmpty?(access: MemberAccess): Promise<boolean>;
+  /** Completes "a crash of NAME" with what the system discards by design; null if nothing. @throws StackError */
+  describeCrashLoss?(access: MemberAccess): Promise<string | null>;
   /** For a system that may keep its data only in memory: asks a member without a container. Null if it does not tell. */
   ask?(access: MemberAccess): Promise<DataLocation | null>;
   /** Whether a member that starts without its data copies it from its peers. */

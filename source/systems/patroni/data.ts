@@ -2,7 +2,7 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import type { DataRules } from '../kit/data-rules.ts';
-import { loadPostgresData } from '../postgres/index.ts';
+import { loadPostgresData, loadUnloggedTables } from '../postgres/index.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniReport } from './types.ts';
 
@@ -18,6 +18,7 @@ export const patroniDataRules: DataRules<PatroniReport> = {
     return locatePostgresData(member, () => readPatroniDataDirectory(member.platform, member.details));
   },
   findDeclaredDirectory: ({ env }) => env.PATRONI_POSTGRESQL_DATA_DIR ?? env.PGDATA ?? null,
+  describeCrashLoss: async (access) => (await loadUnloggedTables()).describeUnloggedTables(access),
   // In maintenance mode it does neither.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),
   findCopyObstacle: async (member, leader) => (await import('./copy-check.ts')).findCopyObstacle(member, leader),

@@ -116,6 +116,7 @@ export const patroni: System<Patroni> = {
   requests: {
     crash: {
       describe: (name) => `Kills the postgres process inside ${name}; the container keeps running.`,
+      isCrash: true,
       timestampClock: 'engine',
       undo: async ({ containerId, name }) => [{ op: 'start', container: containerId, name }], // the container may exit with Postgres
       async run(target, { platform }) {

@@ -3,6 +3,7 @@ import { fallbackOnStackError } from '../../base/errors.ts';
 import type { DataLocation, DataRules, LocatedMember, ServerSettings } from '../kit/data-rules.ts';
 import { queryPostgresOnce } from './query-once.ts';
 import type { PostgresReport } from './types.ts';
+import { describeUnloggedTables } from './unlogged-tables.ts';
 
 /** Reading data_directory without the role pg_read_all_settings would add an error to the server's log. */
 const directoriesQuery = `select array(select pg_tablespace_location(oid) from pg_tablespace) as tablespaces,
@@ -40,6 +41,7 @@ export function findConfiguredDataDirectory({ argv, env }: ServerSettings): stri
 export const postgresDataRules: DataRules<PostgresReport> = {
   locate: (member) => locatePostgresData(member, async () => findConfiguredDataDirectory(member.details)),
   findDeclaredDirectory: findConfiguredDataDirectory,
+  describeCrashLoss: describeUnloggedTables,
   // Whether an empty server gets its data back is up to its entry point, which may clone the primary or run initdb.
   refills: () => 'unknown',
   // A server that has never answered is listed in the first cluster, but may be an unrelated database.

@@ -34,3 +34,4 @@ export const loadLibpq = () => import('./libpq.ts');
 export { postgresUndoSteps, postgresWriteSupport } from './writes.ts';
 export const loadPostgresData = () => import('./data.ts');
 export const loadBaseBackupCheck = () => import('./inspection/base-backup.ts');
+export const loadUnloggedTables = () => import('./unlogged-tables.ts');

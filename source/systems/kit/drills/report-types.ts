@@ -161,6 +161,8 @@ export type DrillReport = {
   readonly injectedAt: string | null;
   readonly endedAt: string;
   readonly healed: boolean;
+  /** What the fault discards by design, such as unlogged tables. It does not change the verdict. */
+  readonly crashLosses?: readonly string[];
   /** The time from injection until healing began; null if there was nothing to undo. */
   readonly healedMs?: number | null;
   /** Only in a report of `paws-top measure`; null if no command was run. */

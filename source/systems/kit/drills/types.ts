@@ -2,7 +2,7 @@ import type { HealthCheckedApp } from '../../../base/app.ts';
 import type { ProcessIdentity } from '../../../base/process/identity.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { Harm, StackStorage } from '../../../model/guard.ts';
+import type { CrashLoss, Harm, StackStorage } from '../../../model/guard.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { CommandContext } from '../../../platform/commands/resolve.ts';
 import type { PlatformFault } from '../../../platform/faults/kinds.ts';
@@ -82,6 +82,8 @@ export type DrillPlan = {
   readonly missingCodes?: readonly string[];
   /** What the guard allows, but the user should know, such as that it cannot tell where a member's data is. */
   readonly warnings?: readonly string[];
+  /** Those of the warnings that name data which the fault discards by design. */
+  readonly crashLosses?: readonly string[];
   /** The platform cannot keep a killed container down, so it freezes the container instead. */
   readonly isKillAFreeze?: true;
   /** Every command that the drill can run, without secrets, and how long they may take to inject the faults, in ms. */
@@ -109,6 +111,7 @@ export type DrillFacts = {
   readonly forbidden?: Readonly<Record<string, string>>;
   /** Where the members' data is. A plan may be shown before it has been read, but none runs without it. */
   readonly storage?: StackStorage;
+  readonly crashLosses?: readonly CrashLoss[];
   /** What commands are built from. No plan with commands runs without it. */
   readonly commandContext?: CommandContext;
   /** The containers whose host ports the engine picks anew at each start. */
