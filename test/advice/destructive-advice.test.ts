@@ -42,10 +42,11 @@ const notAdvice: Readonly<Record<string, readonly string[]>> = {
     'DROP DATABASE',
     'DROP ROLE',
   ],
+  'systems/postgres/backup/dump-statements.ts': ['OWNER TO'],
   'systems/postgres/backup/restore-sql.ts': [
+    'OWNER TO',
     'DROP ROLE',
     'pg_terminate_backend(',
-    'OWNER TO',
     'DELETE FROM p',
     'UPDATE pg_db_role_setting SET',
   ],
