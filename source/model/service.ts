@@ -37,6 +37,8 @@ export type ServiceObservation = {
   readonly uptimeMs: number;
   /** Its command only keeps the container alive, as in a dev container. */
   readonly isIdle: boolean;
+  /** It publishes a port. One that the engine picks is not listed while the container is stopped. */
+  readonly isPublished: boolean;
   /** Null if they were not read. */
   readonly listeners: Listeners | null;
   /** For how long it has served no port, after it was seen to serve one; otherwise null. */

@@ -5,6 +5,7 @@ import { execa } from 'execa';
 const names = [
   'screen',
   'overview',
+  'services',
   'total',
   'memory',
   'compare',

@@ -33,7 +33,7 @@ const suites: Readonly<Record<string, Suite>> = {
     sources: [],
   },
   diagnosis: {
-    tests: ['doctor/', 'evidence/'],
+    tests: ['doctor/', 'evidence/', 'stack/services/'],
     sources: [...systemSources, 'doctor/'],
   },
   docker: {

@@ -1,10 +1,12 @@
-/** Gives a failed start the diagnosis that `status` would print. */
+/** Asks the verdict about a failed start: whether the project accepts it, and what `status` would say. */
+
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { fixOf, problemsOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import { groupByCause } from '../../stack/causes.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { OutputError } from './progress.ts';
+import type { AcceptanceCheck } from './readiness.ts';
 
 const maxCauses = 3;
 
@@ -18,6 +20,14 @@ async function inspectProject(project: string, openDependencies: ActionDependenc
     await close();
   }
 }
+
+export const createAcceptanceCheck =
+  (project: string, openDependencies: ActionDependenciesOpener): AcceptanceCheck =>
+  async () => {
+    const { dependencies, close } = await openDependencies(project);
+    await dependencies.refresh().finally(close);
+    return dependencies.stackState()?.snapshot.accepted?.includes('containers.not-serving') === true;
+  };
 
 /** Returns the error to throw. The end of the log stays only if the diagnosis has found nothing better. */
 export async function addDiagnosis(

@@ -9,7 +9,7 @@ import { listServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assertUnblocked, changeContainers, makeImages } from './apply.ts';
 import { isImageCall } from './calls.ts';
-import { addDiagnosis } from './diagnosis.ts';
+import { addDiagnosis, createAcceptanceCheck } from './diagnosis.ts';
 import { assertNoDangers, guardChange, listRemarks } from './guard.ts';
 import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
 import { listStartedMembers, moveLeadersAway, waitForMembers } from './members.ts';
@@ -162,11 +162,12 @@ export async function waitForChange(
   applied: AppliedChange,
   { progress, openDependencies }: Pick<Execution, 'progress' | 'openDependencies'>,
 ): Promise<void> {
-  await waitForContainers(applied.engine.platform, applied.started, progress);
+  const acceptance = createAcceptanceCheck(applied.plan.project, openDependencies);
+  await waitForContainers(applied.engine.platform, applied.started, progress, acceptance);
   if (listStartedMembers(applied).length === 0) return;
 
   const { dependencies, close } = await openDependencies(applied.plan.project);
-  await waitUnlessFailing(applied.engine.platform, applied.started, (ended) => {
+  await waitUnlessFailing(applied.engine.platform, applied.started, acceptance, (ended) => {
     const signal = AbortSignal.any([ended, progress.signal ?? ended]);
     return waitForMembers(applied, { dependencies, signal }, progress);
   }).finally(close);

@@ -24,6 +24,9 @@ export type AwaitedContainer = {
   readonly mayRecover?: boolean;
 };
 
+/** Tells whether the project accepts `containers.not-serving`. It is asked only if that is about to end the wait. */
+export type AcceptanceCheck = () => Promise<boolean>;
+
 type JudgedService = ObservedService & ServiceJudgement;
 
 const intervalMs = 150;
@@ -93,10 +96,13 @@ class ReadinessCheck {
   readonly #observer = new ServiceObserver();
   readonly #startedAt = performance.now();
   readonly #failingSince = new Map<string, number>();
+  readonly #acceptsClosedPorts: AcceptanceCheck;
+  #isAccepting = false;
   #sampler: UsageSampler | undefined;
   #startingIds: readonly string[] = [];
 
-  constructor(platform: Platform) {
+  constructor(platform: Platform, acceptsClosedPorts: AcceptanceCheck) {
+    this.#acceptsClosedPorts = acceptsClosedPorts;
     this.#platform = platform;
   }
 
@@ -108,7 +114,7 @@ class ReadinessCheck {
       ({ container, details }) =>
         container.state !== 'running' || isApplication({ role: recogniseContainerRole(details) }),
     );
-    await this.#observer.observe(this.#platform, observable, scope);
+    await this.#observer.observe(this.#platform, this.#isAccepting ? [] : observable, scope);
     const observations = new Map(this.#observer.list().map((observed) => [observed.id, observed]));
     const judged = services
       .map((service) => ({ ...service, observed: observations.get(service.container.id) }))
@@ -117,8 +123,12 @@ class ReadinessCheck {
     this.#startingIds = starting.map(({ container }) => container.id);
 
     const failed = judged.find((service, index) => this.#hasFailed(service, awaited[index]?.mayRecover === true));
-    if (failed !== undefined) throw await createFailure(this.#platform, failed);
-    return judged;
+    if (failed === undefined) return judged;
+    if (findProblem(failed)?.code === 'containers.not-serving') {
+      this.#isAccepting = await this.#acceptsClosedPorts();
+      if (this.#isAccepting) return this.judge(awaited, scope);
+    }
+    throw await createFailure(this.#platform, failed);
   }
 
   async #inspect({ id, name, mustComplete }: AwaitedContainer): Promise<ObservedService> {
@@ -160,11 +170,12 @@ export async function waitForContainers(
   platform: Platform,
   awaited: readonly AwaitedContainer[],
   { detail, note, signal }: ChangeProgress,
+  acceptsClosedPorts: AcceptanceCheck = async () => false,
 ): Promise<void> {
   if (awaited.length === 0) return;
   const deadline = performance.now() + timeoutMs;
   const { ms: skewMs } = await platform.skew();
-  const check = new ReadinessCheck(platform);
+  const check = new ReadinessCheck(platform, acceptsClosedPorts);
 
   for (let pending = awaited; ; ) {
     const judged = await check.judge(pending, pending === awaited ? 'all' : 'due');
@@ -193,10 +204,11 @@ export async function waitForContainers(
 export async function waitUnlessFailing(
   platform: Platform,
   awaited: readonly AwaitedContainer[],
+  acceptsClosedPorts: AcceptanceCheck,
   wait: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const ended = new AbortController();
-  const check = new ReadinessCheck(platform);
+  const check = new ReadinessCheck(platform, acceptsClosedPorts);
   async function watch(): Promise<never> {
     for (;;) {
       await sleep(settleMs.first, undefined, { signal: ended.signal });

@@ -11,6 +11,7 @@ import {
   runContainerOperation,
 } from '../container-operation.ts';
 import { formatCalls, summariseChanges } from './describe.ts';
+import { createAcceptanceCheck } from './diagnosis.ts';
 import { executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';
 import type { PreparedChange } from './prepare.ts';
@@ -99,13 +100,14 @@ export async function runReplacement(running: ActionRunContext, builds: boolean)
       ...running,
       targets: targets.slice(index, index + 1),
     });
+  const acceptance = createAcceptanceCheck(running.dependencies.project, execution.openDependencies);
   const applied = await executeChanges(
     targets.map((target) => replacements.get(target) as PreparedChange),
     {
       ...execution,
       handover: { isChosen: running.choice === 'handover', around },
       // The operation waits for a member itself.
-      wait: ({ started }) => waitForContainers(running.dependencies.platform, started, execution.progress),
+      wait: ({ started }) => waitForContainers(running.dependencies.platform, started, execution.progress, acceptance),
     },
   );
 

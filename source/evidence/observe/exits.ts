@@ -1,14 +1,24 @@
 import type { ServiceExit } from '../../model/service.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 
 /** SIGHUP, SIGUSR1 and SIGUSR2 ask a server to reload. */
 const reloadSignals: readonly (number | undefined)[] = [1, 10, 12];
+const stopPattern = /\bSIG(?:TERM|QUIT|WINCH)\b|(?:received|caught|handling) (?:signal|shutdown)|normal shutdown/i;
+const endlessCommand =
+  /\bsleep (?:inf|\d{4}|\d+[hd])|\btail -[fF] \/dev\/null|\bwhile (?:sleep |(?:true|:); do sleep \d+; ?done)/;
+
+export const waitsForEver = ({ argv }: ContainerDetails): boolean => endlessCommand.test(argv.join(' '));
 
 /**
  * Lists a container's last two exits. Docker resets the exit code at each start (moby container/state.go, SetRunning),
  * so only its events have that of a running container, for as long as it keeps them.
  */
-export function listExits(details: ContainerDetails, events: readonly ContainerEvent[]): readonly ServiceExit[] {
+export function listExits(
+  details: ContainerDetails,
+  events: readonly ContainerEvent[],
+  lines: readonly TimedLine[],
+): readonly ServiceExit[] {
   const { container, lastStartAt, oomKilled = false } = details;
   const exits: ServiceExit[] = [];
   let run: ContainerEvent[] = [];
@@ -20,7 +30,10 @@ export function listExits(details: ContainerDetails, events: readonly ContainerE
 
   // Podman reports a stop after the exit, and without a signal.
   const wasStopped = run.some(({ type }) => type === 'stopped');
-  const forgotten = { code: null, wasRequested: null, ranMs: null, isOutOfMemory: oomKilled };
+  const seemsStopped =
+    container.state === 'exited' &&
+    (waitsForEver(details) || lines.slice(-20).some(({ text }) => stopPattern.test(text)));
+  const forgotten = { code: null, wasRequested: seemsStopped || null, ranMs: null, isOutOfMemory: oomKilled };
   const last = exits.pop() ?? forgotten;
   const ranMs = container.finishedAt && lastStartAt ? Math.max(0, container.finishedAt - lastStartAt) : last.ranMs;
   const code = container.exitCode ?? last.code;

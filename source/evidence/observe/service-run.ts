@@ -10,7 +10,7 @@ import { isServed, listExpectedPorts } from '../../stack/services/ports.ts';
 import { judgeService, recentExitMs } from '../../stack/services/state.ts';
 import type { ServiceInput } from '../../stack/services/types.ts';
 import { maySignalChange, readLogSigns } from '../classify/lifecycle.ts';
-import { listExits } from './exits.ts';
+import { listExits, waitsForEver } from './exits.ts';
 import { logWindowMs } from './log-source.ts';
 
 export type ObservedService = ServiceInput & {
@@ -30,9 +30,7 @@ export type RunContext = {
 const keptLines = 150;
 /** The least time between two looks. A remote one starts a process in the container. */
 const pauseMs = { changing: 400, remote: 900, working: 2_000, failing: 5_000 };
-/** A shell, or a command that ends by waiting for ever. */
-const idleCommand =
-  /(?:^|[ /])(?:(?:ba|z|a)?sh|cat|node|python3?|irb)$|\bsleep (?:inf|\d{4}|\d+[hd])|\btail -[fF] \/dev\/null|\bwhile (?:sleep |(?:true|:); do sleep \d+; ?done)/;
+const promptCommand = /(?:^|[ /])(?:(?:ba|z|a)?sh|cat|node|python3?|irb)$/;
 /** An error explains an exit if it was logged at most this long before. */
 const lastWordsMs = 3_000;
 
@@ -110,11 +108,12 @@ export class ServiceRun {
       state,
       startedAt,
       uptimeMs,
-      isIdle: idleCommand.test(details.argv.join(' ')),
+      isIdle: waitsForEver(details) || promptCommand.test(details.argv.join(' ')),
+      isPublished: container.ports !== undefined || details.hasRandomPort === true,
       listeners,
       closedMs: this.#closedAt === null ? null : Math.round(now - this.#closedAt),
       log: isRunning ? readSigns(boundary, Infinity) : null,
-      exits: hasExited ? await this.#readExits(details, context) : [],
+      exits: hasExited ? await this.#readExits(details, lines, context) : [],
       lastWords: this.observed?.lastWords ?? (lastSigns && { error: lastSigns.error }),
     };
 
@@ -164,9 +163,13 @@ export class ServiceRun {
     return this.#attempt('log', readLogLines({ platform, id: container.id }, { tail: keptLines }));
   }
 
-  async #readExits(details: ContainerDetails, { readEvents }: RunContext): Promise<readonly ServiceExit[]> {
+  async #readExits(
+    details: ContainerDetails,
+    lines: readonly TimedLine[] | null,
+    { readEvents }: RunContext,
+  ): Promise<readonly ServiceExit[]> {
     if (this.observed?.exits.length) return this.observed.exits;
-    return listExits(details, (await this.#attempt('exits', readEvents())) ?? []);
+    return listExits(details, (await this.#attempt('exits', readEvents())) ?? [], lines ?? []);
   }
 
   async #attempt<T>(subject: 'ports' | 'log' | 'exits', reading: Promise<T>): Promise<T | null> {

@@ -11,6 +11,7 @@ const stopExitCodes: readonly (number | null)[] = [130, 143];
 const stableMs = 10_000;
 /** Crashes that are further apart are no loop. */
 const maxLoopMs = 300_000;
+const longestJobMs = 3 * 3_600_000;
 export const recentExitMs = 600_000;
 
 const toProblem = (state: ServiceState, text: string, more: Partial<ServiceRemark> = {}): ServiceJudgement => ({
@@ -44,12 +45,12 @@ function endsByDesign({ container, observed }: ServiceInput): boolean {
   if (ranMs === null) return container.ports === undefined;
   if (ranMs >= stableMs) return true;
   const hasWorked = observed?.lastWords == null ? ranMs >= 1_000 : observed.lastWords.error === null;
-  return container.ports === undefined && hasWorked;
+  return !observed?.isPublished && hasWorked;
 }
 
 /** A job that has finished, a server that was stopped and a server that has given up may all exit with 0. */
 function judgeCleanExit({ container, observed, dependents = [], isProjectStopped }: ServiceInput): ServiceJudgement {
-  const isPublished = container.ports !== undefined;
+  const isPublished = observed?.isPublished ?? container.ports !== undefined;
   const mayBeServer = isPublished || container.isLongRunning === true;
   const exit = observed?.exits.at(-1);
   if (exit === undefined) return { state: mayBeServer ? 'stopped' : 'finished', remarks: [] };
@@ -64,7 +65,7 @@ function judgeCleanExit({ container, observed, dependents = [], isProjectStopped
     return toProblem('failing', text, loggedError ? { loggedError } : { fix });
   }
 
-  const isServer = exit.wasRequested === true || (mayBeServer && ranMs >= stableMs);
+  const isServer = exit.wasRequested === true || ranMs >= (mayBeServer ? stableMs : longestJobMs);
   if (!isServer) return { state: 'finished', remarks: [] };
   if (isProjectStopped) return toProblem('stopped', 'is stopped (exit 0)');
   if (dependents.length === 0) return toProblem('stopped', 'is stopped', { code: 'containers.stopped', level: 'ok' });

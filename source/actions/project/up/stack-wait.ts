@@ -1,7 +1,7 @@
 import { retryOnce } from '../../../base/wait.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import { addDiagnosis } from '../diagnosis.ts';
+import { addDiagnosis, createAcceptanceCheck } from '../diagnosis.ts';
 import type { ActionDependenciesOpener } from '../leadership-mover.ts';
 import { assertNoneFailed, waitForContainers } from '../readiness.ts';
 import type { UpContext } from './context.ts';
@@ -34,7 +34,8 @@ export async function waitForStack(context: Context): Promise<boolean> {
       state === 'running' ? health === 'none' || health === 'healthy' : exitCode === 0,
     );
     const awaited = started.map(({ container: { id, name } }) => ({ id, name, mustComplete: false }));
-    await waitForContainers(platform, awaited, { note: progress.note, detail: progress.detail, signal });
+    const acceptance = createAcceptanceCheck(project.name, context.openDependencies);
+    await waitForContainers(platform, awaited, { note: progress.note, detail: progress.detail, signal }, acceptance);
     return true;
   } catch (error) {
     throw await addDiagnosis(error, project.name, context.openDependencies);

@@ -1,0 +1,110 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { createProject, server } from '../../actions/project/own-project.ts';
+import { database } from '../../actions/project/shop.ts';
+import { freePort } from '../../helpers/programs.ts';
+import { openTerminal } from '../../helpers/pty.ts';
+import { runsLongScenarios } from '../../setup/long-scenarios.ts';
+import { expectMixedServices, listen, listProblems, mixedServices, node, published } from './project.ts';
+
+const patience = { timeout: 60_000 };
+
+function create(services: object) {
+  const project = createProject({ 'compose.yaml': { services, volumes: { data: null } } });
+  onTestFinished(project.remove);
+  const json = async (command: string) =>
+    JSON.parse((await project.paws(`${command} --json --project ${project.name}`)).stdout);
+  return { ...project, json, status: () => json('status') };
+}
+
+test('faults are told from healthy oddities, without a database and without a connection to any port', async () => {
+  const project = create(mixedServices);
+  await project.compose('up -d');
+  await project.compose('stop store');
+  await expectMixedServices(project.status);
+
+  const countRounds = async () => (await project.compose('logs worker')).stdout.split('\n').length;
+  await expect.poll(countRounds, patience).toBeGreaterThan(3);
+  const doctor = JSON.stringify(await project.json('doctor'));
+  expect(doctor).toContain('containers.not-serving');
+  expect(doctor).not.toContain('containers.crash-loop');
+  expect((await project.compose('logs')).stdout).not.toContain('knock');
+});
+
+test("up fails with the verdict's diagnosis, unless it is accepted or its fix is followed", async () => {
+  const project = create({ web: node(listen('localhost'), published) });
+  const failed = await project.paws('up .');
+  const [finding] = (await project.status()).verdict.reasons;
+  expect([failed.code, finding.code]).toEqual([1, 'containers.not-serving']);
+  expect(failed.stderr).toContain(finding.mend);
+  expect(finding.mend).toContain('0.0.0.0');
+
+  project.write('.paws-top.yaml', { accept: ['containers.not-serving'] });
+  expect((await project.paws('up .')).code).toBe(0);
+  project.write('.paws-top.yaml', {});
+  project.edit('compose.yaml', 'localhost', '0.0.0.0');
+  expect((await project.paws('up . --yes')).code).toBe(0);
+  expect((await project.status()).containers).toMatchObject([{ serviceState: 'serving' }]);
+});
+
+if (runsLongScenarios()) {
+  test.each(['up .', 'up --compose-file compose.yaml'])('%s fails for a server that exits with 0', async (command) => {
+    const project = create({ web: mixedServices.daemon, other: server });
+    expect((await project.paws(command)).code).toBe(1);
+  });
+
+  test('a slow start is healthy, and status --wait waits for its port', async () => {
+    const code = `process.on('SIGUSR2', () => { ${listen('::')} }); console.log('compiling'); setInterval(() => {}, 9999)`;
+    const project = create({ web: node(code, published) });
+    await project.compose('up -d');
+    expect(await project.status()).toMatchObject({
+      verdict: { level: 'ok' },
+      containers: [{ serviceState: 'starting' }],
+    });
+    expect(listProblems(await project.json('status --wait --timeout 5s'))).toEqual(['web containers.starting']);
+    await project.compose('kill -s USR2 web');
+    expect((await project.json('status --wait')).containers).toMatchObject([{ serviceState: 'serving' }]);
+  });
+
+  test('a container that runs between two crashes is failing', async () => {
+    const project = create({ web: { ...server, command: ['sh', '-c', 'sleep 5; exit 3'], restart: 'always' } });
+    await project.compose('up -d');
+    await expect
+      .poll(project.status, patience)
+      .toMatchObject({ verdict: { level: 'degraded' }, containers: [{ state: 'running', serviceState: 'failing' }] });
+  });
+
+  test('failed requests stay the last known result until one succeeds', async () => {
+    const port = await freePort();
+    const code = `require('http').createServer(({ url }, response) => { console.log('GET / ' + url.slice(1)); response.end(); }).listen(3000)`;
+    const project = create({ web: node(code, { ports: [`127.0.0.1:${port}:3000`] }) });
+    expect((await project.paws('up .')).code).toBe(0);
+    await fetch(`http://127.0.0.1:${port}/500`);
+    expect((await project.status()).verdict).toMatchObject({
+      level: 'ok',
+      reasons: [{ code: 'containers.last-failure' }],
+    });
+    for (const status of [500, 500, 500]) await fetch(`http://127.0.0.1:${port}/${status}`);
+    await expect
+      .poll(async () => listProblems(await project.status()), patience)
+      .toEqual(['web containers.requests-failing']);
+    await fetch(`http://127.0.0.1:${port}/200`);
+    expect((await project.status()).verdict.reasons).toEqual([]);
+  });
+
+  test("a row's link follows its connections, before the next inspection", async () => {
+    const db = await database();
+    const environment = { DATABASE_URL: 'postgres://postgres:example@db/postgres' };
+    const project = create({
+      db,
+      web: { ...server, image: db.image, entrypoint: [], environment, labels: { 'paws-top.system': 'none' } },
+    });
+    await project.compose('up -d --wait');
+    const screen = openTerminal({ args: ['--project', project.name] });
+    onTestFinished(screen.quit);
+    await screen.waitFor(/web .*→ db/, patience.timeout);
+    const session = project.exec('web', 'psql', environment.DATABASE_URL, '-c', 'select pg_sleep(8)');
+    await screen.waitFor(/web .*✔ db/, 12_000);
+    await session;
+    await screen.waitFor(/web .*→ db/, 12_000);
+  });
+}

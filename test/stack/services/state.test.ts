@@ -1,0 +1,165 @@
+import { expect, test } from 'vitest';
+import { readLogSigns } from '../../../source/evidence/classify/lifecycle.ts';
+import { parseListeners } from '../../../source/platform/sockets.ts';
+import { judgeService } from '../../../source/stack/services/state.ts';
+import type { ServiceInput } from '../../../source/stack/services/types.ts';
+import { container as createContainer } from '../../helpers/snapshots.ts';
+
+type Situation = Partial<{
+  ports: number[];
+  open: number[];
+  loopback: number[];
+  log: string[];
+  quietMs: number;
+  uptimeMs: number;
+  container: object;
+  observed: object;
+}> &
+  Omit<ServiceInput, 'container' | 'observed'>;
+
+/** By default, the service publishes port 3000, listens on nothing, and has been quiet for 20 of its 30 seconds. */
+function judge({
+  ports = [3000],
+  open = [],
+  loopback = [],
+  log = [],
+  quietMs = 20_000,
+  uptimeMs = 30_000,
+  ...more
+}: Situation) {
+  const published = ports.map((port) => ({ hostIp: null, hostPort: port, port }));
+  const container = {
+    ...createContainer('web', null),
+    health: 'none' as const,
+    ...(ports.length > 0 && { ports: published }),
+    ...more.container,
+  };
+  const lines = log.map((text) => ({ at: uptimeMs - quietMs, text }));
+  const signs = readLogSigns(lines, { startedAt: 0, now: uptimeMs, argv: [], redact: String });
+  const defaults = {
+    ...container,
+    isPublished: ports.length > 0,
+    uptimeMs,
+    isIdle: false,
+    closedMs: null,
+    exits: [],
+    lastWords: null,
+  };
+  const observed = { ...defaults, listeners: { open, loopback }, log: signs, ...more.observed };
+  const { state, remarks } = judgeService({ ...more, container, observed });
+  return { state, remarks, problems: remarks.filter(({ level }) => level !== 'ok').map(({ code }) => code) };
+}
+
+const ready = 'listening on port 3000';
+const crash = ['SyntaxError: Unexpected token', '    at load (node:internal)', 'Node.js v22.1.0'];
+const nodemonCrash = [...crash, '[nodemon] app crashed - waiting for file changes before starting...'];
+const restart = '[nodemon] restarting due to changes...';
+const exit = (code: number, ranMs: number, wasRequested: boolean | null = false) => ({
+  code,
+  ranMs,
+  wasRequested,
+  isOutOfMemory: false,
+});
+const exited = { state: 'exited', exitCode: 0 };
+
+test.for<[string, Situation]>([
+  ['a port on loopback', { loopback: [3000] }],
+  ['a port on loopback, whose health check passes', { loopback: [3000], container: { health: 'healthy' } }],
+  ['a port on loopback beside an open debugger', { ports: [3000, 9229], open: [9229], loopback: [3000] }],
+  [
+    'an unpublished port on loopback, behind a failing gateway',
+    { ports: [], loopback: [3000], hasFailingDependent: true },
+  ],
+  ['another port', { open: [80] }],
+  ['a crash under nodemon', { log: nodemonCrash, quietMs: 0 }],
+  ['a crash of a worker under nodemon', { ports: [], log: nodemonCrash }],
+  ['a crash under an unknown watcher', { log: [ready, 'rerunning', ...crash], quietMs: 2_000 }],
+  ['a crash at the first start, a day ago', { log: crash, quietMs: 9e7, uptimeMs: 9e7 }],
+  ['a crash before an idle command', { log: crash, observed: { isIdle: true } }],
+  ['a failed build', { log: ['building...', 'failed to build, error: exit status 1'] }],
+  [
+    'a reloader that keeps the port',
+    { open: [3000], log: ['Started reloader process', 'Process SpawnProcess-2:', ...crash] },
+  ],
+  ['a port that was announced', { log: [ready] }],
+  ['a port that has closed silently', { observed: { closedMs: 3_000 } }],
+  ['a restart that never ends', { log: [ready, restart], quietMs: 90_000, uptimeMs: 100_000 }],
+])('%s is not serving', ([, situation]) => {
+  expect(judge(situation)).toMatchObject({ state: 'failing', problems: ['containers.not-serving'] });
+});
+
+test.for<[string, string, Situation]>([
+  ['a spare port', 'serving', { ports: [3000, 4000], open: [3000] }],
+  ['PHP-FPM with a spare port', 'serving', { open: [9000] }],
+  ['an error of a request', 'serving', { open: [3000], log: [ready, ...crash] }],
+  ['a repaired crash', 'serving', { open: [3000], log: [...nodemonCrash, restart] }],
+  ['a dev container', 'running', { uptimeMs: 0, observed: { isIdle: true } }],
+  ['a dev container whose server was ended', 'running', { observed: { isIdle: true, closedMs: 9_000 } }],
+  ['a worker with a debugger and a failed job', 'running', { ports: [9229], loopback: [9229], log: crash }],
+  ['a worker with a spare port', 'running', { log: ['listening for jobs'] }],
+  ['a worker that repeats itself', 'running', { log: ['job 1 done'], quietMs: 0, uptimeMs: 90_000 }],
+  ['sockets that cannot be read', 'running', { log: [ready], observed: { listeners: null } }],
+  ['a first compile', 'starting', { log: ['Compiling...'] }],
+  ['a silent first compile', 'starting', { cpuPercent: 90, uptimeMs: 200_000 }],
+  ['a start that retries', 'starting', { log: [...crash, 'retrying in 30 s'] }],
+  ["a watcher's restart", 'starting', { log: [ready, restart], quietMs: 8_000, observed: { closedMs: 8_000 } }],
+  ["MongoDB's initialisation", 'starting', { ports: [27017], loopback: [27017] }],
+  [
+    'a worker with a time limit',
+    'running',
+    { ports: [], uptimeMs: 0, container: { restarts: 9 }, observed: { exits: [exit(0, 15_000)] } },
+  ],
+  ['the pause of such a worker', 'running', { ports: [], container: { state: 'restarting', exitCode: 0 } }],
+  [
+    'crashes that are over',
+    'serving',
+    { open: [3000], container: { restarts: 5 }, observed: { exits: [exit(1, 500)] } },
+  ],
+  [
+    'a job that others name',
+    'finished',
+    { ports: [], container: exited, dependents: ['api'], observed: { exits: [exit(0, 60_000, null)] } },
+  ],
+  ['a server that was stopped', 'stopped', { container: exited, observed: { exits: [exit(0, 2_000, true)] } }],
+])('%s is healthy, and %s', ([, state, situation]) => {
+  expect(judge(situation)).toMatchObject({ state, problems: [] });
+});
+
+test.for<[string, string, Situation]>([
+  [
+    'a slow crash loop',
+    'failing',
+    { open: [3000], container: { restarts: 2 }, observed: { exits: [exit(1, 40_000)] } },
+  ],
+  ['a server that exits with 0', 'failing', { container: exited, observed: { exits: [exit(0, 300)] } }],
+  [
+    'a shell that is restarted for ever',
+    'failing',
+    { ports: [], container: { state: 'restarting', exitCode: 0 }, observed: { exits: [exit(0, 5)] } },
+  ],
+  [
+    'a dependency that was stopped long ago',
+    'stopped',
+    {
+      ports: [],
+      container: { ...exited, isLongRunning: true },
+      dependents: ['api'],
+      observed: { exits: [exit(0, 60_000, null)] },
+    },
+  ],
+])('%s is a problem, and %s', ([, state, situation]) => {
+  expect(judge(situation)).toMatchObject({ state, problems: ['containers.not-running'] });
+});
+
+test.for<[string, string]>([
+  ['  VITE v7.0.0  ready in 300 ms', '--host 0.0.0.0'],
+  ['Watching for file changes with StatReloader', 'runserver 0.0.0.0:3000'],
+])('after %j, the fix names the option', ([line, option]) => {
+  expect(judge({ loopback: [3000], log: [line] }).remarks[0]?.fix).toContain(option);
+});
+
+test("Docker's resolver is no listener, and a port that is also open is not hidden", () => {
+  const addresses = ['0B00007F:A1B2', '0100007F:0BB8', '00000000:0BB8', `${'0'.repeat(24)}01000000:1435`];
+  const table = addresses.map((address, index) => `   ${index}: ${address} 00000000:0000 0A 0:0`).join('\n');
+  expect(parseListeners(table)).toEqual({ open: [3000], loopback: [5173] });
+});
