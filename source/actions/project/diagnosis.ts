@@ -1,7 +1,7 @@
 /** Asks the verdict about a failed start: whether the project accepts it, and what `status` would say. */
 
 import { fallbackOnStackError } from '../../base/errors.ts';
-import { fixOf, problemsOf } from '../../model/finding.ts';
+import { type Finding, fixOf, problemsOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import { groupByCause } from '../../stack/causes.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
@@ -46,8 +46,10 @@ export async function addDiagnosis(
   if (causes.length === 0) return error;
 
   const { code, summary, output } = error;
+  const isSaid = ({ text, member = '' }: Finding): boolean =>
+    causes.length === 1 && summary.includes(member) && summary.endsWith(text.slice(member.length));
   const lines = causes.flatMap((cause) => [
-    `cause: ${cause.text}`,
+    ...(isSaid(cause) ? [] : [`cause: ${cause.text}`]),
     ...(cause.evidence ?? []).map((line) => `found: ${line}`),
     ...`fix: ${fixOf(cause)}`.split('\n'),
   ]);
