@@ -3,7 +3,7 @@ import { findTimes, isNumber, listSteps, toSeconds } from '../trace/values.ts';
 import { type Cell, generalizeField, listCells } from './cells.ts';
 import { type StoredChange, toTableId } from './types.ts';
 
-/** Tells for each cell that looks like a time, by `toClockId`, whether it follows the clock. */
+/** Tells for each cell with a time or a counter, by `toClockId`, whether it follows the clock. */
 export type Clocks = ReadonlyMap<string, boolean>;
 
 /** A new value that looks like a time. `step` is NaN if the cell had none, and `readAt` is in seconds. */
@@ -67,6 +67,17 @@ function followsClock(moves: readonly Move[], requestCount: number): boolean {
   return hasAdvanced && measureRange(offsets) <= Math.min(maxDriftSeconds, rounding + elapsed / 2);
 }
 
+/** Lists the cells whose numbers change without looking like times. They may still grow into that range. */
+function listCounters(change: StoredChange): string[] {
+  const after = listCells(change.after);
+  const counters = [...listCells(change.before)].filter(([name, { value: earlier }]) => {
+    const value = after.get(name)?.value;
+    if (!earlier || !value || earlier === value) return false;
+    return findTimes(earlier).length === 0 && findTimes(value).length === 0 && listSteps(earlier, value) !== null;
+  });
+  return counters.map(([, cell]) => toClockId(toTableId(change), cell));
+}
+
 /** `requests` are the net changes of clean requests. */
 export function learnClocks(requests: readonly (readonly StoredChange[])[]): Clocks {
   const samples = requests.filter(({ length }) => length > 0).map(listMoves);
@@ -77,5 +88,6 @@ export function learnClocks(requests: readonly (readonly StoredChange[])[]): Clo
     const isClock = series.every((moves) => followsClock(moves, samples.length));
     clocks.set(id, isClock);
   }
+  for (const id of requests.flat().flatMap(listCounters)) clocks.set(id, false);
   return clocks;
 }

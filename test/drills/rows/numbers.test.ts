@@ -89,7 +89,9 @@ test("a verdict depends neither on a number's magnitude, nor on the order of the
     expect(compareRace({ single, pair }, send(1, 1), 2).result).toBe('raced');
   });
   const debit: Counter = { start: 2_000_000_000n, step: -500n, decimals: 0, form: '#', intervalMs: 150 };
-  fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 150), examples: [[debit, trials]] });
+  const growing: Counter = { ...debit, start: 1n, step: 160_000_000n };
+  const examples = [debit, growing].map((counter): [Counter, typeof trials] => [counter, trials]);
+  fc.assert(property, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 150), examples });
 });
 
 test.each([1_500_000_000, 1_800_000_000, 1_801_000_000, 2_000_000_000])(
