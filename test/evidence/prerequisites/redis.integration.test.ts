@@ -60,6 +60,15 @@ test('a wrong masterauth is found while the link is up, without a rejected login
   for (const port of [set.master, replica]) expect(await sendCommand(port, 'acl log')).toEqual([]);
 });
 
+test('a master without masterauth gets a note', async () => {
+  await sendCommand(set.master, 'config set masterauth ');
+  await pollStatus().toMatchObject({
+    verdict: { level: 'ok', reasons: [{ code: 'redis.masterauth', member: 'redis1' }] },
+  });
+  await sendCommand(set.master, `config set masterauth ${password}`);
+  await pollStatus().toMatchObject(healthy);
+});
+
 test.each([
   ['does not list', false, /^redis3 .*not a server in backend writes/],
   ['cannot reach', true, /^redis3 .*cannot reach/],
