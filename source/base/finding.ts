@@ -38,28 +38,3 @@ export type Finding = {
 
 /** Identifies a finding from one report to the next, while its text changes. */
 export type FindingId = Pick<Finding, 'code' | 'member' | 'cluster'>;
-
-/** A fix with its risk. They are always set, copied and removed together. */
-export type Advice = { readonly fix: string; readonly risk?: string };
-/** A fix without a risk may be given as its text. */
-export type Fix = string | Advice;
-
-/** Takes only the fix and its risk from an object that has more. */
-export function toAdvice(given: Fix): Advice {
-  if (typeof given === 'string') return { fix: given };
-  return given.risk === undefined ? { fix: given.fix } : { fix: given.fix, risk: given.risk };
-}
-
-export const adviceOf = (holder: Partial<Advice>): Advice | undefined =>
-  holder.fix === undefined ? undefined : toAdvice({ ...holder, fix: holder.fix });
-
-export function prefixFix(prefix: string, fix: Fix): Advice {
-  const advice = toAdvice(fix);
-  return { ...advice, fix: `${prefix} ${advice.fix}` };
-}
-
-export const withoutFix = ({ fix: _fix, risk: _risk, ...finding }: Finding): Finding => finding;
-
-/** Replaces a finding's fix and risk, if there is another fix. */
-export const withFix = (finding: Finding, fix: Fix | undefined): Finding =>
-  fix === undefined ? finding : { ...withoutFix(finding), ...toAdvice(fix) };

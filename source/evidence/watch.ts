@@ -13,6 +13,7 @@ import { ErrorCollector } from './classify/collector.ts';
 import { isFailure } from './classify/error-list.ts';
 import type { Inspections } from './inspect.ts';
 import { judgeClients } from './judge/clients.ts';
+import { listCrashEvents, withRestarts } from './judge/restarts.ts';
 import { listClusterLeaders } from './leaders.ts';
 import type { ReadLog } from './observe/log-source.ts';
 import { OutcomeWatch } from './outcomes.ts';
@@ -32,6 +33,9 @@ export class ClientWatch {
   readonly #outcomes: OutcomeWatch;
   readonly #services: ServiceWatch;
   readonly #nextRefresh = createDeferredCall(() => this.#refresh());
+  readonly #startedAt: number;
+  /** The time of each member's last crash that is in the timeline. */
+  readonly #lastCrashAt = new Map<string | null, number>();
   #inspections: Inspections = new Map();
   #polled: StackState | null = null;
   #inspected: Evidence | null = null;
@@ -46,6 +50,7 @@ export class ClientWatch {
   constructor(options: Options, onFailingChange: () => void) {
     const { now, isContinuous } = options;
     this.#options = options;
+    this.#startedAt = now();
     this.#onFailingChange = onFailingChange;
     const judgedAt = (): number => this.#readAt ?? now();
     this.#collector = new ErrorCollector(judgedAt, isContinuous ? () => this.#nextRefresh.schedule(refreshMs) : null);
@@ -183,7 +188,7 @@ export class ClientWatch {
     if (this.#polled === null || this.#inspected === null) return;
 
     this.#detectRecovery(this.#polled);
-    this.#combined = this.addClients(this.#inspected);
+    this.#combined = this.#addRestarts(this.addClients(this.#inspected), this.#polled);
   }
 
   #onServiceChange(hasFailureChanged: boolean): void {
@@ -192,6 +197,18 @@ export class ClientWatch {
     if (!hasFailureChanged || this.#inspected === null) return;
     this.#onFailingChange();
     this.#options.onEvidence();
+  }
+
+  #addRestarts(evidence: Evidence, { snapshot }: StackState): Evidence {
+    const { getState, emit } = this.#options;
+    const input = { snapshot, details: getState().details ?? [], logs: this.#collector.listAllLogs() };
+    for (const event of listCrashEvents(input)) {
+      if (event.at <= (this.#lastCrashAt.get(event.subject) ?? this.#startedAt)) continue;
+      this.#lastCrashAt.set(event.subject, event.at);
+      // The monitor may be publishing now, and an event makes it publish again.
+      queueMicrotask(() => emit(event));
+    }
+    return withRestarts(evidence, input);
   }
 
   #refresh(): void {

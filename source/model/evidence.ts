@@ -85,6 +85,9 @@ export type FindingContext = FindingId & { readonly facts: readonly Fact[] };
  */
 export type FoundCause = Omit<Finding, 'level'> & { readonly explains: readonly FindingCode[] };
 
+/** A client that has failed since a member restarted or crashed. `at` is when the member returned, in epoch ms. */
+export type RestartEffect = Readonly<{ client: string; member: string; at: number; isCrash: boolean }>;
+
 export type Evidence = {
   /** When the inspection ended, in epoch ms. */
   readonly at: number;
@@ -108,6 +111,8 @@ export type Evidence = {
   readonly causes?: readonly FoundCause[];
   /** The members that refuse paws-top while they serve their clients. Absent if there are none. */
   readonly servingOthers?: readonly string[];
+  /** Absent if there are none. */
+  readonly restartEffects?: readonly RestartEffect[];
   /** What could not be inspected, and why. */
   readonly unchecked: readonly string[];
   /** What the evidence adds to the verdict. Each reason names a member, unless the inspection itself failed. */

@@ -1,7 +1,7 @@
-import { adviceOf, type Fix, withFix } from '../base/finding.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import type { Container, SystemName } from '../base/topology.ts';
+import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
 import { diagnoseMember, isStartingOrPending, type MemberWithAvailability } from './presence.ts';

@@ -11,7 +11,7 @@ import { buildRecordBySystem, splitIntoClusters, systemNames } from '../systems/
 import type { Cluster } from '../systems/kit/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { linkFindings, withContext } from './causes.ts';
+import { linkFindings, withContext, withRestart } from './causes.ts';
 import { assessContainers, listOneOffRows } from './container-rules.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
@@ -69,7 +69,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...listProjectNotes(snapshot),
   ]);
   const linked = linkFindings(verdict.reasons, snapshot, result).map((finding) =>
-    withContext(withLocatedSettings(finding, snapshot), snapshot),
+    withContext(withLocatedSettings(withRestart(finding, snapshot), snapshot), snapshot),
   );
   return addHostRows({ ...result, verdict: { ...verdict, reasons: attributeToStop(linked, snapshot) } }, snapshot);
 }

@@ -1,6 +1,5 @@
 /** Links each finding to the one that explains it, along the dependencies between containers, members and systems. */
 
-import { adviceOf, withFix, withoutFix } from '../base/finding.ts';
 import { formatDuration } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
@@ -9,7 +8,7 @@ import { displayName } from '../base/replicas.ts';
 import type { Container, SystemName } from '../base/topology.ts';
 import type { ProbedMember } from '../model/by-system.ts';
 import type { Explanation } from '../model/evidence.ts';
-import { conditionOf, type Finding, type FindingId, fixOf } from '../model/finding.ts';
+import { adviceOf, conditionOf, type Finding, type FindingId, fixOf, withFix, withoutFix } from '../model/finding.ts';
 import type { LinkStep } from '../model/link.ts';
 import { isSameFinding } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
@@ -32,6 +31,8 @@ const codesByKind = {
   platform: 'pending pod-failed oom-killed',
   /** A member has run out of something. */
   exhausted: 'limit-reached connections-exhausted',
+  /** Members cannot tell each other apart. */
+  misidentified: 'duplicate-id',
   /** A member's container does not run. */
   stopped: 'member-down leader-down',
   /** A member runs, but does not serve. */
@@ -126,6 +127,7 @@ const memberIsDown: Explains = (cause, effect) =>
 const addressIsStale: Explains = (cause, effect) => cause.kind === 'stale' && isSameMember(cause, effect);
 const peerIsOut: Explains = (cause, effect) => isOut(cause) && isSameCluster(cause, effect);
 const peerIsObstructed: Explains = (cause, effect) => cause.kind === 'obstructed' && isSameCluster(cause, effect);
+const peerIsMisidentified: Explains = (cause, effect) => cause.kind === 'misidentified' && isSameCluster(cause, effect);
 const peerIsDetached: Explains = (cause, effect) => cause.kind === 'detached' && isSameCluster(cause, effect);
 const leaderIsLost: Explains = (cause, effect) => hasNoLeader(cause) && isSameCluster(cause, effect);
 const databaseLostLeader: Explains = (cause, effect) =>
@@ -193,9 +195,9 @@ const dependencyHasFailed: Explains = ({ container }, effect) =>
 const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
   stopped: [hostIsLost, platformStopsMember, memberIsExhausted, awaitedHasFailed, isAwaited],
   silent: [hostIsLost, platformStopsMember, memberIsExhausted, coordinatorIsDown],
-  leaderless: [coordinatorIsDown, peerIsOut, peerIsObstructed],
+  leaderless: [coordinatorIsDown, peerIsOut, peerIsObstructed, peerIsMisidentified],
   uncoordinated: [coordinatorIsDown],
-  detached: [memberIsExhausted, memberIsOut, leaderIsLost, coordinatorIsDown],
+  detached: [memberIsExhausted, memberIsOut, leaderIsLost, coordinatorIsDown, peerIsMisidentified],
   lagging: [memberIsHeld, memberIsDetached],
   short: [peerIsOut, peerIsDetached],
   reacting: [databaseLostLeader],
@@ -502,6 +504,18 @@ export function textWithEvidence(finding: Finding): string {
   const [quote] = evidence;
   const endOfFirstClause = /(?=; )|$/;
   return quote === undefined ? text : text.replace(endOfFirstClause, () => `: ${quote}`);
+}
+
+/** Says that a client's failure began with a restart of its server, which has no finding once it is back. */
+export function withRestart(finding: Finding, snapshot: Snapshot): Finding {
+  if (finding.system !== 'containers' || finding.level === 'ok' || finding.cause !== undefined) return finding;
+  const restart = snapshot.evidence?.restartEffects?.find(({ client }) => client === finding.member);
+  if (restart === undefined) return finding;
+
+  const ago = formatDuration(Math.max(1_000, snapshot.at - restart.at));
+  const text = `${finding.text}; this began when ${restart.member} ${restart.isCrash ? 'crashed' : 'restarted'} ${ago} ago`;
+  const fix = `Restart ${restart.client}. To prevent this, make it handle a lost connection to ${restart.member}, and connect again.`;
+  return { ...finding, text, fix: finding.fix ?? fix };
 }
 
 /** Adds what an inspection has noticed around a finding. It changes no level, cause or fix. */

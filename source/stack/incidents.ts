@@ -2,7 +2,7 @@ import type { StackComponent, StackEvent } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
 import { isAnnouncedActionOver } from './announced-actions.ts';
 import { isWriteTarget, listComponentDependencies, systemSupportedBy, writerRoleOf } from './components.ts';
-import { toIncidentSignal } from './incident-signals.ts';
+import { componentOf, toIncidentSignal } from './incident-signals.ts';
 import {
   addIncidentEvent,
   closeIncident,
@@ -28,6 +28,13 @@ const maxEventsScanned = 1_000;
 export function updateIncidents(incidents: Incidents, event: StackEvent, log: Log = []): Incidents {
   if (event.stoppingSince !== undefined) return endWithProject(incidents, event.stoppingSince, event.at);
 
+  const component = componentOf(event);
+  if (component !== null && event.recovery !== undefined)
+    return addEndedFailure(incidents, event, component, event.recovery);
+  return followVerdict(incidents, event, log);
+}
+
+function followVerdict(incidents: Incidents, event: StackEvent, log: Log): Incidents {
   const signal = toIncidentSignal(event);
   if (signal.component === null || event.isExpected) return incidents;
 
@@ -114,6 +121,41 @@ function upsertIncident(incidents: Incidents, index: number, next: Incident): In
   return sorted.toSpliced(Math.max(0, oldest), 1);
 }
 
+const createIncident = (id: number, component: StackComponent, from: number, symptom: string): Incident => ({
+  id,
+  system: component,
+  from,
+  to: null,
+  symptom: stripTrailingParentheses(symptom),
+  cause: null,
+  affected: [],
+  phases: { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null },
+  outageMs: isWriteTarget(component) ? 0 : null,
+  outageSince: null,
+  open: [component],
+  events: [],
+});
+
+/** A failure between two polls changes no verdict, and gets an incident of its own. If a poll saw it, it explains that incident. */
+function addEndedFailure(
+  incidents: Incidents,
+  event: StackEvent,
+  component: StackComponent,
+  recovery: NonNullable<StackEvent['recovery']>,
+): Incidents {
+  const index = incidents.findLastIndex(
+    ({ system, from, to }) =>
+      system === component && from <= recovery.at + incidentLookbackMs && (to ?? Infinity) >= event.at,
+  );
+  const seen = incidents[index];
+  const incident = seen ?? { ...createIncident(event.id, component, event.at, event.text), open: [] };
+  const explained = addIncidentEvent(incident, event, toIncidentSignal(event), incident.from, []);
+  if (seen !== undefined) return upsertIncident(incidents, index, explained);
+
+  const outageSince = recovery.wasOutage ? event.at : null;
+  return upsertIncident(incidents, index, closeIncident({ ...explained, outageSince }, recovery.at));
+}
+
 function openIncident(incidents: Incidents, event: StackEvent, component: StackComponent, log: Log): Incidents {
   const earliestStart = findEarliestStart(incidents, component, event);
   const before = precedingEvents(incidents, event, component, log);
@@ -123,20 +165,9 @@ function openIncident(incidents: Incidents, event: StackEvent, component: StackC
   // A verdict event reads `CHANGE: REASON`. The extracted text is only displayed, never interpreted.
   const change = event.text.replace(/: .*/, '');
   const reason = event.text.replace(/^.*?: /, '');
-  let incident: Incident = {
-    id: first.id,
-    system: component,
-    from: Math.max(earliestStart, Math.min(event.at, ...problems.map(({ at }) => at))),
-    to: null,
-    symptom: stripTrailingParentheses(first === event ? reason : first.text),
-    cause: component === 'engine' ? toIncidentCause({ ...event, text: change, by: null }) : null,
-    affected: [],
-    phases: { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null },
-    outageMs: isWriteTarget(component) ? 0 : null,
-    outageSince: null,
-    open: [component],
-    events: [],
-  };
+  const from = Math.max(earliestStart, Math.min(event.at, ...problems.map(({ at }) => at)));
+  let incident = createIncident(first.id, component, from, first === event ? reason : first.text);
+  if (component === 'engine') incident = { ...incident, cause: toIncidentCause({ ...event, text: change, by: null }) };
   for (const next of [...before, event])
     incident = addIncidentEvent(incident, next, toIncidentSignal(next), earliestStart, log);
 

@@ -1,9 +1,10 @@
 /** Judges a Compose project as a whole: whether it runs, and what the user should know although nothing is wrong. */
-import { withoutFix } from '../base/finding.ts';
+
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
 import type { Container, ProjectStatus } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
+import { withoutFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';

@@ -1,8 +1,8 @@
-import { adviceOf, withFix } from '../base/finding.ts';
 import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
+import { adviceOf, withFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import { namespaceOf, platformTitleOf, type Snapshot } from '../model/snapshot.ts';

@@ -89,12 +89,13 @@ testRiskyFix('postgres.dropSlot', 'the other standby keeps its slot and its stre
   await expect.poll(() => readOrders(standby)).toEqual([1, 2]);
 });
 
-testRiskyFix('postgres.stopFormerPrimary', 'the promoted server stays, and no row is deleted', async (waitForFix) => {
+testRiskyFix('postgres.stopUnusedPrimary', 'the server in use stays, and no row is deleted', async (waitForFix) => {
   const former = await startShop();
   const promoted = await startStandby(former);
   await promoted.control('promote');
   await former.query('insert into orders values (2)');
-  await promoted.query('insert into orders values (3)');
+  const application = await connectTo(promoted.port, 'postgres');
+  await application.query('insert into orders values (3)');
 
   const { text } = await waitForFix('status', ...select({ promoted, former }));
   expect(text).toMatch(/^Stop former,/);

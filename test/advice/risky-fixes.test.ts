@@ -62,9 +62,28 @@ const withIdleSlot = primary('a', { physicalSlots: [{ name: 'second', isActive: 
 test.each([
   ['a slot that no member uses', [withIdleSlot], true],
   ['a slot that may be that of a stopped standby', [withIdleSlot, stopped({ name: 'b', status: null })], false],
-  ['two primaries on different timelines', [primary('a'), primary('b', { timeline: 2 })], true],
+  ['two primaries on different timelines', [primary('a'), primary('b', { timeline: 2 })], false],
   ['two primaries on one timeline', [primary('a', { timeline: 2 }), primary('b', { timeline: 2 })], false],
 ])('whether a risky fix is advised for %s', (_, servers, isAdvised) => {
   const { reasons } = assessSnapshot(snapshotOf(...servers)).verdict;
   expect(reasons.some(({ risk }) => risk !== undefined)).toBe(isAdvised);
+});
+
+test.each([
+  ['a standby that was promoted by accident', 3, 0, 'a', 'b'],
+  ['the same while no client is connected', 0, 0, 'a', undefined],
+  ['a former primary that has returned', 0, 3, 'b', 'a'],
+  ['a former primary that still has a standby', 0, 3, 'a', undefined],
+  ['clients on both', 3, 3, 'b', undefined],
+])('which primary to stop: %s', (_, clientsOfA, clientsOfB, upstream, expected) => {
+  const { reasons } = assessSnapshot(
+    snapshotOf(
+      primary('a', { applicationConnections: clientsOfA }),
+      primary('b', { applicationConnections: clientsOfB, timeline: 2 }),
+      standby('c', upstream),
+      standby('d', upstream),
+    ),
+  ).verdict;
+  expect(reasons[0]?.code).toBe('postgres.split-brain');
+  expect(reasons.find(({ risk }) => risk !== undefined)?.member).toBe(expected);
 });

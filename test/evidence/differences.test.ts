@@ -32,6 +32,8 @@ test.for([
   ['sentinel auth-pass main', 'tulip'],
   ['sentinel auth-pass profile', 'tulip'],
   ['sentinel', 'auth-pass main tulip'],
+  ['ETCDCTL_USER', 'root:tulip'],
+  ['HAPROXY_STATS', 'admin:tulip'],
   ['restapi.auth', 'me:tulip'],
   ['etcd3.url', 'http://me:tulip@etcd'],
   ['archive_command', 'push -x tulip'],

@@ -115,7 +115,10 @@ export async function waitForReport(
 export const waitForHealthyReport = (project: string, isComplete: ReportPredicate = () => true): Promise<Report> =>
   waitForReport(
     project,
-    (report) => report.verdict.level === 'ok' && report.verdict.reasons.length === 0 && isComplete(report),
+    (report) =>
+      report.verdict.level === 'ok' &&
+      report.verdict.reasons.every(({ code }) => code.endsWith('.crash-recovery')) &&
+      isComplete(report),
   );
 
 /** Minimal etcd and Patroni configurations. */

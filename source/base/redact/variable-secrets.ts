@@ -41,10 +41,19 @@ function* listPublicValues(env: Variables): Iterable<string> {
   }
 }
 
+/** Returns the password of a login such as etcdctl's `NAME:PASSWORD`. Unix's `USER:GROUP` has numbers, or the same word twice. */
+function findLoginPassword(name: string, value: string): string | undefined {
+  if (!/(?:USER(?:NAME)?|LOGIN)$/i.test(name)) return undefined;
+  const [, user, password] = /^(?!\d+:)([\w.@-]+):(?!\/\/)(.+)$/s.exec(value) ?? [];
+  return password === user ? undefined : password;
+}
+
 /** Yields the secrets that may end up in a connection string. */
 export function* listPasswords(env: Variables): Iterable<string> {
   for (const [name, value = ''] of Object.entries(env)) {
     if (/pass/i.test(name) && namesSecretValue(name)) yield value;
+    const loginPassword = findLoginPassword(name, value);
+    if (loginPassword !== undefined) yield loginPassword;
 
     // In a variable with a single URL, a space is a part of the password.
     const isOneUrl = value.indexOf('://') === value.lastIndexOf('://');

@@ -1,5 +1,5 @@
-import { toAdvice } from '../../base/finding.ts';
 import type { Explanation } from '../../model/evidence.ts';
+import { toAdvice } from '../../model/finding.ts';
 import { findCopySource } from '../../systems/kit/copy-source.ts';
 import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/kit/restart-causes.ts';
 import type { ExplainInput, Source } from '../explain/scope.ts';

@@ -5,6 +5,7 @@ import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { LogSource } from '../observe/log-source.ts';
+import { type Crash, CrashReader } from './crashes.ts';
 import { findClientErrors, findServerErrors, type Occurrence } from './occurrences.ts';
 import { maxPauseMs } from './recurrence.ts';
 import { countResponses, findUnresolvedFailure, type ResponseSecond } from './responses.ts';
@@ -13,7 +14,7 @@ type Options = Omit<ConstructorParameters<typeof LogSource>[0], 'onLines'> & {
   /** The member's name, or the client's display name. */
   readonly name: string;
   readonly side: 'server' | 'client';
-  /** Also called without occurrences, if a client has failed a request or says that it waits. */
+  /** Also called without occurrences, if a server has crashed, or a client has failed a request or says that it waits. */
   readonly onErrors: (log: ClassifiedLog, occurrences: readonly Occurrence[], hasUnreadPast: boolean) => void;
 };
 
@@ -51,6 +52,8 @@ export class ClassifiedLog {
   readyAt = 0;
   /** The error with which an init script of the server ended. Redacted. */
   initError: string | null = null;
+  readonly #crashReader = new CrashReader();
+  readonly crashes: readonly Crash[] = this.#crashReader.crashes;
   readonly #onErrors: Options['onErrors'];
 
   constructor(options: Options) {
@@ -87,6 +90,7 @@ export class ClassifiedLog {
 
   #noteServerEvents(lines: readonly TimedLine[]): void {
     for (const { at, text } of lines) {
+      if (this.#crashReader.read({ at, text })) this.#onErrors(this, [], false);
       if (text.includes(readyText)) this.readyAt = at - this.source.skewMs;
       const initError = initErrorPattern.exec(text)?.[1]?.replace(quotedValue, '"…"');
       if (initError !== undefined) this.initError = clip(this.redact(sanitizeLine(initError)), 240);

@@ -103,6 +103,10 @@ export class ErrorCollector {
     return source?.failure === null ? source.lines : undefined;
   }
 
+  listAllLogs(): readonly ClassifiedLog[] {
+    return [...this.#logs.values()];
+  }
+
   listClientLogs(): readonly ClassifiedLog[] {
     return [...this.#logs.values()].filter(({ side }) => side === 'client');
   }

@@ -82,8 +82,15 @@ function withoutIdentity(value = '', { name, member, details }: Source): string 
 
 function showValue(setting: string, value: string | undefined, redact: Comparison['redact']): string {
   if (!value) return 'not set';
-  const mayBeSecret = setting.split(' ').some(isSecretVariable) || /command|^user /i.test(setting);
+  const mayBeSecret =
+    setting.split(' ').some(isSecretVariable) || /command|^user /i.test(setting) || mayBeLogin(setting, value);
   return mayBeSecret || !plainValuePattern.test(value) || maskKeys(redact(value)) !== value ? 'set' : value;
+}
+
+/** `NAME:PASSWORD` may hide under any setting's name. After a colon, only a port, a path or an image's tag is known to be public. */
+function mayBeLogin(setting: string, value: string): boolean {
+  if (/user|login/i.test(setting)) return value.includes(':') && !/^\d+:\d+$/.test(value);
+  return !/image/i.test(setting) && /\w:(?!\/|\d{1,5}(?:$|[,/]))/.test(value);
 }
 
 /** A tag such as `latest` may have moved between the creation of two containers. */

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { type Listeners, readListeners } from '../../platform/sockets.ts';
+import { isNameOf } from '../../systems/kit/addresses.ts';
 import type { ExplainInput } from '../explain/scope.ts';
-import { isNameOf } from '../prerequisites/addresses.ts';
 import { judgeAddress } from './judge-address.ts';
 import { judgeFile } from './judge-file.ts';
 import { type FileAccess, type FileFacts, observeFile } from './observe-file.ts';

@@ -1,4 +1,4 @@
-import type { Advice } from '../../base/finding.ts';
+import type { Advice } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 
 /** What an error says is wrong with a file. */

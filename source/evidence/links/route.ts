@@ -10,8 +10,8 @@ import { namespaceOf } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assessServices } from '../../stack/orchestrator.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
+import { isNameOf } from '../../systems/kit/addresses.ts';
 import { adviseSetting } from '../../systems/kit/links.ts';
-import { isNameOf } from '../prerequisites/addresses.ts';
 import { findPublishedPort, isOnHostNetwork, type LinkStack, type Server } from './stack.ts';
 
 export type Route = {

@@ -41,6 +41,7 @@ export function assessEtcd(
 
   const nodes = addMemberAvailability(snapshot.etcd, snapshot);
   const peers = latestMemberList(nodes);
+  const copies = nodes.filter((node) => findOriginal(node, nodes, peers) !== null);
   const voters = nodes.filter((node) => isVoter(node, peers));
   const unknownVoters = (peers ?? []).filter((peer) => !peer.learner && findMemberForEtcdPeer(peer, nodes) === null);
   const size = voters.length + unknownVoters.length;
@@ -48,7 +49,8 @@ export function assessEtcd(
 
   const agreed = agreedLeader(nodes);
   const reportedLeader = agreed === null ? null : nameOf(agreed.leaderId, nodes, peers);
-  const healthy = agreed === null ? 0 : voters.filter((node) => isFollowing(node, agreed)).length;
+  const healthy =
+    agreed === null ? 0 : voters.filter((node) => isFollowing(node, agreed) && !copies.includes(node)).length;
   const state = quorumState(voters, size, needed, agreed !== null);
   const alarms = raisedAlarms(nodes);
   // A voter in which an inspection found a problem, such as an expired certificate, does not count as a spare.
@@ -63,6 +65,7 @@ export function assessEtcd(
   const quorum = { size, needed, healthy, canLose };
 
   const reasons = [
+    ...copies.map((copy) => duplicateIdReason(copy, nodes, peers)),
     ...quorumReasons(state, voters, size, needed),
     ...alarms.map((raised) => alarmReason(raised, nodes, peers)),
     ...nodeReasons(nodes, reportedLeader, state, canLose),
@@ -107,6 +110,21 @@ export function findMemberForEtcdPeer<M extends EtcdMember>(peer: EtcdPeer, node
 function isVoter(node: EtcdNode, peers: MemberList): boolean {
   if (peers === null) return node.reading.value?.learner !== true;
   return peers.some((peer) => !peer.learner && findMemberForEtcdPeer(peer, [node]) !== null);
+}
+
+/** Returns the member whose id this one has too. The member list's address tells which of them the peers talk to. */
+function findOriginal(node: EtcdNode, nodes: readonly EtcdNode[], peers: MemberList): EtcdNode | null {
+  const id = node.status?.memberId;
+  const url = peers?.find(({ memberId }) => memberId === id)?.peerUrls[0];
+  const owner = findMemberByAddress(nodes, url ?? null);
+  return owner !== node && owner?.status?.memberId === id ? owner : null;
+}
+
+function duplicateIdReason(copy: EtcdNode, nodes: readonly EtcdNode[], peers: MemberList): Finding {
+  const original = findOriginal(copy, nodes, peers)?.name;
+  const text = `${copy.name} has the same member id as ${original}, so it has no vote of its own`;
+  const fix = `etcd takes its id from its data directory, and ${copy.name} runs on a copy of that of ${original}. Start it on its own data, or join it as a new member with an empty --data-dir.`;
+  return createReason('etcd.duplicate-id', 'degraded', copy.name, text, fix);
 }
 
 type AgreedLeader = { readonly leaderId: string; readonly term: number };

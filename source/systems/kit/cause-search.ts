@@ -1,6 +1,7 @@
-import { adviceOf, toAdvice } from '../../base/finding.ts';
 import { formatList } from '../../base/format.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { Finding, FindingCode } from '../../model/finding.ts';
+import { adviceOf, toAdvice } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import type { ExaminedMember } from './connection.ts';
@@ -35,6 +36,16 @@ export type CauseContext = Omit<InspectionContext, 'members' | 'checksCandidates
   /** Returns the lines of the last minutes, and the time by the log's clock. @throws StackError */
   readonly readLog: (details: ContainerDetails) => Promise<Readonly<{ lines: readonly TimedLine[]; now: number }>>;
 };
+
+/** Returns the containers of the cluster's members by member name, also those that have stopped. */
+export function listContainers(system: SystemName, context: CauseContext): ReadonlyMap<string, ContainerDetails> {
+  const byMember = new Map<string, ContainerDetails>();
+  for (const member of context.snapshot[system] ?? []) {
+    const details = context.containers.find(({ container }) => container.name === member.container);
+    if (details !== undefined && context.memberNames.includes(member.name)) byMember.set(member.name, details);
+  }
+  return byMember;
+}
 
 /** Reads the doctor's facts about the members that respond. @throws StackError */
 export async function readFactsOf<Facts>(

@@ -1,7 +1,6 @@
-import type { Fix } from '../../base/finding.ts';
 import type { Level } from '../../base/levels.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { Finding, FindingCode, FindingId } from '../../model/finding.ts';
+import type { Finding, FindingCode, FindingId, Fix } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import type { DoctorFacts } from './doctor-facts.ts';
 

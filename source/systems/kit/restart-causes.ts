@@ -1,6 +1,6 @@
-import { type Advice, toAdvice } from '../../base/finding.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { quoteForShell } from '../../base/shell.ts';
+import { type Advice, toAdvice } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { compareEtcdMembers, etcdRiskyFixes } from './risky-fixes/etcd.ts';
 import type { CopySource } from './risky-fixes/risky-fix.ts';

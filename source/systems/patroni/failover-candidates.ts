@@ -4,9 +4,8 @@
  * holds the leader key.
  */
 
-import type { Advice } from '../../base/finding.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { Advice, Finding } from '../../model/finding.ts';
 import { createReason, noCandidateReasons } from '../../model/member-reasons.ts';
 import { isKnownDown } from '../../model/presence.ts';
 import { patroniRiskyFixes } from '../kit/risky-fixes/patroni.ts';

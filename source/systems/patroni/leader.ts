@@ -1,6 +1,6 @@
-import type { Fix } from '../../base/finding.ts';
 import { formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
+import type { Fix } from '../../model/finding.ts';
 import {
   addMemberAvailability,
   classifyAvailability,

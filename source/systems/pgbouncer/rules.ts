@@ -1,9 +1,9 @@
-import { type Fix, prefixFix } from '../../base/finding.ts';
 import { formatDuration, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { Finding, FindingId } from '../../model/finding.ts';
+import { type Fix, prefixFix } from '../../model/finding.ts';
 import { createReason, proxyProblemReasons } from '../../model/member-reasons.ts';
 import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
 import type { MemberRowBase } from '../../model/report.ts';

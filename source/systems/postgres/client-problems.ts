@@ -1,5 +1,5 @@
-import type { Fix } from '../../base/finding.ts';
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
+import type { Fix } from '../../model/finding.ts';
 import { conditionOf } from '../../model/finding.ts';
 import { postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
 import type {

@@ -4,6 +4,7 @@
  * `current` if it answers, and `gone` if its container is stopped or paused. A problem of the level `ok` is only a
  * note.
  */
+
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
@@ -11,6 +12,7 @@ import { findMemberByAddress } from '../../base/members.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import type { Finding } from '../../model/finding.ts';
+import { withFix } from '../../model/finding.ts';
 import {
   createReason,
   hasFailoverObstacle,
@@ -21,7 +23,7 @@ import {
 import { addMemberAvailability, isKnownDown } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { joinHostPort } from '../find/ports.ts';
-import { postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
+import { type PrimaryUse, postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
 import { findPostgresClientProblems, formatClientName } from './client-problems.ts';
 import { findUpstreamMember } from './clusters.ts';
 import {
@@ -225,10 +227,6 @@ function findNodeProblems(
   ];
 }
 
-/** A newer timeline wins. A standby that became writable without a promotion (`formerUpstream`) ranks lowest. */
-const rankAsPrimary = ({ reading: { value } }: PostgresNode): number =>
-  value?.formerUpstream ? 0 : (value?.timeline ?? 0);
-
 /** Returns the primary on the newest timeline. One that is silent still counts, unless it is known to be down. */
 const findPrimary = (nodes: readonly PostgresNode[]): PostgresNode | null =>
   nodes
@@ -268,26 +266,9 @@ function noPrimaryReason(nodes: readonly PostgresNode[], possibleManager: string
 function warnOfFormerPrimary(finding: Finding, nodes: readonly PostgresNode[], primary: PostgresNode | null): Finding {
   if (finding.code !== 'postgres.member-down' || primary === null) return finding;
   const { timeline, manager } = primary.reading.value ?? {};
-  const wasStandby = nodes.find(({ name }) => name === finding.member)?.reading.value?.inRecovery === true;
-  const wasPromoted = (timeline ?? 1) >= 2;
-  if (!wasPromoted || wasStandby || manager?.demotesOldPrimary) return finding;
-
-  const fix = `A former primary would accept writes too, so start it only if its data directory has the file standby.signal. Otherwise keep its data, and add a new standby with ${manager?.name ?? 'pg_basebackup'}.`;
-  return { ...finding, fix };
-}
-
-function splitBrainReasons(nodes: readonly PostgresNode[], intervalMs: number): readonly Finding[] {
-  const accepting = nodes.filter(({ presence, status }) => presence === 'current' && status?.readOnly === false);
-  const primaries = filterReadAtSameTime(accepting, ({ reading }) => reading, intervalMs);
-  const [oldest, other] = primaries.toSorted((a, b) => rankAsPrimary(a) - rankAsPrimary(b));
-  if (oldest === undefined || other === undefined) return [];
-
-  const names = formatList(primaries.map(({ name }) => name));
-  const quantifier = primaries.length > 2 ? 'all' : 'both';
-  const text = `split brain: ${names} ${quantifier} accept writes; writes to one side will be lost`;
-  const isSuperseded = rankAsPrimary(oldest) < rankAsPrimary(other) && oldest.status?.timeline != null;
-  const fix = postgresRiskyFixes.stopFormerPrimary.advise({ name: oldest.name, isSuperseded });
-  return [createReason('postgres.split-brain', 'down', oldest.name, text, fix)];
+  const inRecovery = nodes.find(({ name }) => name === finding.member)?.reading.value?.inRecovery;
+  const mayHaveLed = inRecovery === undefined ? (timeline ?? 1) >= 2 : !inRecovery;
+  return mayHaveLed && !manager?.demotesOldPrimary ? withFix(finding, adviseOnFormerPrimary(manager?.name)) : finding;
 }
 
 /** Whether the loss of these standbys would leave too few to confirm commits. */
@@ -497,3 +478,41 @@ function excludedStandbyReasons(nodes: readonly PostgresNode[], primary: Postgre
     .map(({ name, status }) => ({ name, setting: status?.manager?.exclusion ?? null }));
   return noCandidateReasons('postgres', standbys, 'Give a standby a priority above 0, and register it again.');
 }
+
+/** A newer timeline wins. A standby that became writable without a promotion (`formerUpstream`) ranks lowest. */
+const rankAsPrimary = ({ reading: { value } }: PostgresNode): number =>
+  value?.formerUpstream ? 0 : (value?.timeline ?? 0);
+
+/** A promotion may have been an accident, so only the clients and the standbys show which primary matters. */
+function splitBrainReasons(nodes: readonly PostgresNode[], intervalMs: number): readonly Finding[] {
+  const accepting = nodes.filter(({ presence, status }) => presence === 'current' && status?.readOnly === false);
+  const primaries = filterReadAtSameTime(accepting, ({ reading }) => reading, intervalMs);
+  const uses = primaries.toSorted((a, b) => rankAsPrimary(a) - rankAsPrimary(b)).map(findUse);
+  const [spare, ...others] = uses.toSorted((a, b) => Number(isInUse(a)) - Number(isInUse(b)));
+  const kept = others.find(({ clients }) => clients) ?? others[0];
+  if (spare === undefined || kept === undefined) return [];
+
+  const names = formatList(primaries.map(({ name }) => name));
+  const quantifier = primaries.length > 2 ? 'all' : 'both';
+  const text = `split brain: ${names} ${quantifier} accept writes; writes to one side will be lost`;
+  const fix = postgresRiskyFixes.stopUnusedPrimary.advise({ spare, kept });
+  const evidence = [sanitizeLine(uses.map(describeUse).join('; '))];
+  return [{ ...createReason('postgres.split-brain', 'down', spare.name, text, fix), evidence }];
+}
+
+const findUse = ({ name, status }: PostgresNode): PrimaryUse => ({
+  name,
+  clients: status?.applicationConnections ?? null,
+  standbys: status === null || status.refused?.standbys !== undefined ? null : status.replication.length,
+});
+
+const isInUse = ({ clients, standbys }: PrimaryUse): boolean => Boolean(clients || standbys);
+
+function describeUse({ name, clients, standbys }: PrimaryUse): string {
+  const count = (value: number | null, noun: string): string =>
+    value === null ? `unknown ${noun}s` : plural(value, noun);
+  return `${name} has ${count(clients, 'client')} and ${count(standbys, 'standby')}`;
+}
+
+export const adviseOnFormerPrimary = (manager = 'pg_basebackup'): string =>
+  `A former primary would accept writes too, so start it only if its data directory has the file standby.signal. Otherwise keep its data, and add a new standby with ${manager}.`;

@@ -128,6 +128,8 @@ export type PostgresServerStatus = PostgresProbeResult & {
   readonly upstream?: (ServerAddress & { readonly applicationName: string }) | null;
   /** The primary_conninfo of a primary that was never promoted, so of a standby that has lost standby.signal. */
   readonly formerUpstream?: ServerAddress;
+  /** The connections, without those of monitors and consoles. Absent if they cannot be read. */
+  readonly applicationConnections?: number;
   readonly isStreaming: boolean;
   readonly isReplayPaused?: true;
   /** The last attempt to archive a WAL segment failed. */

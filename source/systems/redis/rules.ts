@@ -3,13 +3,14 @@
  * the server was. Its `status` is the same result, but null once that is too old to be trusted. Its `presence` is
  * `current` if it answers, and `gone` if its container is stopped or paused. `status.full` says why it rejects writes.
  */
-import { type Advice, prefixFix, withFix } from '../../base/finding.ts';
+
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
 import type { Finding, FindingCode } from '../../model/finding.ts';
+import { type Advice, fixOf, prefixFix, withFix } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
 import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -349,9 +350,18 @@ function advisePromotion(
   replicas: readonly RedisNode[],
   snapshot: Snapshot,
 ): Advice {
+  // The other Sentinels would not hear of a forced failover, and would undo it.
+  if (sentinels?.obstacle) return { fix: `${fixOf(sentinels.obstacle)} Start the old master only after the failover.` };
   if (sentinels !== null) {
     const masterName = sanitizeLine(sentinels.masterName ?? 'NAME');
-    return redisRiskyFixes.forceFailover.advise({ masterName, survivor: sentinels.survivor });
+    const answering = replicas.filter(({ presence, status }) => presence === 'current' && status?.role === 'slave');
+    const eligible = answering.filter(({ status }) => status?.neverMaster !== true);
+    return redisRiskyFixes.forceFailover.advise({
+      masterName,
+      survivor: sentinels.survivor,
+      hasCandidate: eligible.some(({ name }) => !sentinels.unusableReplicas.includes(name)),
+      areAllExcluded: answering.length > 0 && eligible.length === 0,
+    });
   }
 
   const [newest] = replicas.toSorted((a, b) => (b.status?.offset ?? 0) - (a.status?.offset ?? 0));
@@ -391,6 +401,7 @@ function explainMissingFailover(
   const provider = providerOf(nodes);
   if (provider !== undefined) return `check the failover in ${provider}`;
   if (sentinels === null) return 'there are no Sentinels to perform a failover';
+  if (sentinels.obstacle !== null) return `there is no failover, because ${sentinels.obstacle.text}`;
   if (!sentinels.canElect) return 'too few Sentinels are available to fail over';
 
   const replicas = nodes.filter((other) => other !== node && other.presence === 'current');

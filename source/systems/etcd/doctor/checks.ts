@@ -71,7 +71,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     why: 'An even number of voters adds no fault tolerance: four voters survive one failure, as three do, but need more votes for a majority.',
     fix: 'Add a member as a learner, which cannot cost the quorum: etcdctl member add NAME --peer-urls=URL --learner',
     source: `${docs}/faq/ (why an odd number of cluster members)`,
-    find: ({ etcd }) => findEvenVoterCounts(etcd),
+    find: (facts) => (isMembershipDisputed(facts) ? [] : findEvenVoterCounts(facts.etcd)),
   },
   {
     id: 'etcd.learner',
@@ -169,6 +169,12 @@ function findLeaderChurn(etcd: readonly EtcdFacts[]): readonly Finding[] {
     createFinding('etcd.term-churn', 'warning', null, text, 'GET /metrics: etcd_server_leader_changes_seen_total'),
   ];
 }
+
+/** The number of voters will change when these problems are repaired. */
+const isMembershipDisputed = ({ stackState }: DoctorFacts): boolean =>
+  stackState?.report.verdict.reasons.some(({ code }) =>
+    /^etcd\.(?:duplicate-id|unknown-voter|not-a-member|clusters)$/.test(code),
+  ) === true;
 
 /** Checks each distinct member list, because members that were split into separate clusters have different lists. */
 function findEvenVoterCounts(etcd: readonly EtcdFacts[]): readonly Finding[] {

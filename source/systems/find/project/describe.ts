@@ -67,15 +67,18 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
 
 const toExpected = ({ declared, role }: DeclaredService) => ({ service: declared.name, role });
 
-function listServices({ project, containers: all, projectFile }: Input): readonly DeclaredService[] {
+function listServices({ project, containers: all, projectFile, lastStart }: Input): readonly DeclaredService[] {
   const byService = Map.groupBy(all, ({ container }) => container.service);
+  const remembered = lastStart?.services ?? [];
+  const isSameStart = remembered.some((service) => all.some(({ createdAt }) => createdAt === service.createdAt));
   return project.file.services.map((declared) => {
     const containers = byService.get(declared.name) ?? [];
     const role =
       containers[0] === undefined
         ? recogniseComposeService(declared, projectFile?.services[declared.name]?.system)
         : recogniseContainerRole(containers[0]);
-    return { declared, role, containers };
+    const wasStarted = isSameStart && remembered.some(({ name, scale }) => name === declared.name && scale > 0);
+    return { declared, role, containers, wasStarted };
   });
 }
 

@@ -11,6 +11,8 @@ export type DeclaredService = {
   readonly declared: ComposeService;
   readonly role: ContainerRole;
   readonly containers: readonly ContainerDetails[];
+  /** It was seen with a container since the project was last started. */
+  readonly wasStarted: boolean;
 };
 
 const isMemberRole = (role: ContainerRole): role is SystemName => role !== null && role !== 'backend';
@@ -59,7 +61,7 @@ function isSameCluster(absent: DeclaredService, other: DeclaredService): boolean
 
   const system: System = systems[absent.role];
   const canStandAlone = system.replicationSets !== undefined;
-  if (absent.role === other.role) return !canStandAlone || seemReplicated(absent.declared, other.declared);
+  if (absent.role === other.role) return !canStandAlone || isMissedBy(absent, other.declared);
   // Sentinels exist for their Redis, and Patroni cannot do without its etcd.
   if (canStandAlone) return system.dependsOn?.includes(other.role) === true;
   const otherSystem: System = systems[other.role];
@@ -69,21 +71,21 @@ function isSameCluster(absent: DeclaredService, other: DeclaredService): boolean
 const replicationWords = /replica|standby|slave|primary|master|secondary|basebackup|repmgr|pg_autoctl|cluster/i;
 
 /**
- * A server without a container cannot be asked, and its settings may be in a file. Two servers of one system count as a
- * cluster if one waits for the other, their names differ only in a number, or a definition speaks of replication.
+ * A server without a container cannot be asked, and its settings may be in a file. A standby misses the primary that it
+ * names. A primary works without its standby, which is missed only if it was started, or its profile is switched on.
  */
-function seemReplicated(absent: ComposeService, other: ComposeService): boolean {
-  const waitsFor = (a: ComposeService, b: ComposeService) => a.dependsOn.some(({ service }) => service === b.name);
-  const stemOf = ({ name }: ComposeService): string => name.replace(/[-_]?\d+$/, '');
+function isMissedBy({ declared: absent, wasStarted }: DeclaredService, other: ComposeService): boolean {
   const mentionsReplication = ({ name, argv, environment }: ComposeService): boolean =>
     replicationWords.test([name, ...argv, ...Object.keys(environment)].join(' '));
+  const waitsForOther = absent.dependsOn.some(({ service }) => service === other.name);
   const words = [...other.argv, ...Object.values(other.environment)].flatMap((text) => text.split(/[^\w.-]+/));
-  return (
-    waitsFor(absent, other) ||
-    stemOf(absent) === stemOf(other) ||
-    mentionsReplication(absent) ||
-    (mentionsReplication(other) && words.includes(absent.name))
-  );
+  // A primary's settings hold such words too, as in wal_level=replica.
+  const isStandby = waitsForOther || /replica|standby|slave|secondary/i.test(absent.name);
+  if (!isStandby && mentionsReplication(other) && words.includes(absent.name)) return true;
+  if (!wasStarted && absent.profiles.length === 0) return false;
+
+  const stemOf = ({ name }: ComposeService): string => name.replace(/[-_]?\d+$/, '');
+  return waitsForOther || stemOf(absent) === stemOf(other) || mentionsReplication(absent);
 }
 
 /** Compose creates all containers, and starts each when its conditions hold (docker/compose, pkg/compose/convergence.go). */

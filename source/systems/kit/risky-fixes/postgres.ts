@@ -28,8 +28,8 @@ type PreparedTransaction = { readonly gid: string; readonly database: string; re
 /** A transaction manager that works finishes a prepared transaction within moments. */
 const stalePreparedMs = 8_000;
 
-/** `isSuperseded` means that the other primary's timeline, or this one's past as its standby, shows which must yield. */
-type SecondPrimary = { readonly name: string; readonly isSuperseded: boolean };
+/** What is connected to a primary. A count is null if it cannot be read. */
+export type PrimaryUse = { readonly name: string; readonly clients: number | null; readonly standbys: number | null };
 
 export const postgresRiskyFixes = {
   resumeReplay: defineRiskyFix<{ member: string; wasRequested: boolean; hasPrimarySettings: boolean }>({
@@ -86,11 +86,12 @@ export const postgresRiskyFixes = {
     otherwise: () => 'Keep its data, because no primary answers. Compare the servers with pg_controldata.',
   }),
 
-  stopFormerPrimary: defineRiskyFix<SecondPrimary>({
-    precondition: ({ isSuperseded }) => isSuperseded,
-    advice: ({ name }) => `Stop ${name}, send its clients to the other primary, and add a new standby in its place.`,
+  /** Standbys alone prove nothing, because they stay with a former primary until they are told otherwise. */
+  stopUnusedPrimary: defineRiskyFix<{ spare: PrimaryUse; kept: PrimaryUse }>({
+    precondition: ({ spare, kept }) => spare.clients === 0 && spare.standbys === 0 && Boolean(kept.clients),
+    advice: ({ spare, kept }) => `Stop ${spare.name}, and replace it with a new standby of ${kept.name}.`,
     cost: 'the writes that only it has stay behind, so keep its data directory',
     otherwise: () =>
-      'Find out which server the clients use, by running on each: select client_addr, usename, state from pg_stat_activity',
+      'Stop neither until all clients and standbys use the one with the data that you need. To list them, run on each: select client_addr, usename, state from pg_stat_activity',
   }),
 };

@@ -11,6 +11,10 @@ type Failover = {
   readonly masterName: string;
   /** A Sentinel that answers, while too few do to elect a leader. */
   readonly survivor: string | undefined;
+  /** Whether it has a replica to promote. Otherwise it answers NOGOODSLAVE, however often it is asked. */
+  readonly hasCandidate: boolean;
+  /** Every replica that answers has replica-priority 0. */
+  readonly areAllExcluded: boolean;
 };
 
 type Reset = { readonly masterName: string; readonly isMasterUp: boolean };
@@ -39,12 +43,15 @@ export const redisRiskyFixes = {
 
   /** For a master whose process has ended. SENTINEL FAILOVER needs no votes (redis.io, "Sentinel commands"). */
   forceFailover: defineRiskyFix<Failover>({
-    precondition: ({ survivor }) => survivor !== undefined,
+    precondition: ({ survivor, hasCandidate }) => survivor !== undefined && hasCandidate,
     advice: ({ survivor }) =>
       `Run this on ${survivor} until it answers OK. Start the old master only afterwards: ${emptyMasterWarning}.`,
     cost: 'the writes that no replica has received are lost',
     command: ({ masterName }) => `SENTINEL FAILOVER ${masterName}`,
-    otherwise: () => compareReplicas,
+    otherwise: ({ areAllExcluded }) =>
+      areAllExcluded
+        ? `Every replica has priority 0. On one that may take over, run CONFIG SET replica-priority 100. Start the old master only after the failover, or if it saves its data: ${emptyMasterWarning}.`
+        : compareReplicas,
   }),
 
   /** A Sentinel learns of the replicas only from the master, so after a reset without one it could promote none. */

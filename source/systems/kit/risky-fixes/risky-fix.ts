@@ -3,7 +3,7 @@
  * a safeguard. The first two kinds are plain strings. A risky fix is an entry in its system's table in this folder, and
  * has a live test in test/advice/.
  */
-import type { Advice } from '../../../base/finding.ts';
+import type { Advice } from '../../../model/finding.ts';
 
 type Definition<Facts> = {
   /** Whether the observed facts justify the fix. Null and undefined mean that this could not be checked, which is a no. */

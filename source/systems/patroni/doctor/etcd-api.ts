@@ -1,6 +1,7 @@
 /** Patroni's `etcd` section uses the v2 API. etcd has it off by default since 3.4, and lacks it since 3.6 (etcd's changelog). */
-import { type Fix, toAdvice } from '../../../base/finding.ts';
+
 import { formatList } from '../../../base/format.ts';
+import { type Fix, toAdvice } from '../../../model/finding.ts';
 import { readMemberConfig } from '../../find/config.ts';
 import type { CauseSearch } from '../../kit/cause-search.ts';
 import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';

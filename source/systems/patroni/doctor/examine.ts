@@ -17,6 +17,7 @@ import { patroniChecks } from './checks.ts';
 import { nonStreamingReplicas } from './checks-streams.ts';
 import { emptyClusterSearch } from './empty-cluster.ts';
 import { etcdApiSearch } from './etcd-api.ts';
+import { etcdAddressSearch, leaderAddressSearch, sharedNameSearch } from './identity.ts';
 
 const { readPostgresFacts } = await loadPostgresDoctor();
 
@@ -123,7 +124,7 @@ async function tryPatronictl(platform: Platform, id: string): Promise<PatroniFac
 
 export const patroniDoctor: SystemDoctor<PatroniFacts> = {
   checks: patroniChecks,
-  causeSearches: [emptyClusterSearch, etcdApiSearch],
+  causeSearches: [sharedNameSearch, emptyClusterSearch, etcdApiSearch, etcdAddressSearch, leaderAddressSearch],
   verdictCheckId: 'patroni.writes',
   brokenReplicas: nonStreamingReplicas,
   read: (member, { members, readFailures }) =>

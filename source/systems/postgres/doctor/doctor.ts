@@ -5,6 +5,7 @@ import { adviseOnManagedSlot } from '../rows.ts';
 import type { PostgresRow } from '../types.ts';
 import { readPostgresFacts } from './facts.ts';
 import { pausedReplaySearch } from './paused-replay.ts';
+import { promotedStandbySearch } from './promoted-standby.ts';
 import { createArchiveCheck } from './shared.ts';
 import { createSlotCheck } from './slots.ts';
 import { createStreamCheck, plainStreamFixes } from './streams.ts';
@@ -27,7 +28,7 @@ export const postgresDoctor: SystemDoctor<TypesBySystem['postgres']['doctorFacts
     ),
     createArchiveCheck('postgres'),
   ],
-  causeSearches: [pausedReplaySearch],
+  causeSearches: [pausedReplaySearch, promotedStandbySearch],
   brokenReplicas: brokenStandbys,
   async read({ access }, { readFailures }) {
     const member = access.member.name;

@@ -2,8 +2,9 @@
  * A replay pauses for three reasons, and resuming it does something else for each (src/backend/access/transam/xlogrecovery.c).
  * After a request, it continues. At a recovery target, it promotes. With a setting below the primary's, it shuts down.
  */
-import { toAdvice } from '../../../base/finding.ts';
+
 import { formatList } from '../../../base/format.ts';
+import { toAdvice } from '../../../model/finding.ts';
 import { readLogLines } from '../../../platform/log-lines.ts';
 import type { Cause, CauseContext, CauseSearch } from '../../kit/cause-search.ts';
 import type { ExaminedMember } from '../../kit/connection.ts';

@@ -1,6 +1,6 @@
-import { type Fix, prefixFix } from '../../../base/finding.ts';
 import { formatBytes, formatDuration } from '../../../base/format.ts';
 import type { Finding } from '../../../model/finding.ts';
+import { type Fix, prefixFix } from '../../../model/finding.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { postgresRiskyFixes, type SlotUse } from '../../kit/risky-fixes/postgres.ts';

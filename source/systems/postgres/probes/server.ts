@@ -99,6 +99,7 @@ function parseTopology(row: UnknownRecord): Omit<PostgresServerStatus, keyof Pos
     timeline: numberOrNull(row.timeline ?? row.received_timeline ?? checkpointTimeline),
     lsn: numberOrNull(row.in_recovery === true ? row.replayed_wal : row.newest_wal),
     ...parseUpstream(row),
+    ...(typeof row.applications === 'number' && { applicationConnections: row.applications }),
     isStreaming: row.is_streaming === true,
     ...(row.is_replay_paused === true && { isReplayPaused: true }),
     // A provider archives for itself, and its user could do nothing about a failure.

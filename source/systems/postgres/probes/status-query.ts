@@ -69,6 +69,7 @@ export const statusSections = {
     current_setting('synchronous_standby_names') as synchronous_standby_names,
     current_setting('synchronous_commit') as synchronous_commit`,
   sessions: `select count(*) filter (where is_client)::int as connections,
+    count(*) filter (where is_client and application_name !~* '^(paws-top|psql$|pg_|pgadmin|dbeaver|datagrip|repmgr|pgautofailover)|exporter')::int as applications,
     bool_or(application_name ~ '^Patroni( heartbeat| restapi)?$') as has_patroni,
     count(*) filter (where is_client and wait_event = 'SyncRep')::int as waiting_for_sync,
     extract(epoch from clock_timestamp() - min(coalesce(query_start, backend_start)) filter (where ${isWaitingSql}))::float8 * 1000 as locked_ms,

@@ -5,7 +5,7 @@ import { type CauseSearch, readFactsOf, toCauses } from '../../kit/cause-search.
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
 import { readSentinelFacts, type SentinelFacts } from './examine.ts';
-import { countStalePeers } from './stale-peers.ts';
+import { countStalePeers } from './peers.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
@@ -19,7 +19,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     why: 'A failover requires a majority of the Sentinels, so with fewer than three, losing any one of them prevents all failovers.',
     fix: 'Run three Sentinels, on separate machines if possible.',
     source: `${docs} (fundamental things to know before deploying)`,
-    find: (facts) => findTooFewSentinels(withExistingVoters(facts)),
+    find: (facts) => findTooFewSentinels(withAgreedVoters(facts)),
   },
   {
     id: 'sentinel.even-voters',
@@ -28,7 +28,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     why: 'An even number of Sentinels adds no fault tolerance: four survive one failure, as three do, but need more votes for a majority.',
     fix: 'Add a Sentinel.',
     source: `${docs} (Sentinel quorum)`,
-    find: (facts) => findEvenVoterCount(withExistingVoters(facts)),
+    find: (facts) => findEvenVoterCount(withAgreedVoters(facts)),
   },
   {
     id: 'sentinel.quorum',
@@ -37,7 +37,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
     why: 'If the quorum is below a majority, a minority of Sentinels can declare the master down; if it is above, losing a minority can prevent failovers.',
     fix: quorumFix,
     source: `${docs} (Sentinel quorum)`,
-    find: (facts) => findBadQuorums(withExistingVoters(facts)),
+    find: (facts) => findBadQuorums(withAgreedVoters(facts)),
   },
   {
     id: 'sentinel.voters-differ',
@@ -67,15 +67,32 @@ export const quorumSearch: CauseSearch = {
   what: "whether the Sentinels' quorum can be reached",
   explains: ['sentinel.no-quorum', 'sentinel.quorum-check-failed'],
   async find(context) {
-    // While the Sentinels have not found each other, their count is too low, and the quorum is not at fault.
-    if (context.report.verdict.reasons.some(({ code }) => code === 'sentinel.undiscovered-peer')) return [];
-
     const sentinel = await readFactsOf(context.running, context, (member) =>
       readSentinelFacts(member, context.unchecked),
     );
-    return toCauses(findBadQuorums(withExistingVoters({ sentinel, stackState: context })), quorumFix);
+    return toCauses(findBadQuorums(withAgreedVoters({ sentinel, stackState: context })), quorumFix);
   },
 };
+
+const miscountCodes: readonly string[] = [
+  'sentinel.undiscovered-peer',
+  'sentinel.duplicate-id',
+  'sentinel.advertised-address',
+];
+
+/** Leaves out the masters whose voters are miscounted. A majority of too low a count would let each Sentinel fail over alone. */
+function withAgreedVoters(facts: Pick<DoctorFacts, 'sentinel' | 'stackState'>): readonly SentinelFacts[] {
+  if (facts.stackState?.report.verdict.reasons.some(({ code }) => miscountCodes.includes(code))) return [];
+
+  const sentinels = withExistingVoters(facts);
+  const agreed = groupByMaster(sentinels)
+    .filter(([, views]) => views.every(({ voters }) => voters === maxVoters(views)))
+    .map(([name]) => name);
+  return sentinels.map((sentinel) => ({
+    ...sentinel,
+    monitors: sentinel.monitors.filter(({ name }) => agreed.includes(name)),
+  }));
+}
 
 /** The verdict reports the voters that no longer exist. Advice that counted them would be wrong after the reset. */
 function withExistingVoters({

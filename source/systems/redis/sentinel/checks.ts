@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
-import { prefixFix } from '../../../base/finding.ts';
 import { formatDuration, formatList } from '../../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { Finding } from '../../../model/finding.ts';
+import { prefixFix } from '../../../model/finding.ts';
 import { type CauseSearch, readFactsOf, toCauses } from '../../kit/cause-search.ts';
 import { createFinding, type DoctorCheck } from '../../kit/check.ts';
 import type { DoctorFacts } from '../../kit/doctor-facts.ts';
@@ -14,6 +14,7 @@ import { readRedisFacts } from '../doctor/examine.ts';
 import { quorumSearch, sentinelQuorumChecks } from './checks-votes.ts';
 import { readSentinelFacts, type SentinelFacts } from './examine.ts';
 import { hostNamesFix, unresolvedNameSearch } from './host-names.ts';
+import { adviseOnSharedId } from './peers.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
@@ -153,6 +154,20 @@ function findSingleFileMount({ member, configFile, isConfigSingleFileMount }: Se
   ];
 }
 
+/** Names the file to correct. A Sentinel usually runs on a copy of the one that the user has written. */
+const sharedIdSearch: CauseSearch = {
+  what: 'which file gives the Sentinels their id',
+  explains: ['sentinel.duplicate-id'],
+  async find(context) {
+    const facts = await readFactsOf(context.running, context, (member) => readSentinelFacts(member, context.unchecked));
+    const [file, ...others] = new Set(facts.map(({ configFile }) => configFile));
+    if (!file || others.length > 0) return [];
+
+    const fix = adviseOnSharedId(file);
+    return context.problems.map(({ code, text, evidence = [] }) => ({ code, text, evidence, fix }));
+  },
+};
+
 const authPassSearch: CauseSearch = {
   what: "whether the Sentinels have the master's password",
   explains: [
@@ -279,7 +294,7 @@ function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Find
 
 export const sentinelDoctor: SystemDoctor<SentinelFacts> = {
   checks: [...sentinelChecks, ...sentinelQuorumChecks],
-  causeSearches: [unresolvedNameSearch, authPassSearch, quorumSearch],
+  causeSearches: [sharedIdSearch, unresolvedNameSearch, authPassSearch, quorumSearch],
   read: (examined, { readFailures }) =>
     readFailures.attempt(`Settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, readFailures)),
 };

@@ -136,7 +136,8 @@ function parsePeer(reply: unknown): SentinelPeer {
   const fields = redisReplyToObject(reply);
   const flags = stringOrEmpty(fields.flags).split(',');
   const address = `${stringOrEmpty(fields.ip)}:${stringOrEmpty(fields.port)}`;
-  return { address, flags, sdown: flags.includes('s_down') };
+  const peer = { address, flags, sdown: flags.includes('s_down') };
+  return flags.includes('sentinel') ? { ...peer, id: stringOrEmpty(fields.runid) } : peer;
 }
 
 /** CKQUORUM replies `OK 3 usable Sentinels. …`, or with the error `NOQUORUM 1 usable Sentinels. …`. */

@@ -17,7 +17,7 @@ import {
 import type { Snapshot } from '../../../model/snapshot.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { RedisProbeResult } from '../types.ts';
-import { countStalePeers, findStalePeers } from './stale-peers.ts';
+import { countStalePeers, findIdentityProblem, findStalePeers, listLostVoters, withIdentityProblem } from './peers.ts';
 import type { SentinelMaster, SentinelPeer, SentinelProbeResult, SentinelReport, SentinelRow } from './types.ts';
 
 type RedisMember = ProbedMember<RedisProbeResult>;
@@ -47,6 +47,8 @@ export type SentinelConsensus = {
   readonly canElect: boolean;
   /** If too few Sentinels are left for an election, one that can force a failover. */
   readonly survivor?: string | undefined;
+  /** What keeps running Sentinels from hearing each other, and so from electing. */
+  readonly obstacle: Finding | null;
   /** The members that a Sentinel would not promote, because it does not know them as replicas or considers them down. */
   readonly unusableReplicas: readonly string[];
   /** Whether a quorum agrees that the master is down (o_down). One Sentinel's own opinion is called s_down. */
@@ -75,7 +77,9 @@ export function assessSentinel(
   const trustedViews = current.length > 0 ? current : views.filter((view) => view.node.status !== null);
   const master = mostFrequent(trustedViews.map((view) => view.reportedMaster))?.value ?? null;
   const agreeing = current.filter((view) => view.master !== null && view.reportedMaster === master);
-  const votes = countVotes(nodes, trustedViews, agreeing, snapshot);
+  const identityProblem = findIdentityProblem(nodes);
+  const identified = agreeing.filter(({ node }) => !listLostVoters(identityProblem).includes(node.name));
+  const votes = countVotes(nodes, trustedViews, identified, snapshot);
   const { size, needed, majority, voters, canLose, hasLostQuorum } = votes;
 
   const staleCount = Math.max(0, ...current.map((view) => countStalePeers(view.master, snapshot)));
@@ -94,7 +98,10 @@ export function assessSentinel(
     ...undiscoveredReplicaReasons(current, redis),
   ];
   const wouldElect = voters.length >= Math.max(needed, majorityOf(size - staleCount));
-  const reasons = withStalePeers(observed, findStalePeers(current, snapshot), wouldElect);
+  const reasons = withIdentityProblem(
+    withStalePeers(observed, findStalePeers(current, snapshot), wouldElect),
+    identityProblem,
+  );
 
   const report: SentinelReport = {
     verdict: hasLostQuorum ? 'down' : findWorstLevel(reasons),
@@ -109,6 +116,7 @@ export function assessSentinel(
     master,
     canElect: votes.canElect,
     survivor: hasLostQuorum ? voters[0]?.node.name : undefined,
+    obstacle: votes.canElect || identified.length === agreeing.length ? null : identityProblem,
     unusableReplicas: redis
       .map(({ name }) => name)
       .filter((name) => voters.some((view) => !canPromote(view, name, redis))),
@@ -342,7 +350,10 @@ function undiscoveredReplicaReasons(current: readonly MasterView[], redis: reado
         : `; it cannot reach a replica at ${sanitizeLine(stray.address)}: check replica-announce-ip`;
     const pronoun = unknown.length > 1 ? 'them' : 'it';
     const text = `${node.name} has not discovered ${formatList(unknown)} yet and cannot promote ${pronoun}${hint}`;
-    return [degraded('sentinel.undiscovered-replica', text, node.name)];
+    const fix =
+      stray &&
+      `If this lasts, set replica-announce-ip on ${formatList(unknown)} to an address that the Sentinels reach, or remove it.`;
+    return [createReason('sentinel.undiscovered-replica', 'degraded', node.name, text, fix)];
   });
 }
 

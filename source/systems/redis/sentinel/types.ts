@@ -26,7 +26,13 @@ export type SentinelMaster = {
   readonly usable: { readonly ok: boolean; readonly text: string } | null;
 };
 
-export type SentinelPeer = { readonly address: string; readonly flags: readonly string[]; readonly sdown: boolean };
+export type SentinelPeer = {
+  readonly address: string;
+  readonly flags: readonly string[];
+  readonly sdown: boolean;
+  /** The id of a Sentinel. Absent for a replica, and in older recordings. */
+  readonly id?: string;
+};
 
 export type SentinelRow = MemberRowBase & {
   /** The master according to this Sentinel: a member's name, or an address if no member has that address. */

@@ -4,9 +4,9 @@ import { parseComposeFile } from '../../../../source/platform/compose/parse-comp
 import { describeServices } from '../../../../source/systems/find/project/describe.ts';
 import { details } from '../../../helpers/fake-engine.ts';
 
-type Situation = { services: object; running: string; configured?: string; profilesOff?: string[] };
+type Situation = { services: object; running: string; configured?: string; profilesOff?: string[]; seen?: string[] };
 
-function classify({ services, running, configured, profilesOff = [] }: Situation) {
+function classify({ services, running, configured, profilesOff = [], seen = [] }: Situation) {
   const file = parseComposeFile(JSON.stringify({ services }), {});
   if (file === null) throw new Error('the services are invalid');
 
@@ -16,9 +16,10 @@ function classify({ services, running, configured, profilesOff = [] }: Situation
     .filter(({ name }) => running.split(' ').includes(name))
     .map(({ name, image, environment: env, argv }) => {
       const base = details(name);
-      return { ...base, env, argv, container: { ...base.container, image: image ?? name } };
+      return { ...base, createdAt: 1, env, argv, container: { ...base.container, image: image ?? name } };
     });
-  const lastStart = { files, profiles: [], profilesOff, services: [] };
+  const remembered = { scale: 1, declaredScale: 1, createdAt: 1, shellVariables: [], volumes: [], exit: null };
+  const lastStart = { files, profiles: [], profilesOff, services: seen.map((name) => ({ ...remembered, name })) };
   const { expected, facts } = describeServices({ project, containers, lastStart, projectFile: null });
   const rows = expected.map(({ service, isNotStarted }) => `${service} ${isNotStarted ? 'not started' : 'missing'}`);
   return { rows, profiles: facts.profiles };
@@ -42,8 +43,26 @@ test.each<[string, Situation, string[]]>([
   ['a removed job', { services: { job: app, afterJob }, running: 'afterJob' }, ['job not started']],
   ['a service scaled to zero', { services: { db, app: { ...app, scale: 0 } }, running: 'db' }, []],
   ['a voter', { services: { a: etcd, b: etcd }, running: 'a' }, ['b missing']],
-  ['a numbered server', { services: { redis1: redis, redis2: redis }, running: 'redis1' }, ['redis2 missing']],
-  ['a standby', { services: { db, 'db-replica': db }, running: 'db' }, ['db-replica missing']],
+  [
+    'a numbered server',
+    { services: { redis1: redis, redis2: redis }, running: 'redis1', seen: ['redis2'] },
+    ['redis2 missing'],
+  ],
+  [
+    'a removed standby',
+    { services: { db, 'db-replica': db }, running: 'db', seen: ['db-replica'] },
+    ['db-replica missing'],
+  ],
+  [
+    'a standby that was never started',
+    { services: { db, 'db-replica': db }, running: 'db' },
+    ['db-replica not started'],
+  ],
+  [
+    'the primary of a replica',
+    { services: { one: redis, two: { ...redis, command: '--replicaof one 6379' } }, running: 'two' },
+    ['one missing'],
+  ],
   ['a second Redis', { services: { cache: redis, queue: redis }, running: 'cache' }, ['queue not started']],
   ['the database of a configured profile', optional, ['db missing']],
   ['the same after the profile was switched off', { ...optional, profilesOff: ['sql'] }, []],

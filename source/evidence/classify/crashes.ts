@@ -1,0 +1,67 @@
+/** Finds PostgreSQL's crash recoveries in its log. The messages are from postmaster.c and xlogrecovery.c. */
+import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
+
+/** The times are by the log's clock. */
+export type Crash = {
+  readonly at: number;
+  readonly recoveredAt: number;
+  /** The message that shows the crash. It holds no statement. */
+  readonly message: string;
+  /** `process`: one of its processes died. `orphan`: one that it had only inherited. `server`: it was killed as a whole. */
+  readonly kind: 'process' | 'orphan' | 'server';
+  readonly isStandby: boolean;
+};
+
+const mayMatter = /\(PID \d|reinitializing|not properly shut down|ready to accept|Failed process was/;
+/** Only the first level counts, because a statement may quote any text. */
+const messagePattern = /^(?!\s)(.*?)\b([A-Z]{3,9}): {2}(?:\w{5}: )?(.*)/;
+const deathPattern = /^[\w "-]{1,80} \(PID \d+\) (?:was terminated by signal|exited with exit code) \d+(?:: [\w ]+)?/;
+/** PostgreSQL's own processes handle SIGHUP, SIGINT, SIGPIPE and SIGTERM. Newer versions name an orphan outright. */
+const orphanPattern = /^untracked child|^server process .* (?:signal (?:1|2|13|15)|exit code \d+)\b/;
+const maxCrashes = 20;
+
+export class CrashReader {
+  /** The completed recoveries, oldest first. */
+  readonly crashes: Crash[] = [];
+  #death: Pick<Crash, 'at' | 'message' | 'kind'> | null = null;
+  #recovering: Pick<Crash, 'at' | 'message' | 'kind'> | null = null;
+
+  /** Returns whether the line completes a recovery. */
+  read({ at, text }: TimedLine): boolean {
+    if (!mayMatter.test(text)) return false;
+
+    const [, prefix = '', level, message = ''] = messagePattern.exec(toPlainPostgresLine(text)) ?? [];
+    // An orphan runs no statement.
+    if (level === 'DETAIL' && this.#death !== null) this.#death = { ...this.#death, kind: 'process' };
+    if (level !== 'LOG') return false;
+
+    if (message.startsWith('database system is ready')) return this.#complete(at, message);
+    if (message.startsWith('all server processes terminated'))
+      this.#recovering ??= this.#death ?? { at, message, kind: 'process' };
+    else if (message.startsWith('database system was not properly'))
+      this.#recovering ??= { at, message, kind: 'server' };
+    else this.#noteDeath(at, prefix, message);
+    return false;
+  }
+
+  #noteDeath(at: number, prefix: string, text: string): void {
+    const message = deathPattern.exec(text)?.[0];
+    // The codes 0 and 1 start no recovery.
+    if (message === undefined || /exit code [01]$/.test(message)) return;
+
+    const mayBeFirstProcess = !/\[(?!1\])\d+\]/.test(prefix);
+    this.#death = { at, message, kind: mayBeFirstProcess && orphanPattern.test(message) ? 'orphan' : 'process' };
+  }
+
+  #complete(recoveredAt: number, message: string): boolean {
+    const crash = this.#recovering;
+    this.#death = null;
+    this.#recovering = null;
+    if (crash === null) return false;
+
+    this.crashes.push({ ...crash, recoveredAt, isStandby: /read.only/.test(message) });
+    if (this.crashes.length > maxCrashes) this.crashes.shift();
+    return true;
+  }
+}

@@ -1,0 +1,135 @@
+/** A server that has crashed or restarted looks healthy seconds later. This says that it did, and which clients have failed since. */
+
+import type { EventInput } from '../../base/events.ts';
+import { formatDuration, sanitizeLine } from '../../base/format.ts';
+import type { Member } from '../../base/topology.ts';
+import type { ErrorRow } from '../../model/errors.ts';
+import type { Evidence, RestartEffect } from '../../model/evidence.ts';
+import type { Finding } from '../../model/finding.ts';
+import { createReason } from '../../model/member-reasons.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import { listServers, listServingSystems } from '../../systems/kit/client-errors/servers.ts';
+import { systemByName } from '../../systems/systems.ts';
+import type { ClassifiedLog } from '../classify/classified-log.ts';
+import { hasExitedWith } from '../classify/collector.ts';
+import type { Crash } from '../classify/crashes.ts';
+import { sumResponses } from '../classify/responses.ts';
+import { logWindowMs } from '../observe/log-source.ts';
+
+export type RestartInput = {
+  readonly snapshot: Snapshot;
+  readonly details: readonly ContainerDetails[];
+  readonly logs: readonly ClassifiedLog[];
+};
+
+/** The time in which a server was away, by the engine's clock. */
+type Absence = { readonly server: Member; readonly from: number; readonly to: number; readonly isCrash: boolean };
+
+/** A server disconnects its clients a little before it exits, and they notice its absence a little later. */
+const marginMs = { before: 5_000, after: 15_000 };
+const orphanFix =
+  "Add init: true to its service. As its container's first process, PostgreSQL inherits what docker exec or a health check leaves behind, and takes the death of such a process for a crash.";
+
+export function withRestarts(evidence: Evidence, input: RestartInput): Evidence {
+  const servers = listServers(input.snapshot, null);
+  const notes = servers.map((server) => noteCrashes(server, input)).filter((note) => note !== null);
+  const absences = servers.flatMap((server) => listAbsences(server, input)).toSorted((a, b) => b.from - a.from);
+
+  const restartEffects: RestartEffect[] = [];
+  for (const log of input.logs.filter(({ side }) => side === 'client')) {
+    const absence = absences.find((candidate) => hasFailedSince(candidate, log, evidence));
+    if (absence === undefined) continue;
+    const at = Math.round(absence.to - log.source.skewMs);
+    restartEffects.push({ client: log.name, member: absence.server.name, at, isCrash: absence.isCrash });
+  }
+  return {
+    ...evidence,
+    reasons: [...evidence.reasons, ...notes],
+    ...(restartEffects.length > 0 && { restartEffects }),
+  };
+}
+
+/** A proxy may share the container of a server, but has no leader. */
+const findLog = ({ system, container }: Member, { logs }: RestartInput): ClassifiedLog | undefined =>
+  listServingSystems('postgres').includes(system) && systemByName(system)?.leader !== undefined
+    ? logs.find(({ details }) => details.container.name === container)
+    : undefined;
+
+function noteCrashes(server: Member, input: RestartInput): Finding | null {
+  const log = findLog(server, input);
+  const now = input.snapshot.at + (log?.source.skewMs ?? 0);
+  // Patroni itself ends PostgreSQL without a checkpoint when it must demote it at once (patroni/ha.py, demote).
+  const counts = ({ kind }: Crash): boolean => kind !== 'server' || server.system === 'postgres';
+  const crashes = (log?.crashes ?? []).filter((crash) => counts(crash) && now - crash.recoveredAt < logWindowMs);
+  const last = crashes.at(-1);
+  if (last === undefined) return null;
+
+  const what = crashes.length > 1 ? `${crashes.length} crashes, the last` : 'a crash';
+  const ago = formatDuration(Math.max(1_000, now - last.recoveredAt));
+  const effect = last.isStandby ? '' : ' and emptied any unlogged tables';
+  const text = sanitizeLine(`${server.name} recovered from ${what} ${ago} ago, which ended all sessions${effect}`);
+  const fix = last.kind === 'orphan' ? orphanFix : undefined;
+  const note = createReason(`${server.system}.crash-recovery`, 'ok', server.name, text, fix);
+  return { ...note, evidence: [sanitizeLine(`${server.name} logged: ${last.message}`)] };
+}
+
+/** Lists the recoveries that left the container running. The engine reports the others. */
+export function listCrashEvents(input: RestartInput): readonly EventInput[] {
+  return listServers(input.snapshot, 'postgres').flatMap((server) => {
+    const log = findLog(server, input);
+    const toOurClock = (at: number): number => Math.round(at - (log?.source.skewMs ?? 0));
+    const crashes = (log?.crashes ?? []).filter(({ kind }) => kind !== 'server');
+    return crashes.map(
+      ({ at, recoveredAt, message, isStandby }): EventInput => ({
+        at: toOurClock(at),
+        source: server.system,
+        subject: server.name,
+        level: 'bad',
+        code: `${server.system}.crashed`,
+        text: sanitizeLine(`${server.name} crashed (${message.replace(/ \(PID \d+\)/, '')})`),
+        mark: 'cause',
+        recovery: { at: toOurClock(recoveredAt), wasOutage: !isStandby },
+      }),
+    );
+  });
+}
+
+function listAbsences(server: Member, input: RestartInput): readonly Absence[] {
+  const crashes = (findLog(server, input)?.crashes ?? []).filter(({ kind }) => kind !== 'server');
+  const absences = crashes.map(({ at, recoveredAt }) => ({ server, from: at, to: recoveredAt, isCrash: true }));
+  const details = input.details.find(({ container }) => container.name === server.container);
+  // Compose creates a new container just before it stops the old one.
+  const from = details?.lastExitAt ?? details?.createdAt;
+  const to = details?.container.startedAt;
+  return from === undefined || to == null ? absences : [...absences, { server, from, to, isCrash: false }];
+}
+
+/** Whether a client's present trouble, if it has any, began while its server was away. */
+function hasFailedSince({ server, from, to }: Absence, log: ClassifiedLog, evidence: Evidence): boolean {
+  const { container, lastStartAt } = log.details;
+  const { lines, skewMs } = log.source;
+  const begin = from - marginMs.before;
+  if ((lastStartAt ?? container.startedAt ?? Infinity) >= begin) return false;
+
+  const isDuring = (at: number): boolean => at >= begin && at <= to + marginMs.after;
+  const isLinked = evidence.links?.some(({ client, member }) => client === log.name && member === server.name) === true;
+  const isAboutServer = ({ member, protocol }: ErrorRow): boolean =>
+    member === null ? isLinked && listServingSystems(protocol).includes(server.system) : member === server.name;
+  const errors = (evidence.errors ?? []).filter(({ client }) => client === log.name);
+  const endsWithError = errors.some((error) => isAboutServer(error) && isDuring(error.lastAt + skewMs));
+  if (container.state !== 'running') {
+    const exitAt = container.finishedAt ?? 0;
+    return (isLinked || endsWithError) && isDuring(exitAt) && hasExitedWith(container, exitAt);
+  }
+
+  const [oldest] = errors.filter(({ isOngoing }) => isOngoing).toSorted((a, b) => a.firstAt - b.firstAt);
+  if (oldest !== undefined && oldest.firstAt + skewMs < begin) return false;
+  if (oldest !== undefined && isDuring(oldest.firstAt + skewMs)) return isAboutServer(oldest);
+  // A program that has died under a watcher logs nothing more.
+  if (endsWithError && isDuring(lines.at(-1)?.at ?? 0)) return true;
+
+  const lastBefore = log.responses.findLast(({ at }) => at + skewMs < begin);
+  const after = log.responses.filter(({ at }) => at + skewMs > to);
+  return isLinked && lastBefore?.failed === 0 && Boolean(after[0]?.failed) && sumResponses(after, 'served') === 0;
+}

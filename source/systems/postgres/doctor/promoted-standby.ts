@@ -1,0 +1,27 @@
+import { type Cause, type CauseSearch, listContainers } from '../../kit/cause-search.ts';
+import { adviseOnFormerPrimary } from '../rules.ts';
+
+/** A stopped standby that had been promoted would start as a second primary. Only its log still tells. */
+export const promotedStandbySearch: CauseSearch = {
+  what: 'whether a stopped standby had been promoted',
+  explains: ['postgres.member-down'],
+  async find(context) {
+    const cluster = context.clustersOf('postgres').find(({ leader }) => context.memberNames.includes(leader ?? ''));
+    if (cluster === undefined || cluster.manager !== null) return [];
+
+    const causes: Cause[] = [];
+    for (const [member, details] of listContainers('postgres', context)) {
+      if (details.container.state !== 'exited') continue;
+
+      const { lines } = await context.readLog(details);
+      const roleChange = lines.findLast(({ text }) =>
+        /LOG: {2}(?:selected new timeline ID|entering standby mode)/.test(text),
+      );
+      if (!roleChange?.text.includes('timeline')) continue;
+
+      const text = `the log of ${member} shows that it was promoted, but ${cluster.leader} is the primary`;
+      causes.push({ code: 'postgres.member-down', member, text, evidence: [text], fix: adviseOnFormerPrimary() });
+    }
+    return causes;
+  },
+};
