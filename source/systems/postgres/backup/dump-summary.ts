@@ -35,8 +35,8 @@ export type DumpSummary = {
   readonly rows: number;
 };
 
-/** The title, which may follow a byte order mark or a few other lines. Captures a Windows line ending. */
-const header = /^(?:\xef\xbb\xbf)?-- PostgreSQL database (cluster )?dump(\r?)\n/m;
+/** The title, which may follow a byte order mark or a few other lines. Captures how its line ends. */
+const header = /^(?:\xef\xbb\xbf)?-- PostgreSQL database (cluster )?dump([ \t]*(?:\r\n?|\n))/m;
 /** How the custom and tar formats begin (pg_backup_archiver.c, _discoverArchiveFormat). */
 const archiveHeader = /^(PGDMP|toc\.dat\0)/;
 const headerBytes = 1_024;
@@ -64,7 +64,9 @@ function detectFormat(head: string): DumpSummary['format'] | null {
   if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDumpError(reencodedMessage('in UTF-16'));
 
   const match = header.exec(head);
-  if (match?.[2] === '\r') throw invalidDumpError(reencodedMessage('with Windows line endings'));
+  const ending = match?.[2] ?? '\n';
+  if (ending.startsWith('\r')) throw invalidDumpError(reencodedMessage('with Windows or old Mac line endings'));
+  if (ending !== '\n') throw invalidDumpError(reencodedMessage('with spaces at the ends of its lines'));
   if (match !== null) return match[1] === undefined ? 'plain' : 'cluster';
   if (head.length >= headerBytes) throw invalidDumpError(notADump);
   return null;
@@ -195,7 +197,7 @@ export class DumpScanner {
   }
 
   #findFinalProblem(complete: boolean, databases: readonly DumpDatabase[]): string | null {
-    if (this.#format === null) return notADump;
+    if (this.#format === null) return this.#bytes === 0 ? 'is empty' : notADump;
     if (!complete || !this.#splitter.isBalanced()) return 'is truncated: the end of the dump is missing';
     if (this.#format === 'cluster') {
       const missing = databases.find(({ name, createOptions }) => !createOptions && !builtInDatabases.includes(name));

@@ -86,9 +86,28 @@ export async function scanArchive(server: PsqlTarget, path: string, options: Con
   return { ...dump, format: 'archive', bytes };
 }
 
+/**
+ * Windows and `docker exec -t` put a carriage return before each newline of pg_dump. Removing one gives the original, also
+ * where a value has its own.
+ */
+async function* withUnixLineEndings(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let isConverted: boolean | undefined;
+  let heldBack = '';
+  for await (const chunk of chunks) {
+    isConverted ??= /^[^\0]*-- PostgreSQL database dump\r\n/.test(chunk.toString('latin1', 0, 100));
+    if (!isConverted) {
+      yield chunk;
+      continue;
+    }
+    const text = heldBack + chunk.toString('latin1');
+    heldBack = text.endsWith('\r') ? '\r' : '';
+    yield Buffer.from(text.replace(/\r(?=\n|$)/g, ''), 'latin1');
+  }
+}
+
 export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {
   try {
-    yield* (await openDump(path)) as AsyncIterable<Buffer>;
+    yield* withUnixLineEndings(await openDump(path));
   } catch (error) {
     throw new StackError('precondition.unreadable-file', `cannot read ${path} to the end`, { cause: error });
   }

@@ -1,7 +1,11 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { DumpScanner } from '../../../../source/systems/postgres/backup/dump-summary.ts';
-import { restoreVersionProblem } from '../../../../source/systems/postgres/backup/restore-file.ts';
+import { readDumpChunks, restoreVersionProblem } from '../../../../source/systems/postgres/backup/restore-file.ts';
 import { DumpRewriter } from '../../../../source/systems/postgres/backup/restore-rewrite.ts';
 import { findSelectionProblem, selectFromDump } from '../../../../source/systems/postgres/backup/restore-selection.ts';
 import {
@@ -73,6 +77,9 @@ test('rejects a dump that is truncated at any position', () => {
 test.each([
   ['other SQL', 'select 1;\n', /not a pg_dumpall dump/],
   ['CRLF', sampleDump().replaceAll('\n', '\r\n'), /Windows/],
+  ['CR', sampleDump().replaceAll('\n', '\r'), /line endings/],
+  ['trailing spaces', sampleDump().replaceAll('\n', ' \n'), /spaces/],
+  ['nothing', '', /empty/],
   ['--clean', sampleDump().replace('-- Roles', 'DROP DATABASE paws;'), /--clean/],
   ['a short \\connect', sampleDump().replace('\\connect paws', '\\c paws'), /psql command/],
   ['an indented \\connect', sampleDump().replace('\\connect paws', ' \\connect paws'), /backslash/],
@@ -257,3 +264,12 @@ test.each([undefined, '', 'template0', 'x'.repeat(64), 'a\nb', 'paws_top_restore
   'a file of pg_dump is not restored as %j',
   (name) => expect(findSelectionProblem(facts(databaseDump(table)), name)).not.toBeNull(),
 );
+
+test('a file of pg_dump with Windows line endings is read as the original, wherever a chunk ends', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-dump-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const original = databaseDump(`INSERT INTO public.t VALUES ('${'\r\n'.repeat(300_000)}');`);
+  writeFileSync(join(folder, 'x.sql'), original.replaceAll('\n', '\r\n'));
+  const read = await readText(readDumpChunks(join(folder, 'x.sql')));
+  expect(read === original).toBe(true);
+});
