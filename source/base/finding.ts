@@ -32,6 +32,8 @@ export type Finding = {
   readonly fix?: string;
   /** What the fix may lose or endanger. Absent if it only looks, or can be undone. */
   readonly risk?: string;
+  /** The failed requests have stopped, so only a new request can end it. No wait is held up by it. */
+  readonly isLastKnown?: true;
   /** It is a note only because the project file accepts its code. */
   readonly isAccepted?: true;
 };

@@ -8,6 +8,10 @@ export type { Finding, FindingCode, FindingId } from '../base/finding.ts';
 export const problemsOf = ({ reasons }: { readonly reasons: readonly Finding[] }): readonly Finding[] =>
   reasons.filter(({ level }) => level !== 'ok');
 
+/** Whether a wait for a healthy stack may end. */
+export const isSettledOk = (verdict: { readonly reasons: readonly Finding[] } | undefined): boolean =>
+  verdict !== undefined && problemsOf(verdict).every(({ isLastKnown }) => isLastKnown);
+
 const clientFailureCodes: readonly string[] = [
   'containers.backlog-unread',
   'containers.link-ambiguous',

@@ -6,8 +6,8 @@ export type ServiceState = 'starting' | 'serving' | 'running' | 'finished' | 'st
 
 /** What the end of a log says about the program's present attempt to run. */
 export type LogSigns = {
-  /** `crashed` is a file watcher's or a supervisor's own word. An `error` may have been survived. */
-  readonly phase: 'starting' | 'waiting' | 'ready' | 'error' | 'crashed' | 'unknown';
+  /** `starting` is a build or a restart, and `booting` a vaguer sign. `crashed` is a watcher's own word. An `error` may have been survived. */
+  readonly phase: 'starting' | 'booting' | 'waiting' | 'ready' | 'error' | 'crashed' | 'unknown';
   /** The ports on which it has said that it listens. */
   readonly announcedPorts: readonly number[];
   readonly hasAnswered: boolean;

@@ -57,14 +57,16 @@ function hasFailedForGood(service: JudgedService, failingMs: number): boolean {
   if (problem === undefined) return false;
   if (container.state === 'exited') return true;
   if (state !== 'failing') return false;
-  if (problem.code === 'containers.not-serving') {
-    const isExplained = problem.fix !== undefined || observed?.log?.phase === 'crashed';
-    return failingMs >= (isExplained ? closedPortMs.explained : closedPortMs.afterError);
-  }
+  if (problem.code === 'containers.not-serving')
+    return failingMs >= (isExplained(service) ? closedPortMs.explained : closedPortMs.afterError);
   if (container.state === 'restarting') return container.restarts >= maxRestarts || failingMs > recoveryMs;
-  // The present run of a crash loop may be the one that lasts.
-  return container.state !== 'running' || container.health === 'unhealthy';
+  if (container.state !== 'running' || container.health === 'unhealthy') return true;
+  // The present run of a crash loop may be the one that lasts, so a slow loop is given up just after a crash.
+  return failingMs > recoveryMs && (observed?.uptimeMs ?? 0) < settleMs.afterCrash;
 }
+
+const isExplained = (service: JudgedService): boolean =>
+  findProblem(service)?.fix !== undefined || service.observed?.log?.phase === 'crashed';
 
 function isReady({ container, state }: JudgedService, now: number): boolean {
   const { health, restarts, startedAt, isJob, exitCode } = container;
@@ -122,7 +124,10 @@ class ReadinessCheck {
     const starting = judged.filter(({ state, observed }) => state === 'starting' && observed?.listeners);
     this.#startingIds = starting.map(({ container }) => container.id);
 
-    const failed = judged.find((service, index) => this.#hasFailed(service, awaited[index]?.mayRecover === true));
+    const isAnyStarting = judged.some(({ state }) => state === 'starting');
+    const failed = judged.find((service, index) =>
+      this.#hasFailed(service, { mayRecover: awaited[index]?.mayRecover === true, isAnyStarting }),
+    );
     if (failed === undefined) return judged;
     if (findProblem(failed)?.code === 'containers.not-serving') {
       this.#isAccepting = await this.#acceptsClosedPorts();
@@ -152,14 +157,19 @@ class ReadinessCheck {
     });
   }
 
-  #hasFailed(service: JudgedService, mayRecover: boolean): boolean {
+  #hasFailed(
+    service: JudgedService,
+    { mayRecover, isAnyStarting }: Readonly<Record<'mayRecover' | 'isAnyStarting', boolean>>,
+  ): boolean {
     const { id, state } = service.container;
     const now = performance.now();
     const since = this.#failingSince.get(id) ?? now;
-    if (service.state === 'failing') this.#failingSince.set(id, since);
+    const mayBeWaiting =
+      isAnyStarting && findProblem(service)?.code === 'containers.not-serving' && !isExplained(service);
+    if (service.state === 'failing' && !mayBeWaiting) this.#failingSince.set(id, since);
     else this.#failingSince.delete(id);
 
-    const isRetried = state !== 'exited' && findProblem(service)?.code !== 'containers.not-serving';
+    const isRetried = state !== 'exited' && !isExplained(service);
     if (mayRecover && isRetried && now - this.#startedAt < recoveryMs) return false;
     return hasFailedForGood(service, now - since);
   }

@@ -14,6 +14,7 @@ import { waitUntilReady } from '../../drills/plan/readiness.ts';
 import { formatDrillDuration } from '../../drills/report/format-durations.ts';
 import type { DrillRunner } from '../../drills/runner.ts';
 import type { WorkloadSettings } from '../../drills/workload/workload.ts';
+import { isSettledOk } from '../../model/finding.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
@@ -363,7 +364,7 @@ async function waitForCondition(monitor: DrillMonitor, { condition, withinMs }: 
 
 const isConditionMet = (condition: WaitCondition, state: StackState): boolean =>
   condition === 'ok'
-    ? state.report.verdict.level === 'ok'
+    ? isSettledOk(state.report.verdict)
     : isSystemWritable(state, condition.slice(0, -'.writable'.length));
 
 /** Returns a progress callback that prints each stage and each timeline entry once. */

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 import { mayBeExplainedByLog } from '../../evidence/explain/scope.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
-import { type Finding, toJsonFinding } from '../../model/finding.ts';
+import { type Finding, isSettledOk, toJsonFinding } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
@@ -105,7 +105,7 @@ const secondPollTimeoutMs = 900;
 /** Resolves with the first report that is ok after a full poll, a test write and an inspection, or with the latest report on timeout. */
 async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
-  const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
+  const isOk = (): boolean => isSettledOk(monitor.store.get()?.report.verdict);
   // Stop waiting if the user's configuration file is invalid, because waiting will not fix it.
   const isMisconfigured = (): boolean => monitor.store.get()?.snapshot.engine.problem?.kind === 'usage';
 
@@ -144,19 +144,19 @@ async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report
     await (isOk() ? sleep(pauseMs) : waitForOk(pauseMs));
     await confirm();
   }
-  return withOverdueStarts(latestReport(monitor));
+  return toWaitedReport(latestReport(monitor));
 }
 
 const isAnyStarting = ({ verdict }: Report): boolean => verdict.reasons.some(isStartNote);
 const isStartNote = ({ code, isAccepted }: Finding): boolean => code === 'containers.starting' && !isAccepted;
 
-/** A slow start is healthy, but a script that has waited for it must not go on. */
-function withOverdueStarts(report: Report): Report {
-  if (report.verdict.level !== 'ok' || !isAnyStarting(report)) return report;
+/** A script that has waited in vain for a slow start must not go on. One that may send the next request must. */
+function toWaitedReport(report: Report): Report {
+  if (!isSettledOk(report.verdict)) return report;
   const reasons = report.verdict.reasons.map(
-    (reason): Finding => (isStartNote(reason) ? { ...reason, level: 'degraded' } : reason),
+    (reason): Finding => ({ ...reason, level: isStartNote(reason) ? 'degraded' : 'ok' }),
   );
-  return { ...report, verdict: { level: 'degraded', reasons } };
+  return { ...report, verdict: { level: isAnyStarting(report) ? 'degraded' : 'ok', reasons } };
 }
 
 const retryMs = 1_000;

@@ -16,11 +16,15 @@ const reloaderPattern = /Started reloader process|detected changes in .*Reloadin
 /** Only such a line, or a sign of work, ends a crash. */
 const restartPattern =
   /\b(?:restarting(?! on file)|reloading|rerunning)\b|\[nodemon\] starting|file changes with \w+Reloader|file change(?:d| detected)|Started server process/i;
-const startPattern =
-  /\b(?:starting|booting|loading|initiali[sz]ing|compiling|building|bundling|installing|downloading|fetching|resolving|migrating|applying|performing|preparing|generating|optimi[sz]ing|collecting|seeding)\b/i;
+const buildPattern = /\b(?:compiling|building|bundling|installing|migrating|migrations|optimi[sz]ing|seeding)\b/i;
+const bootPattern =
+  /\b(?:starting|booting|loading|initiali[sz]ing|downloading|fetching|resolving|applying|performing|preparing|generating|collecting)\b/i;
+/** A worker's errors are those of its jobs. */
+const workerPattern =
+  /^(?=.*\b(?:celery|sidekiq|jobs|queues?|consumer|tasks)\b).*\b(?:ready|listening|waiting|started)\b/i;
 const waitPattern = /\b(?:retry(?:ing)?|trying again|reconnecting|sleeping|waiting(?! for (?:file )?changes))\b/i;
 const readyPattern =
-  /\b(?:listening|listens|running (?:on|at)|serving|started (?:server )?(?:on|at)|ready|booted|startup complete)\b|\bLocal: |Starting (?:\S+ ){0,4}server at http|Development Server .* started/i;
+  /\b(?:listening|listens|running (?:on|at)|serving|started (?:server )?(?:on|at)|ready|booted|startup complete)\b|\bLocal: |Starting (?:\S+ ){0,4}server (?:at|on) |Development Server .* started/i;
 const notReadyPattern = /\b(?:not|will|until|once|when|wait(?:ing)?|udp|debugger|is the server)\b/i;
 const portPattern = /(?:\bport(?:\(s\))?"?[:= ]+|(?:[a-z\]*: ]|\d\.\d{1,3}):|\b(?:on|at) )(\d{2,5})(?![\d:-]|\.\d)/gi;
 /** The failures of builds, shells and supervisors, which have no level and name no exception. */
@@ -28,6 +32,9 @@ const failurePattern =
   /\b(?:failed to (?:build|compile|start)|(?:build|compilation) failed|could not compile|Found [1-9]\d* errors?|error TS\d+|entered FATAL state|Segmentation fault|exit(?:ed)?:? (?:with )?(?:code|status):? [1-9]|clean exit - waiting)|(?:^|\d )Killed\b|: (?:command )?not found$/i;
 const serverPattern =
   /\b(?:vite|astro|nuxt|next\.js|angular|webpack|django|statreloader|flask|uvicorn|gunicorn|puma|rails|laravel|artisan|hugo|jekyll)\b/i;
+
+/** The logs of HTTP clients name the server. An access log has a URL only as the referrer, after the status. */
+const outgoingPattern = /:\/\/.*HTTP\//;
 
 const maxLineLength = 500;
 /** A watcher or a package manager adds about this many lines of its own after the error. */
@@ -43,7 +50,8 @@ function classifyLine(text: string, hasReloader: boolean): Phase {
   if (waitPattern.test(text)) return 'waiting';
   if (failurePattern.test(text) || findLastError([text]) !== null) return 'error';
   if (readyPattern.test(text) && !notReadyPattern.test(text)) return 'ready';
-  return restartPattern.test(text) || startPattern.test(text) ? 'starting' : 'unknown';
+  if (restartPattern.test(text) || buildPattern.test(text)) return 'starting';
+  return bootPattern.test(text) ? 'booting' : 'unknown';
 }
 
 const isContinuation = (text: string): boolean => /^(?:\s\s|\s(?:at|from) |[}\])^]|npm |$)/.test(text);
@@ -73,7 +81,9 @@ export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv
   const restartIndex = texts.findLastIndex((text, index) => phases[index] === 'starting' && restartPattern.test(text));
   const attemptStart = Math.max(0, restartIndex);
   const attempt = texts.slice(attemptStart);
-  const phase = findPhase(attempt, phases.slice(attemptStart));
+  // Another program in the same container may go on, and may restart too.
+  const nodemonLine = texts.findLast((text) => text.includes('[nodemon] ')) ?? '';
+  const phase = crashPattern.test(nodemonLine) ? 'crashed' : findPhase(attempt, phases.slice(attemptStart));
   const readyLines = texts.filter((_, index) => phases[index] === 'ready');
   const announcements = readyLines.filter((text) => parseResponseStatus(text) === null);
   const ports = announcements.flatMap((text) => [...text.matchAll(portPattern)].map(([, port]) => Number(port)));
@@ -83,9 +93,9 @@ export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv
   return {
     phase,
     announcedPorts: [...new Set(ports)],
-    hasAnswered: announcements.length < readyLines.length,
+    hasAnswered: readyLines.some((text) => parseResponseStatus(text) !== null && !outgoingPattern.test(text)),
     quietMs: Math.max(0, Math.round(now - (lastNewLine?.at ?? startedAt))),
-    error: error && clip(redact(withoutValues({ kind: 'unknown', text: error, statement: null })), 300),
+    error: error && clip(withoutValues({ kind: 'unknown', text: redact(error), statement: null }), 300),
     server: serverPattern.exec([...argv, ...texts].join('\n'))?.[0].toLowerCase() ?? null,
   };
 }
@@ -96,7 +106,8 @@ function findPhase(texts: readonly string[], phases: readonly Phase[]): Phase {
   const index = phases.findLastIndex((phase) => phase !== 'unknown');
   const phase = phases[index] ?? 'unknown';
   const later = texts.slice(index + 1).filter((text) => !isContinuation(text));
-  return phase === 'error' && later.length > maxLinesAfterError ? 'unknown' : phase;
+  const isSurvived = later.length > maxLinesAfterError || texts.some((text) => workerPattern.test(text));
+  return phase === 'error' && isSurvived ? 'unknown' : phase;
 }
 
 /** The whole line is returned, because a secret that was cut off would no longer be recognised. */

@@ -50,7 +50,9 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, change
   const run = measureRun(failures.map(({ at }) => at));
   const hasStopped = isOverdue(run, now);
   const until = hasStopped ? run.lastAt : now;
-  const recent = responses.filter(({ at }) => at >= Math.max(run.firstAt, until - comparedMs));
+  // A test suite may end with its error cases, so a short burst is compared with the answers before it.
+  const from = Math.max(isLongRun(run) ? run.firstAt : 0, until - comparedMs);
+  const recent = responses.filter(({ at }) => at >= from);
   const failedCount = sumResponses(recent, 'failed');
   const totalCount = sumResponses(recent, 'total');
   const text = `${log.name} ${describeFailedResponses(recent)}`;
@@ -66,7 +68,7 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, change
   const isRepeated = failedCount >= minFailedRequests && failedCount >= minFailedShare * totalCount;
   const lastKnown = `last known result, ${formatDuration(now - run.lastAt)} ago: ${text}`;
   if (hasStopped && isRepeated && isCurrent && logsSuccesses)
-    return report('containers.requests-failing', 'degraded', lastKnown);
+    return { ...report('containers.requests-failing', 'degraded', lastKnown), isLastKnown: true };
   return report('containers.last-failure', 'ok', lastKnown);
 }
 

@@ -4,7 +4,7 @@ import type { TimedLine } from '../../platform/log-lines.ts';
 
 /** SIGHUP, SIGUSR1 and SIGUSR2 ask a server to reload. */
 const reloadSignals: readonly (number | undefined)[] = [1, 10, 12];
-const stopPattern = /\bSIG(?:TERM|QUIT|WINCH)\b|(?:received|caught|handling) (?:signal|shutdown)|normal shutdown/i;
+const stopPattern = /\bSIG(?:TERM|QUIT|WINCH)\b|(?:received|caught|handling) (?:signal|shutdown)/i;
 const endlessCommand =
   /\bsleep (?:inf|\d{4}|\d+[hd])|\btail -[fF] \/dev\/null|\bwhile (?:sleep |(?:true|:); do sleep \d+; ?done)/;
 
@@ -32,7 +32,7 @@ export function listExits(
   const wasStopped = run.some(({ type }) => type === 'stopped');
   const seemsStopped =
     container.state === 'exited' &&
-    (waitsForEver(details) || lines.slice(-20).some(({ text }) => stopPattern.test(text)));
+    (waitsForEver(details) || lines.slice(-3).some(({ text }) => stopPattern.test(text)));
   const forgotten = { code: null, wasRequested: seemsStopped || null, ranMs: null, isOutOfMemory: oomKilled };
   const last = exits.pop() ?? forgotten;
   const ranMs = container.finishedAt && lastStartAt ? Math.max(0, container.finishedAt - lastStartAt) : last.ranMs;

@@ -10,10 +10,12 @@ import type { ServiceInput, ServiceJudgement, ServiceRemark } from './types.ts';
 
 /** The defaults of Node.js's inspector, debugpy, JDWP, Delve, Xdebug, rdbg, LiveReload and Vite's HMR. */
 const debuggerPorts = [9229, 9230, 5858, 5678, 5005, 2345, 40000, 9003, 12345, 35729, 24678];
-/** Projects also publish those of Vite, webpack, Storybook, Jupyter and SSH for a program that is started on demand. */
-const onDemandPorts = [...debuggerPorts, 5173, 3035, 3036, 6006, 8888, 22];
+/** Projects also publish those of Vite, webpack, Storybook, Jupyter, SSH and HTTPS for a program that is started on demand. */
+const onDemandPorts = [...debuggerPorts, 5173, 3035, 3036, 6006, 8888, 22, 443, 8443];
 /** SSH, PHP-FPM, Supervisor, Erlang's distribution and metrics are not what a published port was meant for. */
 const internalPorts = [...debuggerPorts, 22, 9000, 9001, 4369, 25672, 9090, 9100, 9394, 9464];
+/** JMX, Hazelcast, Cassandra, JGroups, Kafka and Elasticsearch open these well before the port for their clients. */
+const peerPorts = [1099, 5701, 7000, 7199, 7800, 9093, 9300];
 /** Linux assigns these to a program that asks for any port (ip-sysctl.rst, ip_local_port_range). */
 const firstEphemeralPort = 32768;
 /** The images of MongoDB, ClickHouse, MySQL, InfluxDB and Solr run their init scripts against a private server. */
@@ -25,6 +27,7 @@ const patienceMs: Readonly<Record<LogSigns['phase'], number>> = {
   error: 1_500,
   ready: 2_500,
   unknown: 10_000,
+  booting: 15_000,
   waiting: 30_000,
   starting: 60_000,
 };
@@ -49,7 +52,11 @@ type Input = ServiceInput & { readonly observed: ServiceObservation };
 
 const formatPorts = (ports: readonly number[]): string =>
   `${ports.length === 1 ? 'port' : 'ports'} ${formatList(ports.map(String))}`;
-const isOwnPort = (port: number): boolean => port < firstEphemeralPort && !debuggerPorts.includes(port);
+const isOwnPort = (port: number): boolean =>
+  port < firstEphemeralPort && !debuggerPorts.includes(port) && !peerPorts.includes(port);
+/** A published port with a debugger's number may be a server's, such as n8n's. Its log then says so. */
+const isServerPort = (port: number, log: LogSigns | null): boolean =>
+  !debuggerPorts.includes(port) || log?.announcedPorts.includes(port) === true;
 
 /** Lists the published ports. A debugger's counts only if it is the only kind. */
 export function listExpectedPorts({ ports = [] }: Pick<Container, 'ports'>): readonly number[] {
@@ -87,22 +94,26 @@ export function judgePorts(input: Input): ServiceJudgement {
   // What the user starts by hand in such a container is not its service.
   if (observed.isIdle && log?.phase !== 'error' && log?.phase !== 'ready') return { state: 'running', remarks: notes };
 
-  const hiddenPort = hidden.find((port) => !debuggerPorts.includes(port));
-  const isInitialising =
-    expected.some((port) => initialisingPorts.includes(port)) && observed.uptimeMs < 2 * maxUnexplainedStartMs;
-  if (hiddenPort !== undefined && !isInitialising)
-    return toFailure(hiddenText, { fix: adviseOnAddress(hiddenPort, log) });
-  return judgeClosedPorts(input, listeners, isInitialising && listeners.loopback.length > 0);
+  const hiddenPort = hidden.find((port) => isServerPort(port, log));
+  if (hiddenPort === undefined || container.health === 'starting' || isInitialising(input))
+    return judgeClosedPorts(input, listeners);
+  return toFailure(hiddenText, { fix: adviseOnAddress(hiddenPort, log) });
 }
 
-function judgeClosedPorts(input: Input, listeners: Listeners, isInitialising: boolean): ServiceJudgement {
+function isInitialising({ container, observed: { log, uptimeMs, listeners, closedMs }, cpuPercent }: Input): boolean {
+  const isDatabase = listExpectedPorts(container).some((port) => initialisingPorts.includes(port));
+  if (!isDatabase || closedMs !== null || listeners?.open.some(isOwnPort) || uptimeMs > maxStartMs) return false;
+  return (log?.quietMs ?? uptimeMs) < patienceMs.starting || (cpuPercent ?? 0) >= busyCpuPercent;
+}
+
+function judgeClosedPorts(input: Input, listeners: Listeners): ServiceJudgement {
   const { container, observed } = input;
   const expected = listExpectedPorts(container);
   const subject = expected.length === 0 ? 'any port' : `its published ${formatPorts(expected)}`;
   const failure = findWrongPort(input, listeners, subject) ?? findEndedServer(input, listeners, subject);
-  const mayOpenPort = failure !== null || expected.some(isOwnPort);
+  const mayOpenPort = failure !== null || expected.some((port) => isServerPort(port, observed.log));
   const isWorking = failure === null && (container.health === 'healthy' || listeners.open.some(isOwnPort));
-  if (isInitialising || (mayOpenPort && !isWorking && isStillStarting(input))) {
+  if (isInitialising(input) || (mayOpenPort && !isWorking && isStillStarting(input))) {
     const text = `is starting, and does not yet listen on ${subject}`;
     return { state: 'starting', remarks: [{ code: 'containers.starting', level: 'ok', text }] };
   }
@@ -120,7 +131,8 @@ function findWrongPort(
   const { open, loopback } = listeners;
   const expected = listExpectedPorts(container);
   const announced = log?.announcedPorts ?? [];
-  const meantPort = expected.find((port) => !onDemandPorts.includes(port));
+  const vitePort = log?.server === 'vite' ? expected.find((port) => port === 5173) : undefined;
+  const meantPort = expected.find((port) => !onDemandPorts.includes(port)) ?? vitePort;
   const otherPort =
     [...open, ...loopback].find((port) => isOwnPort(port) && announced.includes(port)) ??
     open.find((port) => isOwnPort(port) && !internalPorts.includes(port));
@@ -143,12 +155,13 @@ function findEndedServer(input: Input, { open }: Listeners, subject: string): Se
   // With another port open, the closed one may belong to a program that was started on demand.
   if (open.some(isOwnPort) && !isAnnounced) return null;
 
-  const isWanted = expected.some(isOwnPort) || dependents.length > 0;
+  const isPublished = expected.some((port) => isServerPort(port, log));
+  const isWanted = isPublished || dependents.length > 0;
   const wasServed = closedMs !== null || isAnnounced || (expected.length > 0 && log?.hasAnswered === true);
   const hasError = log?.phase === 'error' && container.health !== 'healthy';
   const loggedError = log?.error;
   if (wasServed && (isWanted || hasError)) return toFailure(`no longer listens on ${subject}`, { loggedError });
-  if (hasError && (expected.some(isOwnPort) || input.hasFailingDependent))
+  if (hasError && (isPublished || input.hasFailingDependent))
     return toFailure(`has logged an error, and does not listen on ${subject}`, { loggedError });
   return null;
 }
@@ -158,19 +171,34 @@ function isStillStarting({ observed, cpuPercent, container }: Input): boolean {
   const { phase = 'unknown', quietMs = uptimeMs } = log ?? {};
   if (container.health === 'starting') return true;
 
-  const stillMs = Math.min(quietMs, closedMs ?? quietMs);
   const isBusy = (cpuPercent ?? 0) >= busyCpuPercent;
-  const hasServed = closedMs !== null || log?.hasAnswered || Boolean(log?.announcedPorts.length);
   const limitMs = isBusy || phase === 'starting' ? maxStartMs : maxUnexplainedStartMs;
-  if (!hasServed && uptimeMs > limitMs) return false;
-  if (closedMs !== null && closedMs > limitMs) return false;
-  if (isBusy) return stillMs < (phase === 'error' ? maxBusyMs.afterError : maxBusyMs.otherwise);
+  // Only a first start is as old as its container.
+  const startingMs = closedMs ?? (mayHaveServed(observed) ? 0 : uptimeMs);
+  if (startingMs > limitMs) return false;
 
-  // A line from before the port closed announces no restart.
-  const isOldLine = closedMs !== null && quietMs > closedMs + patienceMs.unknown;
-  if (isOldLine || (closedMs !== null && phase === 'unknown')) return stillMs < patienceMs.ready;
+  const stillMs = Math.min(quietMs, closedMs ?? quietMs);
+  if (isBusy) return stillMs < (phase === 'error' ? maxBusyMs.afterError : maxBusyMs.otherwise);
+  return stillMs < findPatienceMs(observed);
+}
+
+const mayHaveServed = ({ closedMs, log }: ServiceObservation): boolean =>
+  closedMs !== null || (log !== null && (log.hasAnswered || log.announcedPorts.length > 0));
+
+function findPatienceMs(observed: ServiceObservation): number {
+  const { log, closedMs, listeners, uptimeMs } = observed;
+  const { phase = 'unknown', quietMs = uptimeMs } = log ?? {};
+  if (closedMs !== null) {
+    // A line from long before the port closed announces no restart.
+    const isSilent = phase === 'unknown' || quietMs > closedMs + patienceMs.unknown;
+    return isSilent ? patienceMs.ready : patienceMs[phase];
+  }
+  const isListening = [...(listeners?.open ?? []), ...(listeners?.loopback ?? [])].some(isOwnPort);
+  if (isListening && phase !== 'waiting') return phase === 'ready' ? patienceMs.ready : patienceMs.unknown;
   // Before the first port opens, an error may be survived, and "ready" may be about anything.
-  return stillMs < Math.max(patienceMs[phase], hasServed ? 0 : patienceMs.unknown);
+  if (!mayHaveServed(observed)) return Math.max(patienceMs[phase], patienceMs.unknown);
+  // A start script may print the address before the server has begun.
+  return phase === 'ready' && !log?.hasAnswered ? patienceMs.waiting : patienceMs[phase];
 }
 
 function adviseOnAddress(port: number, log: LogSigns | null): string {

@@ -65,7 +65,7 @@ function judgeCleanExit({ container, observed, dependents = [], isProjectStopped
     return toProblem('failing', text, loggedError ? { loggedError } : { fix });
   }
 
-  const isServer = exit.wasRequested === true || ranMs >= (mayBeServer ? stableMs : longestJobMs);
+  const isServer = exit.wasRequested === true || ranMs >= (mayBeServer && !hasEndedByItself ? stableMs : longestJobMs);
   if (!isServer) return { state: 'finished', remarks: [] };
   if (isProjectStopped) return toProblem('stopped', 'is stopped (exit 0)');
   if (dependents.length === 0) return toProblem('stopped', 'is stopped', { code: 'containers.stopped', level: 'ok' });

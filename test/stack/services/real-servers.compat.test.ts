@@ -68,7 +68,6 @@ test.for(servers)('$name: twenty saves are no incident, and a crash and its repa
     command: ['sh', '-c', subject.command],
     environment: { PATH: '/opt:/usr/bin:/usr/sbin' },
     working_dir: '/app',
-    init: true,
     volumes,
     ports: [`127.0.0.1:${port}:3000`],
   };

@@ -1,4 +1,5 @@
 import { retryOnce } from '../../../base/wait.ts';
+import { isAwaitedJob } from '../../../platform/compose/project/jobs.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { addDiagnosis, createAcceptanceCheck } from '../diagnosis.ts';
@@ -33,7 +34,11 @@ export async function waitForStack(context: Context): Promise<boolean> {
     const started = containers.filter(({ container: { state, health, exitCode } }) =>
       state === 'running' ? health === 'none' || health === 'healthy' : exitCode === 0,
     );
-    const awaited = started.map(({ container: { id, name } }) => ({ id, name, mustComplete: false }));
+    const awaited = started.map(({ container: { id, name, service } }) => ({
+      id,
+      name,
+      mustComplete: isAwaitedJob({ services }, service ?? ''),
+    }));
     const acceptance = createAcceptanceCheck(project.name, context.openDependencies);
     await waitForContainers(platform, awaited, { note: progress.note, detail: progress.detail, signal }, acceptance);
     return true;
