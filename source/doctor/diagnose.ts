@@ -161,7 +161,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     ...(outage && { effect: outage.text }),
     ...(finding.cause && { cause: finding.cause }),
     how: [...new Set([...evidence, ...verdictEvidence, ...listContext(reasons)])].join('; '),
-    why,
+    why: explained === undefined ? why : describeCode(explained.code).meaning,
     mend: facts.stackState === null ? fix : locateSettingsInFix(fix, finding, facts.stackState.snapshot),
     risk,
     source,

@@ -193,13 +193,16 @@ const addressPrefixPattern = /connection to server at "[^"]*"(?: \([^)]*\))?, po
 const retryWrapperPattern = /MaxRetryError\(.{1,300}?Caused by (?:\w+\(.?<[^>]{1,100}>[:,] )?/g;
 /** Redis describes a client in some thirty fields, which would push the reason out of the quote. */
 const fieldListPattern = /(?<= )(?:[\w-]+=\S* ){8,}/g;
+/** nginx surrounds an error with its process and the request. */
+const requestFieldsPattern =
+  /^[\d/]+ [\d:]+ \[\w+\] \d+#\d+: (?:\*\d+ )?|client: .{1,300}?, (?=upstream: )|(?<=", )host: ".*/g;
 
 /** Removes the secrets of the whole project from another program's text, and shortens it. */
 export function toQuotedText(text: string, source: Source, input: ExplainInput): string {
   const redacted = createRedactor(source, input)(sanitizeLine(text));
-  const clutter = [addressPrefixPattern, retryWrapperPattern, fieldListPattern];
+  const clutter = [addressPrefixPattern, retryWrapperPattern, fieldListPattern, requestFieldsPattern];
   const shortened = clutter.reduce((rest, pattern) => rest.replace(pattern, '… '), redacted);
-  return clip(shortened, maxQuoteLength);
+  return clip(shortened.trimEnd(), maxQuoteLength);
 }
 
 export function createRedactor({ details }: Source, { containers, access }: ExplainInput): (text: string) => string {

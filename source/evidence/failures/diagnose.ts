@@ -25,7 +25,7 @@ export class Diagnostician {
   /** Returns the first diagnosis that has a fix, or else the first at all. */
   async diagnose(
     subjects: readonly Subject[],
-    { origin }: ErrorLine,
+    { origin, text }: ErrorLine,
     service: FailingService,
     input: ExplainInput,
   ): Promise<Diagnosis | null> {
@@ -33,12 +33,8 @@ export class Diagnostician {
     for (const subject of subjects.slice(0, maxSubjects)) {
       let diagnosis: Diagnosis | null;
       if ('host' in subject) {
-        diagnosis = judgeAddress({
-          ...subject,
-          ...(await this.#observeNetwork(subject, service, input)),
-          origin,
-          service,
-        });
+        const facts = await this.#observeNetwork(subject, service, input);
+        diagnosis = judgeAddress({ ...subject, ...facts, origin, text, service });
       } else {
         const observe = () => this.#observeFile(subject, service, input);
         const facts = await input.unchecked.attempt(`the files of ${service.name}`, observe, lookTimeoutMs);

@@ -25,55 +25,63 @@ export type ExplainFailure = (
   input: ExplainInput,
 ) => Promise<Explanation | null>;
 
+type Input = ExplainInput & { readonly diagnostician: Diagnostician };
 type Lead = ErrorLine & { readonly subjects: readonly Subject[] };
+
+/** An error that fails a health check recurs with each check, which by default is every 30 s. */
+const checkWindowMs = 40_000;
 
 export function createFailureExplainer(): ExplainFailure {
   const diagnostician = new Diagnostician();
+  return (finding, source, quoted, input) => explainFailure(finding, source, quoted, { ...input, diagnostician });
+}
 
-  async function findDiagnosis(
-    leads: readonly Lead[],
-    service: FailingService,
-    isMember: boolean,
-    input: ExplainInput,
-  ): Promise<{ lead: Lead; diagnosis: Diagnosis } | null> {
-    // Only an engine shows a container's files, and all of its routes.
-    if (input.platform.openFiles === undefined) return null;
+async function explainFailure(
+  finding: Finding,
+  source: Source,
+  quoted: Explanation | null,
+  input: Input,
+): Promise<Explanation | null> {
+  const { name, details, system } = source;
+  if (details === null || !needsLook(finding, source, quoted)) return quoted;
 
-    for (const lead of leads) {
-      // The rules of its system know more about the addresses in a member's log.
-      const subjects = lead.subjects.filter((subject) => !(isMember && lead.origin === 'log' && 'host' in subject));
-      const diagnosis = await diagnostician.diagnose(subjects, lead, service, input);
-      if (diagnosis !== null) return { lead, diagnosis };
-    }
-    return null;
-  }
-
-  return async (finding, source, quoted, input) => {
-    const { name, details, system } = source;
-    if (details === null || !needsLook(finding, source, quoted)) return quoted;
-
-    const service: FailingService = {
-      name,
-      details,
-      peers: input.containers.filter((other) => other !== details),
-      hasBuild: findContainer({ ...finding, member: name }, input.snapshot)?.hasBuild === true,
-      upCommand: upCommandOf(input.snapshot),
-    };
-    const leads = await listLeads(finding, service, quoted, input);
-    const found = await findDiagnosis(leads, service, system !== null, input);
-    if (found !== null && (quoted === null || found.diagnosis.fix !== undefined)) {
-      const explanation = quoted?.exitCode === undefined ? quote([found.lead], finding, source, input) : quoted;
-      // The fix of a member's own finding says whether starting it is safe.
-      const keepsFix = system !== null && (finding.fix ?? quoted?.risk) !== undefined;
-      const diagnosis = keepsFix ? { text: found.diagnosis.text } : found.diagnosis;
-      return { ...explanation, ...toCause(diagnosis, source, input) };
-    }
-
-    const [first, ...others] = leads;
-    const isQuoted = quoted !== null || (finding.evidence !== undefined && finding.code !== 'containers.not-running');
-    if (isQuoted || first === undefined) return quoted;
-    return quote([first, ...others], finding, source, input);
+  const service: FailingService = {
+    name,
+    details,
+    peers: input.containers.filter((other) => other !== details),
+    hasBuild: findContainer({ ...finding, member: name }, input.snapshot)?.hasBuild === true,
+    upCommand: upCommandOf(input.snapshot),
   };
+  const leads = await listLeads(finding, service, quoted, input);
+  const [first, ...others] = leads;
+  if (first === undefined) return quoted;
+
+  const diagnosis = await findDiagnosis(leads, service, system !== null, input);
+  const explanation = quoted?.exitCode === undefined ? quote([first, ...others], finding, source, input) : quoted;
+  if (quoted !== null && diagnosis?.fix === undefined) return quoted;
+  if (diagnosis === null) return finding.evidence !== undefined && explanation.fix === undefined ? null : explanation;
+
+  // The fix of a member's own finding says whether starting it is safe.
+  const keepsFix = system !== null && (finding.fix ?? quoted?.risk) !== undefined;
+  return { ...explanation, ...toCause(keepsFix ? { text: diagnosis.text } : diagnosis, source, input) };
+}
+
+async function findDiagnosis(
+  leads: readonly Lead[],
+  service: FailingService,
+  isMember: boolean,
+  input: Input,
+): Promise<Diagnosis | null> {
+  // Only an engine shows a container's files, and all of its routes.
+  if (input.platform.openFiles === undefined) return null;
+
+  for (const lead of leads) {
+    // The rules of its system know more about the addresses in a member's log.
+    const subjects = lead.subjects.filter((subject) => !(isMember && lead.origin === 'log' && 'host' in subject));
+    const diagnosis = await input.diagnostician.diagnose(subjects, lead, service, input);
+    if (diagnosis !== null) return diagnosis;
+  }
+  return null;
 }
 
 const isAboutHealthCheck = ({ code }: Finding): boolean => code.endsWith('unhealthy');
@@ -112,12 +120,16 @@ async function listLeads(
     if (check)
       leads.push(toLead('health-check', unwrapEngineError(chooseCheckOutput(check)), listCheckSubjects(check.argv)));
   }
-  const read = quoted === null ? await readLoggedError(service, input) : null;
+  const read = quoted === null ? await readLoggedError(finding, service, input) : null;
   const logged = read ?? /^\S+ logs: (.*)/.exec(quoted?.quote ?? finding.evidence?.[0] ?? '')?.[1];
   return logged === undefined ? leads : [...leads, toLead('log', logged)];
 }
 
-async function readLoggedError({ name, details }: FailingService, input: ExplainInput): Promise<string | null> {
+async function readLoggedError(
+  finding: Finding,
+  { name, details }: FailingService,
+  input: ExplainInput,
+): Promise<string | null> {
   const { container, lastStartAt = 0 } = details;
   const { id, state, exitCode, finishedAt } = container;
   if (state !== 'running' && (exitCode === 0 || signalExitCodes.includes(exitCode))) return null;
@@ -125,7 +137,9 @@ async function readLoggedError({ name, details }: FailingService, input: Explain
   const log = await input.unchecked.attempt(`the log of ${name}`, () => input.readLog(details), logTimeoutMs);
   if (log === null) return null;
 
-  const texts = selectLastWords(log.lines, details, state !== 'running' || isCrashLooping(container, log.now));
+  const since = isAboutHealthCheck(finding) ? log.now - checkWindowMs : 0;
+  const lines = log.lines.filter(({ at }) => at >= since);
+  const texts = selectLastWords(lines, details, state !== 'running' || isCrashLooping(container, log.now));
   // A job, or a script that gives up at once, may say why in any words.
   const isJob = input.report.containers.some((row) => row.id === id && row.isJob);
   const hasGivenUp = finishedAt != null && (isJob || finishedAt - lastStartAt < exitWindowMs);

@@ -10,7 +10,7 @@ import { formatRestart, thenApply, thenBuild } from './steps.ts';
 import type { Diagnosis, ErrorLine, FailingService, NetworkSubject } from './types.ts';
 
 export type AddressCase = NetworkSubject &
-  Pick<ErrorLine, 'origin'> & {
+  ErrorLine & {
     readonly service: FailingService;
     /** It has no entry for a container whose sockets were not read. */
     readonly ports: ReadonlyMap<ContainerDetails, Listeners>;
@@ -49,11 +49,15 @@ function judgeTakenPort({ port, allContainers, service }: AddressCase): Diagnosi
   return { text: `the host's port ${port} ${owner}`, fix: thenApply('Free that port, or publish another', service) };
 }
 
-function judgeOwnPort({ host, port, ports, service }: AddressCase): Diagnosis | null {
+function judgeOwnPort({ host, port, text, ports, service }: AddressCase): Diagnosis | null {
   const listeners = ports.get(service.details);
-  if (host === '::1' && isBound(port, listeners)) {
-    const fix = thenBuild('Use 127.0.0.1 instead of localhost in the healthcheck', service);
-    return { text: `the check uses IPv6, on which ${service.name} does not listen`, fix };
+  // localhost may stand for ::1, and some servers bind only the address of their host name.
+  if (isBound(port, listeners) && /refused|(?:n't|not|failed to) connect/i.test(text)) {
+    const step = `Use 127.0.0.1 in the healthcheck, and make ${service.name} listen on 0.0.0.0`;
+    return {
+      text: `${service.name} listens on port ${port}, but the check does not reach it at ${host}`,
+      fix: thenBuild(step, service),
+    };
   }
   if (port === null || !listeners?.open.length || isBound(port, listeners)) return null;
 
@@ -142,7 +146,8 @@ function judgeTarget(target: ContainerDetails, facts: AddressCase): Diagnosis | 
 
   const listeners = ports.get(target);
   if (port === null || listeners?.open.includes(port)) {
-    if (service.details.container.state !== 'exited') return null;
+    // The default bridge never resolves a name.
+    if (service.details.container.state !== 'exited' || network === 'bridge') return null;
     const step = `To make it wait, give ${name} a healthcheck, and ${service.name} depends_on with condition: service_healthy`;
     return { text: `${name} is available now, but was not then`, fix: thenApply(step, service) };
   }

@@ -16,6 +16,7 @@ const rules: readonly ((facts: FileCase) => Diagnosis | null)[] = [
   judgeCreatedFolder,
   judgeExecutable,
   judgeOwner,
+  judgeSearchPath,
   judgeLineEndings,
   judgeInterpreter,
   judgeFormat,
@@ -112,6 +113,12 @@ function adviseOwner(entry: FoundFile, wanted: string, { uid }: UserIds, service
   return `Make user ${uid} its owner:\n${chown}\n${formatRestart(service)}`;
 }
 
+function judgeSearchPath({ file, kind, name, paths, service }: FileCase): Diagnosis | null {
+  if (kind !== 'program' || name.includes('/') || file?.kind !== 'file' || file.path !== paths.at(-1)) return null;
+  if (posix.dirname(file.path) !== service.details.workingDirectory) return null;
+  return { text: `${file.path} exists, but is not on the PATH`, fix: thenBuild(`Call it as ./${name}`, service) };
+}
+
 function judgeLineEndings({ file, kind, complaint, service }: FileCase): Diagnosis | null {
   const [firstLine = ''] = file?.head.toString().split('\n', 1) ?? [];
   if (file === null || !firstLine.endsWith('\r')) return null;
@@ -204,18 +211,24 @@ function judgeAbsent({ kind, name, paths, hidden, origin, service }: FileCase): 
   }
   if (hidden === null) {
     const destination = findMount(service.details, path)?.destination;
-    return { text: `the mount at ${destination} hides the image's files there, and has no ${path}` };
+    return {
+      text: `the mount at ${destination} hides the image's files there, and has no ${path}`,
+      fix: 'To see whether the image has it, run paws-top without --read-only.',
+    };
   }
   if (isSearched)
     return {
       text: `${name} is not on the image's PATH`,
       fix: thenBuild('Install it, or correct the command', service),
     };
-  if (kind === 'package')
-    return { text: `the image has no ${path}`, fix: thenBuild(`Make the build install ${name}`, service) };
 
-  // A program may have changed its working directory, so a relative path is uncertain.
   const source = findHostPath(path, service);
+  if (kind === 'package') {
+    const text = source === null ? `the image has no ${path}` : `neither the image nor the mounted folder has ${path}`;
+    const step = source === null || service.hasBuild ? `Make the build install ${name}` : `Install ${source}`;
+    return { text, fix: thenBuild(`${step}, or correct the import`, service) };
+  }
+  // A program may have changed its working directory, so a relative path is uncertain.
   if (kind === 'path' && !name.startsWith('/')) return null;
   if (source !== null) return { text: `${path} is mounted from ${source}, which does not exist` };
   return { text: `${path} is neither in the image nor in a mount` };

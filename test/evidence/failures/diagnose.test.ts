@@ -55,16 +55,19 @@ test('a failure that lasts is looked at once', async () => {
   expect(files.findInImage).toHaveBeenCalledOnce();
 });
 
-test('--read-only creates no container, says so, and gives no fix', async () => {
+test('--read-only creates no container, says so, and advises no change', async () => {
   const { files, unchecked, diagnose } = setUp(projectMount, {}, true);
-  expect(await diagnose(noPackage)).toEqual({ text: expect.stringContaining('/app/node_modules/pg') });
+  expect(await diagnose(noPackage)).toEqual({
+    text: expect.stringContaining('/app/node_modules/pg'),
+    fix: expect.stringContaining('--read-only'),
+  });
   expect(files.findInImage).not.toHaveBeenCalled();
   expect(unchecked.messages()).toEqual([expect.stringContaining('--read-only')]);
 });
 
 test('a mount is not blamed for a package that the image lacks too', async () => {
   expect(await setUp(projectMount).diagnose("Cannot find module 'pad'")).toMatchObject({
-    text: 'the image has no /app/node_modules/pad',
+    text: expect.stringMatching(/^neither .*pad$/),
   });
 });
 
@@ -130,6 +133,7 @@ function judge(host: string, port: number, more: Partial<AddressCase> = {}) {
     host,
     port,
     origin: 'log',
+    text: '',
     service,
     ports,
     dependencies: [api],
@@ -164,6 +168,18 @@ test('a dependency that has stopped or crashed is the cause, although another se
   const stopped = details('shop', 'exited');
   expect(judge('10.0.0.9', 3000, { dependencies: [stopped] })?.culprit).toBe(stopped);
   expect(judge('10.0.0.3', 3000, { dependencies: [worker] })?.culprit).toBe(worker);
+});
+
+test.each([
+  ["wget: can't connect to remote host: Connection refused", true],
+  ['wget: server returned error: HTTP/1.1 500', false],
+])('the address of a check at an open port is blamed after "%s": %s', (text, isBlamed) => {
+  expect(judge('localhost', 80, { origin: 'health-check', text }) !== null).toBe(isBlamed);
+});
+
+test('a script in the working directory is not on the PATH', async () => {
+  const { diagnose } = setUp({}, { '/app/start.sh': file('#!/bin/sh\n') });
+  expect((await diagnose('sh: 1: start.sh: not found'))?.fix).toContain('./start.sh');
 });
 
 test('a health check uses another port, and a published port is taken', () => {

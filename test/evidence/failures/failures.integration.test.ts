@@ -58,6 +58,21 @@ const common: readonly Fault[] = [
 
 const others: readonly Fault[] = [
   {
+    title: 'a program crashes under a watcher',
+    services: {
+      web: {
+        command: [
+          'sh',
+          '-c',
+          "touch /data/file || echo '[nodemon] app crashed - waiting for file changes'; node -e 'setInterval(() => {}, 1e6)'",
+        ],
+        volumes: ['data:/data'],
+      },
+    },
+    cause: /crashed.*\/data belongs to user 0/,
+    fix: 'docker restart',
+  },
+  {
     title: 'a script is not executable',
     prepare: script(`#!/bin/sh\\n${idle}`, 644),
     services: mountedScript,
