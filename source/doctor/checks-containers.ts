@@ -2,7 +2,7 @@ import { formatBytes, formatDuration, formatList, plural } from '../base/format.
 import { withoutHostSuffix } from '../base/topology.ts';
 import { findDisconnected } from '../evidence/lost-networks.ts';
 import type { Finding } from '../model/finding.ts';
-import { adviseOnFailure } from '../model/member-reasons.ts';
+import { adviseOnFailure, isErrorExit } from '../model/member-reasons.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { healthLogCommand, whereToInspect } from '../platform/engine-cli.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
@@ -192,7 +192,7 @@ function findStopped(details: ContainerDetails, { lastLogLines, stackState }: Do
   const { container, startError, oomKilled } = details;
   const { name, state, exitCode } = container;
   const evidence = whereToInspect('state', name);
-  const hasFailed = startError !== undefined || exitCodeDescriptions[exitCode ?? 0] === undefined;
+  const hasFailed = startError !== undefined || isErrorExit(exitCode);
   const fix = hasFailed ? adviseOnFailure(container.service ?? name, startError) : `docker start ${name}`;
   if (state === 'created') {
     const problem = startError === undefined ? 'was created but never started' : `failed to start: ${startError}`;

@@ -1,5 +1,5 @@
 import type { Finding } from '../model/finding.ts';
-import { adviseOnFailure } from '../model/member-reasons.ts';
+import { adviseOnFailure, isErrorExit } from '../model/member-reasons.ts';
 import type { ContainerRow, MemberRowBase, Report } from '../model/report.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { DoctorEntry } from '../systems/kit/check.ts';
@@ -34,8 +34,9 @@ export function suggestFixForReason(reason: Finding, { report, findings, allowsA
     return `${lastFixLine} (D)`; // D is the key that opens the doctor
   }
   if (row === undefined || isKubernetes) return null;
-  // A container whose error is quoted would fail again.
-  if (reason.evidence?.length && row.state !== 'paused') return adviseOnFailure(row.replica ?? row.service ?? row.name);
+  const isStopped = row.state === 'exited' || row.state === 'created';
+  const wouldFailAgain = Boolean(reason.evidence?.length) || isErrorExit(row.exitCode);
+  if (isStopped && wouldFailAgain) return adviseOnFailure(row.replica ?? row.service ?? row.name);
   return suggestContainerFix(row, allowsActions, isShippedStack(report));
 }
 

@@ -31,6 +31,9 @@ export function createObstacle(system: SystemName, member: string, text: string,
 export const isSameFinding = (a: FindingId, b: FindingId): boolean =>
   a.code === b.code && a.member === b.member && a.cluster === b.cluster;
 
+/** Any code but those of SIGINT, SIGKILL and SIGTERM, and the 255 that Docker records after a reboot. */
+export const isErrorExit = (exitCode: number | null): boolean => ![0, 130, 137, 143, 255].includes(exitCode ?? 0);
+
 /** For a container that has failed for an unknown reason, and would probably fail again. */
 export function adviseOnFailure(name: string, startError?: string): string {
   if (startError !== undefined) return 'Correct what the engine reports; the program itself has not run.';

@@ -10,7 +10,7 @@ import type { ProbedMember } from '../model/by-system.ts';
 import type { Explanation } from '../model/evidence.ts';
 import { adviceOf, conditionOf, type Finding, type FindingId, fixOf, withFix, withoutFix } from '../model/finding.ts';
 import type { LinkStep } from '../model/link.ts';
-import { isSameFinding } from '../model/member-reasons.ts';
+import { adviseOnFailure, isSameFinding } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import { type Snapshot, unreachableHostsOf } from '../model/snapshot.ts';
 import { splitIntoClusters, systemNames } from '../systems/by-system.ts';
@@ -300,7 +300,7 @@ function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
   const earlier = (finding.evidence ?? []).filter(
     (line) => finding.system !== 'containers' || !line.startsWith(`${member} logs: `),
   );
-  const text = diagnosis === undefined ? finding.text : `${finding.text}${separator} ${diagnosis}`;
+  const text = diagnosis === undefined ? finding.text : extendFirstClause(finding.text, `${separator} ${diagnosis}`);
   return withFix({ ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] }, adviceOf(explanation));
 }
 
@@ -502,8 +502,7 @@ export function textWithEvidence(finding: Finding): string {
   if (error !== undefined && !finding.isAccepted) return `${member}: ${error}; ${text}`;
 
   const [quote] = evidence;
-  const endOfFirstClause = /(?=; )|$/;
-  return quote === undefined ? text : text.replace(endOfFirstClause, () => `: ${quote}`);
+  return quote === undefined ? text : extendFirstClause(text, `: ${quote}`);
 }
 
 /** Says that a client's failure began with a restart of its server, which has no finding once it is back. */
@@ -515,8 +514,11 @@ export function withRestart(finding: Finding, snapshot: Snapshot): Finding {
   const ago = formatDuration(Math.max(1_000, snapshot.at - restart.at));
   const text = `${finding.text}; this began when ${restart.member} ${restart.isCrash ? 'crashed' : 'restarted'} ${ago} ago`;
   const fix = `Restart ${restart.client}. To prevent this, make it handle a lost connection to ${restart.member}, and connect again.`;
-  return { ...finding, text, fix: finding.fix ?? fix };
+  const hasOwnFix = finding.fix !== undefined && finding.fix !== adviseOnFailure(restart.client);
+  return hasOwnFix ? { ...finding, text } : { ...finding, text, fix };
 }
+
+const extendFirstClause = (text: string, addition: string): string => text.replace(/(?=; )|$/, () => addition);
 
 /** Adds what an inspection has noticed around a finding. It changes no level, cause or fix. */
 export function withContext(finding: Finding, { evidence, at: now }: Snapshot): Finding {

@@ -15,6 +15,28 @@ test("f offers the action that fixes the cause, and Enter only opens that action
   await expect.poll(() => actions.calls).toEqual(['preview container.start etcd3']);
 });
 
+test('f shows the diagnosis of a failed start, and does not offer another start', async () => {
+  const explanations = [
+    { code: 'etcd.member-down', member: 'etcd3', quote: 'not found', diagnosis: 'it has CRLF' } as const,
+  ];
+  const evidence = {
+    at: 0,
+    entryPoints: [],
+    limits: [],
+    recurringLogLines: [],
+    unchecked: [],
+    reasons: [],
+    explanations,
+  };
+  const actions = {
+    ...fakeActions(),
+    list: () => [action({ id: 'container.start', label: 'Start', description: '' })],
+  };
+  const screen = await openScreen({ view: viewOf({ ...view.snapshot, evidence }), actions });
+  screen.type('f');
+  expect(await screen.until(/CRLF[\s\S]*etcd\.member-down/)).not.toContain('Enter: Start');
+});
+
 test.for([60, 120])('before the first inspection, an OK is marked as provisional at %i columns', async (columns) => {
   const screen = await openScreen({ size: [columns, 24], view: { ...viewOf(), awaitsInspection: true } });
   await screen.until(/OK.*still checking/);
