@@ -174,13 +174,15 @@ export const createRestoreAction = (
 
     const restored = formatList(listRestoredNames(selection)) || 'roles';
     const result = `${restored} restored from ${basename(dump.path)} on ${server.leader.member}`;
-    log('waiting for the replicas');
-
-    const stability = { before, since: Date.now(), isStable };
-    await waitUntilSystemStable(context, system.name, stability).catch((error: unknown) => {
-      const detail = signal.aborted ? 'interrupted' : toProblem(error).message;
-      throw new StackError('timeout.replicas', `${result}, but the replicas may not have caught up: ${detail}`);
-    });
+    const isSingleServer = system.name === 'postgres' && before.report.postgres?.members.length === 1;
+    if (!isSingleServer) {
+      log('waiting for the replicas');
+      const stability = { before, since: Date.now(), isStable };
+      await waitUntilSystemStable(context, system.name, stability).catch((error: unknown) => {
+        const detail = signal.aborted ? 'interrupted' : toProblem(error).message;
+        throw new StackError('timeout.replicas', `${result}, but the replicas may not have caught up: ${detail}`);
+      });
+    }
 
     // Clears the journal entries of earlier restores.
     return dependencies.undoLeftovers().then(
