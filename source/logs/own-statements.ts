@@ -8,12 +8,26 @@ const inspectedBytes = 400;
 const statementPrefix =
   /^(?:(?!: {2}).)*LOG: {2}(?:\w{5}: )?(?:duration: \S+ ms {2})?(?:statement|(?:parse|bind|execute) [^:]+): $/;
 
-function isOwnStatementLine({ text }: LogLine): boolean {
-  if (!text.includes(asterisk)) return false;
-  const head = Buffer.from(text.subarray(0, inspectedBytes)).toString('latin1');
-  const tagStart = head.indexOf(ownStatementTag);
-  return tagStart >= 0 && statementPrefix.test(head.slice(0, tagStart));
+/** PostgreSQL puts a tab after each newline of a message (elog.c, append_with_tabs). */
+const continuation = /^\t|DETAIL: {2}[Pp]arameters: /;
+
+function beginsOwnStatement(text: string): boolean {
+  const tagStart = text.indexOf(ownStatementTag);
+  return tagStart >= 0 && statementPrefix.test(text.slice(0, tagStart));
 }
+
+/** Returns a function that takes each line of one log in order, and tells whether it is part of a monitoring statement. */
+export function createOwnLineTest(): (text: string) => boolean {
+  let isOwn = false;
+  return (text) => {
+    isOwn = (isOwn && continuation.test(text)) || beginsOwnStatement(text);
+    return isOwn;
+  };
+}
+
+/** Decodes only the lines that can have the tag. */
+const isOwnStatementLine = ({ text }: LogLine): boolean =>
+  text.includes(asterisk) && beginsOwnStatement(Buffer.from(text.subarray(0, inspectedBytes)).toString('latin1'));
 
 /** Leaves out the entries in which a server logs paws-top's monitoring, as it does for a role that cannot turn that off. */
 export function withoutOwnStatements(sink: LogSink): LogSink {

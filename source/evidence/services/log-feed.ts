@@ -4,6 +4,7 @@ import { ignoreError } from '../../base/debug.ts';
 import { createLogRedactor, createSecretMasker } from '../../base/redact/log-redactor.ts';
 import { displayName } from '../../base/replicas.ts';
 import { type Container, isApplication } from '../../base/topology.ts';
+import { createOwnLineTest } from '../../logs/own-statements.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { FollowedLog, Monitor } from '../../monitor/types.ts';
 import { readLogLines, type TimedLine } from '../../platform/log-lines.ts';
@@ -123,7 +124,8 @@ export class StackLogFeed implements LogFeed {
 
     const lines = await readLogLines({ platform, id: container.id }, { tail: olderLineCount });
     const end = source.lines[0]?.at ?? windowStart;
-    log.olderLines = lines.filter(({ at }) => at < end);
+    const isOwnLine = createOwnLineTest();
+    log.olderLines = lines.filter(({ at, text }) => !isOwnLine(text) && at < end);
     this.#onChange();
   }
 }

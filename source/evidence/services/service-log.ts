@@ -1,9 +1,11 @@
 /** The last lines and the errors of one container. Only what is asked for is parsed in full and redacted. */
+
 import { displayName } from '../../base/replicas.ts';
 import { type Container, isApplication } from '../../base/topology.ts';
 import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { createMultilineEntryTracker } from '../../logs/entries.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
+import { createOwnLineTest } from '../../logs/own-statements.ts';
 import { parseLogLine } from '../../logs/parse-line.ts';
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { createDeferredCall } from '../../monitor/deferred-call.ts';
@@ -33,6 +35,8 @@ export class ServiceLog {
 
   readonly #options: Options;
   readonly #trackEntry = createMultilineEntryTracker();
+  readonly #isOwnLine = createOwnLineTest();
+  readonly #ownLines = new WeakSet<TimedLine>();
   readonly #groups = new Map<string, ErrorGroup>();
   readonly #shownLines = new WeakMap<TimedLine, RecentLine>();
   readonly #shownErrors = new WeakMap<ErrorGroup, LoggedError>();
@@ -53,9 +57,14 @@ export class ServiceLog {
   /** Returns at most `count` lines up to a time by our clock. They are not redacted. */
   listLast(count: number, until: number): TimedLine[] {
     const { lines, skewMs } = this.source;
-    const all = lines.length < count ? [...this.olderLines, ...lines] : lines;
-    const end = all.findLastIndex(({ at }) => at - skewMs <= until) + 1;
-    return all.slice(Math.max(0, end - count), end);
+    const last: TimedLine[] = [];
+    for (const part of [lines, this.olderLines]) {
+      for (let index = part.length - 1; index >= 0 && last.length < count; index--) {
+        const line = part[index];
+        if (line !== undefined && line.at - skewMs <= until && !this.#ownLines.has(line)) last.push(line);
+      }
+    }
+    return last.reverse();
   }
 
   toRecentLine(line: TimedLine): RecentLine {
@@ -89,6 +98,7 @@ export class ServiceLog {
   #add(lines: readonly TimedLine[]): void {
     // The diagnosis explains a member's errors.
     if (isApplication(this.container)) for (const line of lines) this.#classify(line);
+    else for (const line of lines) if (this.#isOwnLine(line.text)) this.#ownLines.add(line);
     this.#closeLater.stop();
     if (this.#openError !== null) this.#closeLater.schedule(entryWaitMs);
     this.#options.onChange();
