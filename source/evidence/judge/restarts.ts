@@ -29,7 +29,7 @@ type Absence = { readonly server: Member; readonly from: number; readonly to: nu
 /** A server disconnects its clients a little before it exits, and they notice its absence a little later. */
 const marginMs = { before: 5_000, after: 15_000 };
 const orphanFix =
-  "Add init: true to its service. As its container's first process, PostgreSQL inherits what docker exec or a health check leaves behind, and takes the death of such a process for a crash.";
+  'Add init: true to its service. As PID 1, PostgreSQL takes the death of a process left by docker exec or a health check for a crash.';
 
 export function withRestarts(evidence: Evidence, input: RestartInput): Evidence {
   const servers = listServers(input.snapshot, null);
