@@ -5,7 +5,7 @@ import { isOpaquePath } from '../../platform/host-paths.ts';
 import { isAnonymousVolume, isWithinFolder } from '../../platform/storage.ts';
 import { containersRiskyFixes } from '../../systems/kit/risky-fixes/containers.ts';
 import { type FileFacts, type FoundFile, findMount, type Mount, type UserIds } from './observe-file.ts';
-import { formatRestart, formatServiceFlag, thenApply, thenBuild } from './steps.ts';
+import { formatRecreate, formatRestart, thenApply, thenBuild } from './steps.ts';
 import type { Diagnosis, ErrorLine, FailingService, FileSubject } from './types.ts';
 
 export type FileCase = FileSubject & FileFacts & Pick<ErrorLine, 'origin'> & { readonly service: FailingService };
@@ -54,10 +54,9 @@ function judgeCreatedFolder({ file, kind, complaint, service }: FileCase): Diagn
   if (source === null || findMount(service.details, file.path)?.destination !== file.path) return null;
 
   // The container keeps a folder as the mount point, on which no file can be mounted.
-  const down = `${service.upCommand.replace(' up ', ' down ')} ${formatServiceFlag(service)}`;
   return {
     text: `${file.path} is an empty directory, which the engine creates if the file to mount is missing`,
-    fix: `Put the file in place of the directory ${source}, or correct the mount. Then run:\n${down} && ${service.upCommand}`,
+    fix: `Put the file in place of the directory ${source}, or correct the mount. Then run:\n${formatRecreate(service)}`,
   };
 }
 
@@ -194,7 +193,8 @@ function judgeHidden({ hidden, service }: FileCase): Diagnosis | null {
   const advice = containersRiskyFixes.renewVolumes.advise({
     path: destination,
     holdOnlyPackages: anonymous.every((other) => packageFolderPattern.test(other.destination)),
-    upCommand: `${service.upCommand} ${formatServiceFlag(service)}`,
+    upCommand: service.upCommand,
+    recreateCommand: formatRecreate(service),
   });
   return { text: stale, ...advice };
 }

@@ -17,5 +17,8 @@ export function formatRestart(service: FailingService): string {
   return isStopped && isFromCompose(service) ? service.upCommand : `docker restart ${name}`;
 }
 
-export const formatServiceFlag = ({ details, name }: FailingService): string =>
-  `--service ${quoteForShell(details.container.service ?? name)}`;
+/** `up` alone only starts a container whose definition has not changed, even if it is asked for new volumes. */
+export function formatRecreate({ details, name, upCommand }: FailingService): string {
+  const service = quoteForShell(details.container.service ?? name);
+  return `${upCommand.replace(' up ', ' down ')} --service ${service} && ${upCommand}`;
+}

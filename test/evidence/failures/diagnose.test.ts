@@ -77,7 +77,7 @@ test.each([
   [[volume('/app/node_modules', 'packages')], false],
 ])('anonymous volumes are renewed only if none can hold data: %j', async (mounts, isAdvised) => {
   const diagnosis = await setUp({ mounts }).diagnose(noPackage);
-  expect(JSON.stringify(diagnosis).includes('--renew-anon-volumes')).toBe(isAdvised);
+  expect(diagnosis?.risk !== undefined).toBe(isAdvised);
 });
 
 test.each([
