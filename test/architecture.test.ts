@@ -208,7 +208,7 @@ test('the first frame loads only the entry points of the logs, detail and palett
 });
 
 test('the screen and its layers import the code that attaches and relays only on use', () => {
-  const screen = ['cli.ts', 'ui/run.tsx', 'ui/App.tsx', 'commands/screen-dependencies.ts', 'ui/frame/draw-layers.ts'];
+  const screen = ['cli.ts', 'ui/run.tsx', 'ui/App.tsx', 'commands/screen-dependencies.ts', 'ui/OpenLayer.tsx'];
   const own = [...loadedWith(...screen).seen].filter((file) =>
     /\/(attach|relay|rehearsal|rehearse|trace)\//.test(file),
   );

@@ -28,8 +28,10 @@ const replacements = [
     specifier: /^string-width$/,
     importer: /\.[jt]sx?$/,
     contents: `import { singleWidthPattern } from '../base/single-width.ts';
-      export default (text, options) =>
-        singleWidthPattern.test(text) ? text.length : require('string-width').default(text, options);`,
+      export default (text, options) => {
+        const visible = options?.countAnsiEscapeCodes ? text : text.replace(/\\x1b\\[[\\d;]*m/g, '');
+        return singleWidthPattern.test(visible) ? visible.length : require('string-width').default(text, options);
+      };`,
   },
 ];
 

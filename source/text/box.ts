@@ -4,12 +4,11 @@ import type { Style, Theme } from './theme.ts';
 /** A pane's border: `boxed` if there is room, or `ruled` (only a title line) if lines are scarce. */
 export type FrameStyle = 'boxed' | 'ruled';
 
-type FrameOptions = {
+export type FrameOptions = {
   readonly frame: FrameStyle;
   readonly columns: number;
   readonly lines: number;
-  readonly focused: boolean;
-  /** Replaces the style of the border. */
+  /** The style of the border. */
   readonly edge?: Style;
   readonly title: Spans;
   readonly corner: Spans;
@@ -27,7 +26,7 @@ export const frameInnerSize = (frame: FrameStyle, columns: number, lines: number
  */
 export function drawFrame(options: FrameOptions, content: readonly string[], theme: Theme): string[] {
   const { frame, columns, lines } = options;
-  const edge = theme.paint[chooseEdgeStyle(options)];
+  const edge = theme.paint[options.edge ?? 'plain'];
   const inside = frameInnerSize(frame, columns, lines);
   const blank = ' '.repeat(Math.max(0, inside.columns));
   const rows = Array.from({ length: inside.lines }, (_, index) => content[index] ?? blank);
@@ -44,11 +43,9 @@ export function drawFrame(options: FrameOptions, content: readonly string[], the
   ];
 }
 
-const chooseEdgeStyle = ({ edge, focused }: FrameOptions): Style => edge ?? (focused ? 'plain' : 'faint');
-
 function topLine(options: FrameOptions, left: string, right: string, theme: Theme): string {
   const { columns, title, corner } = options;
-  const edge = theme.paint[chooseEdgeStyle(options)];
+  const edge = theme.paint[options.edge ?? 'plain'];
   const room = columns - 2;
   const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
   // If space is short, truncate the title rather than the corner text, and keep one border character between them.

@@ -77,9 +77,8 @@ export function paintSelectedLine(spans: Spans, columns: number, theme: Theme): 
   return theme.paint.inverse(paintLine(unstyled, columns, theme));
 }
 
-/** Renders a line with a left-aligned and a right-aligned part. The right part is dropped if both do not fit. */
-export function paintLeftAndRight(left: Spans, right: Spans, columns: number, theme: Theme): string {
+/** Joins a left-aligned and a right-aligned part. The right part is dropped if both do not fit. */
+export function alignLeftAndRight(left: Spans, right: Spans, columns: number): Spans {
   const room = columns - spansWidth(left) - spansWidth(right);
-  if (room < 1) return paintLine(left, columns, theme);
-  return paintLine([...left, span(' '.repeat(room)), ...right], columns, theme);
+  return room < 1 ? left : [...left, span(' '.repeat(room)), ...right];
 }

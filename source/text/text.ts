@@ -56,3 +56,24 @@ export function wrapText(text: string, columns: number): readonly string[] {
   }
   return [...lines, rest];
 }
+
+/** A style or a hyperlink. */
+const escapePattern = /(\x1b\[[\d;]*m|\x1b\]8;[^\x07]*\x07)/;
+
+/** Returns exactly the columns from `from` up to `to` of a painted line. It keeps all escapes, so every style ends. */
+export function sliceStyledLine(line: string, from: number, to: number): string {
+  if (line === '' || to <= from) return ' '.repeat(Math.max(0, to - from));
+
+  let column = 0;
+  function keepInRange(text: string): string {
+    const start = column;
+    const end = start + widthOf(text);
+    const isInside = start >= from && end <= to;
+    const letters = isInside ? [] : [...text];
+    if (letters.length > 1) return letters.map(keepInRange).join('');
+    column = end;
+    return isInside ? text : ' '.repeat(Math.max(0, Math.min(end, to) - Math.max(start, from)));
+  }
+  const parts = line.split(escapePattern).map((part) => (part.startsWith('\x1b') ? part : keepInRange(part)));
+  return parts.join('') + ' '.repeat(Math.max(0, to - Math.max(from, column)));
+}

@@ -6,13 +6,15 @@ import type { MouseEmitter, TerminalMouseEvent } from '../keys/mouse.ts';
 import { resolveChord } from '../keys/resolve.ts';
 import type { KeyIntent } from '../keys/types.ts';
 import { sanitizeText } from '../text/text.ts';
+import { WriterContext } from './components/Canvas.tsx';
+import { KeyLayoutContext } from './components/key-layout.ts';
 import { withoutStatusMessage, withStatusMessage } from './connections/state-connections.ts';
 import type { FeatureContext, FeatureEffects } from './feature.ts';
-import { Rows } from './frame/Rows.tsx';
 import { type ScreenProps, useScreen } from './frame/use-screen.ts';
 import { createInputQueue, type InputQueue } from './input-queue.ts';
 import { withoutLogMessage } from './logs/state-logs.ts';
 import { lacksCapabilityFor } from './overview/panes.ts';
+import { Screen } from './Screen.tsx';
 import { insertText, reduceUiState } from './state.ts';
 import { activeKeyScopes, isIntentEnabled } from './state-keys.ts';
 import { focusMouseTarget, reduceClick, reduceWheel } from './state-mouse.ts';
@@ -21,14 +23,15 @@ import type { RowWriter } from './terminal/row-writer.ts';
 type AppProps = ScreenProps & {
   /** The source of mouse events, or null if the terminal handles the mouse itself. */
   readonly mouse: MouseEmitter | null;
-  readonly writer: RowWriter;
+  /** Null if Ink itself writes to the terminal, as it does for a screen reader. */
+  readonly writer: RowWriter | null;
   readonly onQuit: () => void;
   readonly onFirstFrame: () => void;
 };
 
-/** The only stateful component. It translates all keys into intents and draws every frame from a single model. */
+/** Holds the state, translates all keys into intents, and renders the screen from a single model. */
 export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps) {
-  const { context, effects, drawn } = useScreen(props);
+  const { context, effects, layoutParts, isDraft, model } = useScreen(props);
   const { state, setState, layout } = context;
 
   const [{ enqueue, wait }] = useState(createInputQueue);
@@ -47,6 +50,7 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
       }
     }
 
+    layout(); // renders the previous key's state, whose effects may change it again
     const before = state();
     const { isConsumed, followUp } = offerIntent(effects, intent);
     if (!isConsumed) setState(reduceUiState(state(), intent, layout()));
@@ -92,10 +96,16 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: runs once, after the first frame is drawn
   useEffect(() => {
-    writer.invalidate(); // until `useInput` enabled raw mode just now, the terminal echoed keys into the frame
+    writer?.invalidate(); // until `useInput` enabled raw mode just now, the terminal echoed keys into the frame
     setImmediate(onFirstFrame);
   }, []);
-  return <Rows lines={drawn.lines} writer={writer} />;
+  return (
+    <WriterContext value={writer}>
+      <KeyLayoutContext value={layoutParts}>
+        <Screen model={model} isDraft={isDraft} />
+      </KeyLayoutContext>
+    </WriterContext>
+  );
 }
 
 type IntentOutcome = {

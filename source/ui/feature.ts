@@ -44,8 +44,8 @@ export type FeatureEffects = {
   afterIntent?(before: UiState, after: UiState): void;
   /** Starts background work after the first frame. Returns a function that stops it. */
   start?(): (() => void) | undefined;
-  /** React hooks that run on every render. */
-  useFrame?(drawn: { readonly state: UiState; readonly shown: ScreenLayout }): void;
+  /** React hooks that run on every render. Their effects can call `shown` for the layout of that frame. */
+  useFrame?(drawn: { readonly state: UiState; readonly shown: () => ScreenLayout }): void;
 };
 
 export type ScreenEnvironment = {

@@ -19,7 +19,7 @@ export type Layer =
   | { readonly kind: 'help' | 'events'; readonly top: number; readonly filter: string }
   /** With `stacks`, it lists the stacks to switch to instead of the commands. A string is a message to show instead. */
   | Readonly<{ kind: 'palette'; index: number; filter: string; stacks?: readonly StackChoice[] | string }>
-  | { readonly kind: 'sort'; readonly index: number }
+  | { readonly kind: 'sort'; readonly index: number; readonly columns: readonly SortableColumn[] }
   | Readonly<{ kind: 'password'; question: PasswordQuestion; typed: string; error: null }>
   /** A root cause and its fix. `step` counts the moves through the causes, which wrap around. */
   | { readonly kind: 'finding'; readonly step: number; readonly top: number }
@@ -33,6 +33,35 @@ export type Layer =
   | SessionDetailLayer;
 
 export type LayerOfKind<Kind extends Layer['kind']> = Extract<Layer, { kind: Kind }>;
+
+/** These layers fill the screen. All others are dialogs and menus. */
+const pageKinds = [
+  'detail',
+  'finding',
+  'events',
+  'help',
+  'drills',
+  'drill',
+  'doctor',
+  'sessions',
+  'session',
+  'log',
+  'trace',
+  'trace-row',
+  'trace-cut',
+  'rehearsal',
+] as const;
+export type PageLayer = LayerOfKind<(typeof pageKinds)[number]>;
+export type DialogLayer = Exclude<Layer, PageLayer>;
+const isPage = (layer: Layer): layer is PageLayer => pageKinds.some((kind) => kind === layer.kind);
+
+/** Returns the visible layers: the top page, if any, and the dialog above it. `pageState` is the state without dialogs. */
+export function splitLayers(state: UiState) {
+  const top = state.layers.at(-1);
+  if (top === undefined || isPage(top)) return { page: top, dialog: undefined, pageState: state };
+  const layers = state.layers.slice(0, state.layers.findLastIndex(isPage) + 1);
+  return { page: layers.findLast(isPage), dialog: top, pageState: { ...state, layers, typing: false } };
+}
 
 export type DrillLayer =
   /** The drill menu. `drill` is the id of the selected drill, or null for the first. Those of `member` come first. */
@@ -129,7 +158,7 @@ export type MouseTarget =
   | { readonly pane: PaneId; readonly key: string | null; readonly summary: boolean }
   | { readonly pane: null; readonly index: number | null };
 
-/** The parts of the last frame's layout that key handling depends on. */
+/** What the components show, as far as key handling depends on it. They report it with `useKeyLayout`. */
 export type ScreenLayout = {
   /** The panes of the overview's current page. */
   readonly panes: readonly PaneId[];
@@ -184,7 +213,7 @@ export const emptyLayout: ScreenLayout = {
   commands: [],
   log: null,
   services: [],
-  mouseTargetAt: () => ({ pane: null, index: null }),
+  mouseTargetAt: () => null,
 };
 
 /** Returns the key of the focused pane's selected row, or undefined if the pane is empty. */

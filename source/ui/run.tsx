@@ -1,3 +1,4 @@
+import type { ReactNode } from 'react';
 import { createMouseEmitter } from '../keys/mouse.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { createTheme } from '../text/theme.ts';
@@ -55,14 +56,11 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   }
   const { render, App } = await loadUiModules();
 
-  const write = (text: string): void => {
-    stdout.write(text);
-  };
-
+  const write = (text: string): void => void stdout.write(text);
   const bytes = () => (stdout as { bytesWritten?: number }).bytesWritten ?? null;
   // The pacer holds frames back on a slow terminal, and the writer sends only what has changed in a frame.
   const pacer = createFramePacer({ clock, write, bytes });
-  const writer = createRowWriter(stdout);
+  const writer = env.INK_SCREEN_READER === 'true' ? null : createRowWriter(stdout, pacer.frameWritten);
   const mouse = usesMouse ? createMouseEmitter() : null;
   const attention = createAttentionTracker(clock);
   // Polling may slow down while the user is away, but not during a recording.
@@ -89,10 +87,11 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
     mouse,
     attention: options.slowDownWhen && attention,
   });
+  let app: ReturnType<typeof render> | undefined;
   let stopNotifications = (): void => {};
 
   try {
-    const app = render(
+    const tree: ReactNode = (
       <App
         monitor={monitor}
         readOnly={readOnly}
@@ -108,26 +107,24 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
         theme={createTheme(color ? env : { ...env, NO_COLOR: '1' }, options.preferences?.theme)}
         opensOnTopology={options.preferences?.opensOnTopology === true}
         clock={clock}
+        renderNow={() => app?.rerender(tree)}
         onQuit={() => terminal.exitGracefully({ code: 0 })}
         onFirstFrame={() => {
           terminal.watchFocus();
           onFirstFrame();
         }}
-      />,
-      {
-        stdin,
-        stdout: writer.inkStdout,
-        alternateScreen: true,
-        interactive: true,
-        maxFps: 60,
-        exitOnCtrlC: false,
-        patchConsole: true,
-        onRender() {
-          writer.flush();
-          pacer.frameWritten();
-        },
-      },
+      />
     );
+    app = render(tree, {
+      stdin,
+      stdout: writer?.inkStdout ?? stdout,
+      alternateScreen: true,
+      interactive: true,
+      maxFps: 60,
+      exitOnCtrlC: false,
+      patchConsole: true,
+      onRender: writer?.handleRender ?? pacer.frameWritten,
+    });
     terminal.attach(app);
     if (notify !== null) {
       const { startVerdictNotifications } = await import('./terminal/notifications.ts');

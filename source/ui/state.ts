@@ -230,7 +230,7 @@ function sortMenu(state: UiState, layout: ScreenLayout): UiState {
   if (top?.kind === 'sort') return move(state, top.index + 1 < layout.lines ? 1 : -Infinity, layout);
   if (layout.sortable.length === 0) return state;
   const current = layout.sortable.findIndex(({ column }) => column === state.sorts[activeTableId(state)]?.column);
-  return toggleLayer(state, { kind: 'sort', index: Math.max(0, current) });
+  return toggleLayer(state, { kind: 'sort', index: Math.max(0, current), columns: layout.sortable });
 }
 
 function accept(state: UiState, layout: ScreenLayout): UiState {
@@ -240,7 +240,7 @@ function accept(state: UiState, layout: ScreenLayout): UiState {
   if (top?.kind === 'log') return applyLogSearch({ ...state, typing: false }, top, layout.log);
   if (top?.kind !== 'sort') return { ...state, typing: false };
 
-  const chosen = layout.sortable[top.index];
+  const chosen = top.columns[top.index];
   if (chosen === undefined) return closeTopLayer(state);
 
   const sort = nextSortOrder(chosen, state.sorts[activeTableId(state)]);

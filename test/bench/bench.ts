@@ -11,6 +11,7 @@ const names = [
   'compare',
   'goals',
   'logs',
+  'flood',
   'errors',
   'status',
   'record',

@@ -1,5 +1,9 @@
 /** Every view of a snapshot is derived from the same findings, so all of them give the same level. */
+
+import { stripVTControlCharacters } from 'node:util';
 import fc from 'fast-check';
+import { renderToString } from 'ink';
+import { createElement } from 'react';
 import { expect, test } from 'vitest';
 import { findWorstLevel, levelRanks } from '../../source/base/levels.ts';
 import { printLiveStatus } from '../../source/commands/status/status.ts';
@@ -12,8 +16,7 @@ import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { StackView } from '../../source/model/view.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { topologyOf } from '../../source/stack/topology/topology.ts';
-import { createTheme } from '../../source/text/theme.ts';
-import { drawHeader } from '../../source/ui/frame/header.ts';
+import { Header } from '../../source/ui/frame/Header.tsx';
 import { healthyMachine } from '../doctor/machine-cases.ts';
 import * as h from '../helpers/snapshots.ts';
 import { viewOf } from '../ui/screens/screen.ts';
@@ -82,8 +85,8 @@ function runStatus(polled: StackView, inspected: StackView, waitMs: number | nul
 
 function drawHeaderText(view: StackView): string {
   const time = { at: h.now, clock: h.now, past: false, play: null, recorded: null };
-  const options = { columns: 120, time, isPaused: false, refreshing: false, readOnly: false, activity: [] };
-  return drawHeader(view, options, createTheme({ NO_COLOR: '1' }));
+  const options = { view, time, isPaused: false, refreshing: false, readOnly: false, activity: [] };
+  return stripVTControlCharacters(renderToString(createElement(Header, options)));
 }
 
 function expectDoctorToAgree(view: StackView): void {

@@ -2,12 +2,12 @@ import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
 import { deriveIncidents } from '../../source/stack/incidents.ts';
 import { createTheme } from '../../source/text/theme.ts';
-import { drawScreen } from '../../source/ui/frame/draw.ts';
-import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
 import type { ScreenModel } from '../../source/ui/frame/screen.ts';
 import { initialUiState, type UiState } from '../../source/ui/layers.ts';
+import { layerViews } from '../../source/ui/OpenLayer.tsx';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now, stopped, withChanges } from '../helpers/snapshots.ts';
+import { drawScreen } from './screens/draw-screen.tsx';
 import { progress } from './screens/fake-drills.ts';
 import { viewOf } from './screens/screen.ts';
 
@@ -55,7 +55,7 @@ const bare: Omit<ScreenModel, 'columns' | 'rows' | 'theme' | 'state'> = {
   readOnly: true,
   drills: null,
   isExitPending: false,
-  drawLayers: drawLayers,
+  layerViews,
   logs: null,
   actions: null,
   connections: null,

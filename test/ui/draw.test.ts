@@ -4,11 +4,10 @@ import type { StackEvent } from '../../source/base/events.ts';
 import type { StackView } from '../../source/model/view.ts';
 import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
 import { createTheme } from '../../source/text/theme.ts';
-import { drawScreen } from '../../source/ui/frame/draw.ts';
-import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
 import { initialUiState, type Layer, type UiState } from '../../source/ui/layers.ts';
-import { createLogsModel } from '../../source/ui/logs/log.ts';
+import { createLogsModel } from '../../source/ui/logs/LogView.tsx';
 import { openLogLayer, withLogMessage } from '../../source/ui/logs/state-logs.ts';
+import { layerViews } from '../../source/ui/OpenLayer.tsx';
 import { insertText } from '../../source/ui/state.ts';
 import { eventOf } from '../helpers/events.ts';
 import {
@@ -24,6 +23,7 @@ import {
   twoMasters,
   withChanges,
 } from '../helpers/snapshots.ts';
+import { drawScreen } from './screens/draw-screen.tsx';
 import {
   done as ended,
   fakeActions,
@@ -88,7 +88,17 @@ const states: Record<string, UiState> = {
   },
   gone: { ...initialUiState, layers: [{ kind: 'detail', pane: 'etcd', key: 'etcd9', top: 99, filter: '数' }] },
   palette: { ...initialUiState, layers: [{ kind: 'palette', index: 2, filter: 'e' }] },
-  sort: { ...initialUiState, pane: 'patroni', layers: [{ kind: 'sort', index: 1 }] },
+  sort: {
+    ...initialUiState,
+    pane: 'patroni',
+    layers: [
+      {
+        kind: 'sort',
+        index: 1,
+        columns: ['name', 'state', 'cpu'].map((column) => ({ column, title: column, descending: false })),
+      },
+    ],
+  },
 };
 
 const longWideText = '数据库 😀 '.repeat(20);
@@ -134,7 +144,7 @@ function widthOf(line: string): number {
 }
 
 const theme = createTheme({ LANG: 'C.UTF-8' });
-const nothingElse = { drawLayers: drawLayers, actions: null, connections: null, doctor: null, isExitPending: false };
+const nothingElse = { layerViews, actions: null, connections: null, doctor: null, isExitPending: false };
 
 for (const [what, view] of Object.entries(views)) {
   test(`every line is as wide as the terminal, at any size, on every screen: ${what}`, { timeout: 30_000 }, () => {

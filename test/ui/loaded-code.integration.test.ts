@@ -46,12 +46,12 @@ test('the screen on one PostgreSQL loads no relay and no actions of other system
     .toHaveLength(3);
   expect(listLoaded(otherSystemsCode)).toEqual([]);
   expect(listLoaded(otherLibraries)).toEqual([]);
-  expect(listLoaded(/draw-layers/)).toEqual([]);
+  expect(listLoaded(/OpenLayer/)).toEqual([]);
   // The first declares the keys. The statements pane groups SQL with the second.
   expect(listLoaded(relayCode)).toEqual(['source/ui/trace/feature.ts', 'source/systems/postgres/relay/shape.ts']);
 
   terminal.press('x');
   await terminal.waitFor(/back ?up/i, 30_000);
-  expect(listLoaded(/draw-layers/)).toHaveLength(1);
+  expect(listLoaded(/OpenLayer/)).toHaveLength(1);
   expect(listLoaded(/drills\/(attach|relay)\/|trace\/effects/)).toEqual([]);
 });

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { createTheme } from '../../source/text/theme.ts';
-import { drawScreen } from '../../source/ui/frame/draw.ts';
-import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
 import type { ScreenModel } from '../../source/ui/frame/screen.ts';
 import { initialUiState, type Layer, type UiState } from '../../source/ui/layers.ts';
-import { createLogsModel } from '../../source/ui/logs/log.ts';
+import { createLogsModel } from '../../source/ui/logs/LogView.tsx';
 import { openLogLayer } from '../../source/ui/logs/state-logs.ts';
+import { layerViews } from '../../source/ui/OpenLayer.tsx';
 import { reduceClick, reduceWheel } from '../../source/ui/state-mouse.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
+import { drawScreen, mountScreen } from './screens/draw-screen.tsx';
 import { fakeActions, leaderPreview, restart, target } from './screens/fake-actions.ts';
 import { cascade, plan, redisKill } from './screens/fake-drills.ts';
 import { fakeLogs } from './screens/fake-logs.ts';
@@ -44,7 +44,11 @@ const states: Record<string, UiState> = {
   events: over({ kind: 'events', top: 20, filter: '' }),
   drills: over({ kind: 'drills', drill: null, filter: '' }),
   palette: over({ kind: 'palette', index: 9, filter: '' }),
-  sort: over({ kind: 'sort', index: 1 }),
+  sort: over({
+    kind: 'sort',
+    index: 1,
+    columns: ['name', 'state', 'cpu'].map((column) => ({ column, title: column, descending: false })),
+  }),
   actions: over({ kind: 'actions', of: 'selection', subjects: [target('patroni1')], index: 1, filter: '', note: null }),
   'choices of a dialog': over({ kind: 'action', action: restart, ...about, preview: leaderPreview, index: 0 }),
   log: following,
@@ -56,7 +60,7 @@ const states: Record<string, UiState> = {
 const wraps: ReadonlySet<string> = new Set(['events', 'wrapped log']);
 
 const view = viewOf(healthySnapshot(), events);
-const frame = (state: UiState, [columns, rows]: readonly [number, number]) => {
+const frame = (state: UiState, [columns, rows]: readonly [number, number], draw = drawScreen) => {
   const model: ScreenModel = {
     view,
     state,
@@ -67,14 +71,14 @@ const frame = (state: UiState, [columns, rows]: readonly [number, number]) => {
     readOnly: false,
     theme: createTheme({ LANG: 'C.UTF-8' }),
     drills: { plans: () => [plan(), redisKill, cascade], progress: null, journal: [] },
-    drawLayers: drawLayers,
+    layerViews,
     logs: createLogsModel(logs),
     actions: { list: actions.list, progress: null },
     connections: null,
     doctor: null,
     isExitPending: false,
   };
-  return drawScreen(model);
+  return draw(model);
 };
 const plain = (line: string | undefined): string => (line ?? '').replaceAll(/\x1b\[[\d;]*m/g, '');
 /** Returns the highlighted text of the top layer; its first row if it spans several. */
@@ -98,7 +102,7 @@ for (const [name, state] of Object.entries(states)) {
       [60, 15],
     ] as const;
     for (const size of sizes) {
-      const before = frame(state, size);
+      const before = frame(state, size, mountScreen());
       let selected = 0;
       for (let row = 0; row < size[1]; row += 1) {
         for (const column of name === 'panes' ? [6, Math.floor(size[0] * 0.7)] : [6]) {

@@ -1,7 +1,7 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import { createTextFilter, fuzzyScore } from '../../source/text/filter.ts';
-import { paintLeftAndRight, paintLine, span } from '../../source/text/spans.ts';
+import { alignLeftAndRight, paintLine, span } from '../../source/text/spans.ts';
 import { sparkline } from '../../source/text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, type SortOrder } from '../../source/text/table.ts';
 import { padToWidth, sanitizeText, truncateEnd, truncateStart, wrapText } from '../../source/text/text.ts';
@@ -56,7 +56,9 @@ describe('lines', () => {
       expect(stringWidth(paintLine([span('数据'), span('bold', 'strong'), span('x'.repeat(30))], columns, theme))).toBe(
         columns,
       );
-      expect(stringWidth(paintLeftAndRight([span('left')], [span('right')], columns, theme))).toBe(columns);
+      expect(stringWidth(paintLine(alignLeftAndRight([span('left')], [span('right')], columns), columns, theme))).toBe(
+        columns,
+      );
     }
   });
 });

@@ -39,6 +39,7 @@ export class StackLogFeed implements LogFeed {
   }
 
   show(container: string | null): void {
+    if (container === this.#shown) return;
     this.#shown = container;
     this.#update();
   }

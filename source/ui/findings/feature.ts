@@ -24,10 +24,10 @@ export const findingsFeature: Feature = {
   },
   scopes: { finding: () => ['finding', 'list', 'global'] },
   createEffects({ state, setState, model, env, write }) {
-    let loaded: typeof import('./findings.ts') | null = null;
+    let loaded: typeof import('./FindingPage.tsx') | null = null;
 
     async function load(): Promise<void> {
-      loaded = await import('./findings.ts');
+      loaded = await import('./FindingPage.tsx');
     }
 
     async function copy(text: string): Promise<void> {

@@ -1,10 +1,13 @@
+import { plural } from '../../base/format.ts';
 import type { FailoverWait } from '../../model/presence.ts';
 import type { StackState } from '../../model/view.ts';
 import type { DrillProgress, DrillVerdict } from '../../systems/kit/drills/types.ts';
+import { levelMark } from '../../systems/kit/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
-import { sanitizeText } from '../../text/text.ts';
+import { sanitizeText, wrapText } from '../../text/text.ts';
+import { actionRunStatus } from '../actions/state-actions.ts';
 import { drillRunStatus, formatDrillTargets } from '../drills/state-drills.ts';
 import type { ScreenModel } from './screen.ts';
 
@@ -93,7 +96,7 @@ export function listFailoverWaits(state: StackState | null): readonly FailoverWa
 }
 
 /** The lines below the header of every view while a fault is held, and while a failover waits for a timer. */
-export function listFaultBanners({ drills, view, now, state }: ScreenModel): readonly string[] {
+function listFaultBanners({ drills, view, now, state }: ScreenModel): readonly string[] {
   const hold = describeHold(drills?.progress ?? null);
   const banners = hold === null ? [] : [hold];
   const lease = state.past === null ? drills?.lease : null;
@@ -113,4 +116,35 @@ function describeHold(progress: DrillProgress | null): string | null {
   if (stage === 'breaking') return `injecting the ${fault}`;
   if (stage === 'healing') return `releasing the ${fault}; waiting for the stack to recover`;
   return `FAULT HELD, H releases it: ${fault}`;
+}
+
+/** Notices shown above the verdict reasons: the status message, a pending quit, and held or unhealed faults. */
+export function listNotices(model: ScreenModel): readonly Spans[] {
+  const { drills, isExitPending, columns, state } = model;
+  // The journal lists the changes that are still to be undone. That is normal while a drill or an action runs.
+  const { journal, progress } = drills ?? { journal: [], progress: null };
+  const isIdle =
+    drillRunStatus(progress) !== 'running' && actionRunStatus(model.actions?.progress ?? null) !== 'running';
+  const unhealedCount = isIdle && state.past === null ? journal.length : 0;
+
+  // Leftovers of an interrupted action are not faults, but healing undoes them in the same way.
+  const isOnlyFromActions = journal.every(({ drill }) => drill === 'action');
+  const origin = progress === null ? ' from an earlier run' : '';
+  const unhealedText = isOnlyFromActions
+    ? `${plural(unhealedCount, 'unfinished change')}: press H to undo, then run the action again`
+    : `${plural(unhealedCount, 'unhealed fault')}${origin}: press H to heal`;
+  const drawNotice = (text: string, mark = levelMark('degraded')): Spans => [mark, span(` ${text}`, 'strong')];
+
+  const lines: Spans[] = [];
+  if (state.statusMessage !== null) {
+    const mark = state.statusMessage.isError ? levelMark('degraded') : span('›');
+    const wrapped = wrapText(sanitizeText(state.statusMessage.text), columns - 4).slice(0, 3);
+    lines.push(...wrapped.map((text, index) => drawNotice(text, index === 0 ? mark : span(' '))));
+  }
+  if (isExitPending) lines.push(drawNotice(pendingQuitMessage(model)));
+  lines.push(...listFaultBanners(model).map((text) => drawNotice(sanitizeText(text))));
+  const attachment = model.trace?.describeBanner(model);
+  if (attachment) lines.push(drawNotice(sanitizeText(attachment)));
+  if (unhealedCount > 0) lines.push(drawNotice(unhealedText));
+  return lines;
 }

@@ -1,4 +1,5 @@
 import type { Spans } from '../../text/spans.ts';
+import { span } from '../../text/spans.ts';
 import type { TableSection } from '../../text/table.ts';
 
 /** Counts the lines of the tables, including headings but not the gaps between tables. */
@@ -56,12 +57,12 @@ export function layOutTableRows(sections: readonly TableSection[], columns: numb
 
 /**
  * Returns the first page if it contains the selection, and otherwise centres the selection. The top heading stays
- * visible. `prefersLastPage` applies only without a selection. `from` and `to` number the visible data rows from 1.
+ * visible. `prefersLastPage` applies only without a selection. `position` says which rows these are, unless all fit.
  */
 export function visibleTableRows(rows: Rows, selected: string | undefined, lines: number, prefersLastPage: boolean) {
   const range = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from) }, (_, index) => rows.at(from + index));
-  if (rows.lineCount <= lines) return { rows: range(0, rows.lineCount), hidden: 0, from: 1, to: rows.lineCount };
+  if (rows.lineCount <= lines) return { rows: range(0, rows.lineCount), position: [] };
 
   // The first line is a heading if it is not counted as a data row.
   const headingLines = rows.before(1) === 0 ? 1 : 0;
@@ -71,11 +72,10 @@ export function visibleTableRows(rows: Rows, selected: string | undefined, lines
   const topForSelection =
     selectedLine < headingLines + room ? headingLines : Math.min(maxTop, selectedLine - Math.floor(room / 2));
   const top = selectedLine < 0 && prefersLastPage ? maxTop : topForSelection;
+  const position = `${rows.before(top) + 1}–${rows.before(top + room)} of ${rows.before(rows.lineCount)}`;
 
   return {
     rows: [...range(0, headingLines), ...range(top, top + room)].slice(0, lines),
-    hidden: maxTop - headingLines,
-    from: rows.before(top) + 1,
-    to: rows.before(top + room),
+    position: maxTop > headingLines ? [span(position, 'faint')] : [],
   };
 }

@@ -1,3 +1,4 @@
+import type { ComponentType, ReactNode } from 'react';
 import type { ProjectCommand } from '../../base/project-command.ts';
 import type { DescriptionBlock, LogFeed, ServiceReader } from '../../evidence/services/types.ts';
 import type { LogPipeline } from '../../logs/types.ts';
@@ -15,18 +16,17 @@ import type {
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Action, ActionProgress } from '../../systems/kit/types.ts';
-import type { FrameStyle } from '../../text/box.ts';
 import type { Theme } from '../../text/theme.ts';
-import type { ScreenLayout, UiState } from '../layers.ts';
-import type { LogFilterMenuLayer, LogLayer } from '../logs/log-types.ts';
+import type { DialogLayer, PageLayer, UiState } from '../layers.ts';
+import type { LogDialogLayer, LogLayer } from '../logs/log-types.ts';
+import type { LogPaneProps } from '../overview/LogPane.tsx';
 import type { AttachDialog, TraceLayer } from '../trace/types.ts';
-import type { Panel } from './panel.ts';
 
 /** Code that is loaded lazily, after the first frame. Each field is null or absent until it is loaded. */
 export type LazyUiParts = {
-  readonly drawLayers: ((model: ScreenModel, body: AreaSize) => RenderedScreen) | null;
+  readonly layerViews: LayerViews | null;
   readonly logs: LogsModel | null;
-  readonly drawLogPane?: (container: string | null, area: FramedArea, model: ScreenModel) => readonly string[];
+  readonly LogPane?: ComponentType<LogPaneProps & { readonly id: PaneId }> | undefined;
   readonly logFeed?: LogFeed | undefined;
   /** The configuration and the processes of the container whose details are open. */
   readonly description?: { readonly container: string; readonly blocks: readonly DescriptionBlock[] } | undefined;
@@ -86,33 +86,28 @@ export type ActionsModel = {
   readonly progress: ActionProgress | null;
 };
 
-/** Rendered lines, each as wide as the terminal, and the layout information that the reducer needs. */
-export type RenderedScreen = { readonly lines: readonly string[]; readonly layout: ScreenLayout };
+export type LayerProps<Shown> = { readonly layer: Shown; readonly model: ScreenModel };
 
-/** The size of the area between header and footer. */
-export type AreaSize = { readonly columns: number; readonly lines: number };
-
-export type FramedArea = AreaSize & { readonly frame: FrameStyle };
-
-/** A menu at the bottom of the screen: its lines, the number of choices, and a lookup from line to choice. */
-export type Menu = {
-  readonly lines: readonly string[];
-  readonly choices: number;
-  readonly choiceAt: (line: number) => number | null;
+export type LayerViews = {
+  readonly OpenPage: ComponentType<LayerProps<PageLayer | undefined>>;
+  readonly OpenDialog: ComponentType<LayerProps<DialogLayer>>;
+  readonly listNodeKeys: (view: StackView | null) => readonly string[];
 };
 
-/** The log data and the functions that draw it. It is loaded when the first log is opened. */
+export type LogLayerProps<Shown> = LayerProps<Shown> & { readonly logs: LogPipeline };
+
+/** The log data and its components. It is loaded when the first log is opened. */
 export type LogsModel = {
   readonly logs: LogPipeline;
-  readonly screen: (layer: LogLayer, model: ScreenModel, body: AreaSize) => RenderedScreen;
-  readonly menu: (layer: LogFilterMenuLayer, model: ScreenModel, room: number) => Menu;
+  readonly Page: ComponentType<LogLayerProps<LogLayer>>;
+  readonly Dialog: ComponentType<LogLayerProps<LogDialogLayer>>;
 };
 
-/** The trace or rehearsal of a client, and the functions that draw it. It is loaded when the user first asks for one. */
+/** The trace or rehearsal of a client, and its components. It is loaded when the user first asks for one. */
 export type TraceModel = {
   readonly attachedClient: string | null;
-  draw(layer: TraceLayer, model: ScreenModel, body: AreaSize): RenderedScreen | null;
-  drawDialog(layer: AttachDialog, model: ScreenModel, room: number): Panel;
+  renderPage(layer: TraceLayer, isPaused: boolean): ReactNode;
+  readonly Dialog: ComponentType<AttachDialog>;
   describeBanner(model: ScreenModel): string | null;
   withExactFigures(polled: SessionsState | null, view: StackView | null, state: UiState): SessionsState | null;
 };

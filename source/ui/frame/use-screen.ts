@@ -1,11 +1,12 @@
 import { useApp, useWindowSize } from 'ink';
-import { useEffect, useReducer, useRef, useState, useSyncExternalStore } from 'react';
+import { useEffect, useImperativeHandle, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import { ignoreError } from '../../base/debug.ts';
 import type { KeyIntent } from '../../keys/types.ts';
 import type { DrillController } from '../../systems/kit/drills/types.ts';
 import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Theme } from '../../text/theme.ts';
 import { actionRunStatus } from '../actions/state-actions.ts';
+import { type LayoutParts, mergeLayout } from '../components/key-layout.ts';
 import type { TerminalHandover } from '../connections/terminal-handover.ts';
 import { featureAvailability } from '../dependencies.ts';
 import { drillRunStatus } from '../drills/state-drills.ts';
@@ -15,8 +16,7 @@ import { displayedHistoryTime, playbackStateOf } from '../history/feature.ts';
 import { withDisplayedTime } from '../history/state-history.ts';
 import { initialUiState, type ScreenLayout, topologyPane, type UiState } from '../layers.ts';
 import type { ExitPendingStore } from '../terminal/terminal.ts';
-import { drawScreen } from './draw.ts';
-import type { DrillsModel, LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
+import type { DrillsModel, LazyUiParts, ScreenModel } from './screen.ts';
 import { useClockRedraw, useStackView } from './use-view.ts';
 
 export type ScreenProps = ScreenEnvironment & {
@@ -25,25 +25,16 @@ export type ScreenProps = ScreenEnvironment & {
   readonly opensOnTopology?: boolean;
   readonly exitPending: ExitPendingStore;
   readonly handOver: TerminalHandover['handOver'];
+  /** Makes React render its pending updates before it returns. */
+  readonly renderNow: () => void;
 };
 
-/** Holds the UI state, draws the frame from it, and creates the context and effects of the features. */
-export function useScreen(props: ScreenProps): {
-  context: FeatureContext;
-  effects: readonly FeatureEffects[];
-  drawn: RenderedScreen;
-} {
-  const { monitor, dependencies, readOnly, theme, clock, pacer, handOver } = props;
+/** Holds the UI state, builds the screen's model from it, and creates the context and effects of the features. */
+export function useScreen(props: ScreenProps) {
+  const { monitor, dependencies, readOnly, theme, clock, handOver } = props;
   const { drills, actions, connections, doctor, sessions, timeTravel, reportAt, recording } = dependencies;
-  const [storedState, setState] = useState<UiState>(() => ({
-    ...initialUiState,
-    ...featureAvailability(dependencies),
-    ...(props.opensOnTopology && { pane: topologyPane }),
-  }));
-  // Key handlers read and change `latest` at once. React's `storedState` follows when the pacer allows a frame, which
-  // can be later on a slow terminal.
-  const latest = useRef(storedState);
-  const loaded = useRef<LazyUiParts>({ drawLayers: null, logs: null });
+  const { storedState, isDraft, latest, scheduleFrame, renderLatest } = useUiState(props);
+  const loaded = useRef<LazyUiParts>({ layerViews: null, logs: null });
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const { columns, rows } = useWindowSize();
   const { suspendTerminal } = useApp();
@@ -82,21 +73,17 @@ export function useScreen(props: ScreenProps): {
     sessions: loaded.current.trace?.withExactFigures(polled(), view, uiState) ?? polled(),
   });
 
-  const drawn = drawScreen(buildModel(state));
-  // Key handlers use this frame. It is recomputed on demand, so that each key sees the effect of the previous one.
-  const frame = useRef({ state: storedState, shown: drawn.layout, view, buildModel });
-  frame.current = { state: storedState, shown: drawn.layout, view, buildModel };
+  const [layoutParts] = useState<LayoutParts>(() => new Set());
+  const frame = useRef({ view, buildModel });
+  frame.current = { view, buildModel };
 
   // These are created only once, so they read everything that changes through the refs `latest` and `frame`.
   const [{ context, effects }] = useState(() => {
     const layout = (): ScreenLayout => {
-      if (frame.current.state !== latest.current) {
-        const model = frame.current.buildModel(latest.current);
-        frame.current = { ...frame.current, state: latest.current, shown: drawScreen(model).layout };
-      }
+      renderLatest();
       // A drill or an action may have started or ended since the frame was drawn.
       return {
-        ...frame.current.shown,
+        ...mergeLayout(layoutParts),
         drill: drillRunStatus(drills?.progress.get() ?? null),
         action: actionRunStatus(actions?.progress.get() ?? null),
       };
@@ -109,7 +96,7 @@ export function useScreen(props: ScreenProps): {
       setState(wanted) {
         const before = latest.current;
         latest.current = effects.reduce((after, feature) => feature.adjust?.(before, after) ?? after, wanted);
-        pacer.scheduleKeyFrame(() => setState(latest.current));
+        scheduleFrame();
       },
       view: () => frame.current.view,
       model: () => frame.current.buildModel(latest.current),
@@ -131,8 +118,37 @@ export function useScreen(props: ScreenProps): {
   }, [effects]);
 
   // biome-ignore lint/correctness/useHookAtTopLevel: the effects and their order never change
-  for (const feature of effects) feature.useFrame?.({ state: storedState, shown: drawn.layout });
-  return { context, effects, drawn };
+  for (const feature of effects) feature.useFrame?.({ state: storedState, shown: () => mergeLayout(layoutParts) });
+  return { context, effects, layoutParts, isDraft, model: buildModel(state) };
+}
+
+/** Key handlers read and change `latest` at once. React's state follows when the pacer allows a frame. */
+function useUiState({ dependencies, opensOnTopology, pacer, renderNow }: ScreenProps) {
+  const [storedState, setState] = useState<UiState>(() => ({
+    ...initialUiState,
+    ...featureAvailability(dependencies),
+    ...(opensOnTopology && { pane: topologyPane }),
+  }));
+  const [isDraft, setIsDraft] = useState(false);
+  const latest = useRef(storedState);
+  // Null after the exit, when `renderNow` would mount the screen again.
+  const rendered = useRef<UiState>(null);
+  useImperativeHandle(rendered, () => storedState);
+
+  const scheduleFrame = (): void =>
+    pacer.scheduleKeyFrame(() => {
+      setState(latest.current);
+      setIsDraft(false);
+    });
+  /** Each key must see the layout after the previous one, even if both arrive before the next frame. */
+  function renderLatest(): void {
+    if (rendered.current === null || rendered.current === latest.current) return;
+    setState(latest.current);
+    setIsDraft(true);
+    renderNow();
+    scheduleFrame();
+  }
+  return { storedState, isDraft, latest, scheduleFrame, renderLatest };
 }
 
 const toDrillsModel = (drills: DrillController, view: ScreenModel['view']): DrillsModel => ({
@@ -159,25 +175,25 @@ const overviewIntents: readonly KeyIntent['ui'][] = [
 function drawingLoaderEffects({ loaded, redraw }: FeatureContext): FeatureEffects {
   const loadActivityPanes = async (): Promise<void> => {
     const { activityContents } = await import('../activity/contents.ts');
-    const { drawLogPane } = await import('../overview/log-pane.ts');
-    loaded.current = { ...loaded.current, activityContents, drawLogPane };
+    const { LogPane } = await import('../overview/LogPane.tsx');
+    loaded.current = { ...loaded.current, activityContents, LogPane };
   };
   const loadLayers = async (): Promise<void> => {
-    const [{ drawLayers }] = await Promise.all([import('./draw-layers.ts'), loadActivityPanes()]);
-    loaded.current = { ...loaded.current, drawLayers };
+    const [{ layerViews }] = await Promise.all([import('../OpenLayer.tsx'), loadActivityPanes()]);
+    loaded.current = { ...loaded.current, layerViews };
   };
   // A key that opens a layer retries, and reports the error.
   const ignoreLoadError = ignoreError('load a part of the screen');
 
   return {
-    load: ({ ui }) => (loaded.current.drawLayers !== null || overviewIntents.includes(ui) ? null : loadLayers()),
+    load: ({ ui }) => (loaded.current.layerViews !== null || overviewIntents.includes(ui) ? null : loadLayers()),
     start() {
       loadActivityPanes().then(() => redraw(), ignoreLoadError);
       return undefined;
     },
     useFrame({ state: { layers, pane } }) {
       // A password prompt, a click and the user's settings open a view without a key.
-      const isCodeMissing = loaded.current.drawLayers === null && (layers.length > 0 || pane === topologyPane);
+      const isCodeMissing = loaded.current.layerViews === null && (layers.length > 0 || pane === topologyPane);
       useEffect(() => {
         if (isCodeMissing) loadLayers().then(redraw, ignoreLoadError);
       });

@@ -2,6 +2,7 @@ import { useEffect } from 'react';
 import { type LogIntent, simpleLogIntents } from '../../keys/types.ts';
 import { listErrors } from '../activity/error-list.ts';
 import type { Feature, KeyHandler } from '../feature.ts';
+import { splitLayers } from '../layers.ts';
 import type { LogEffects } from './log-effects.ts';
 import { findLogLayer, isLogIntentEnabled, reduceLogIntent } from './state-logs.ts';
 import { useRedrawOnLogLines, useRedrawOnSearchResult } from './use-log-frames.ts';
@@ -56,10 +57,10 @@ export const logsFeature: Feature = {
       },
       // `follow` starts and stops the streams and the search, so that they match the new state.
       adjust: (before, after) => effects?.follow(before, after) ?? after,
-      useFrame({ shown: drawn }) {
+      useFrame({ state: drawn }) {
         const loadedLogs = loaded.current.logs?.logs ?? null;
         useEffect(scrollToRequestedTime);
-        useRedrawOnLogLines(loadedLogs, drawn.log !== null, clock, pacer);
+        useRedrawOnLogLines(loadedLogs, splitLayers(drawn).page?.kind === 'log', clock, pacer);
         useRedrawOnSearchResult(loadedLogs, findLogLayer(state())?.filter ?? '', () => pacer.scheduleKeyFrame(redraw));
       },
     };

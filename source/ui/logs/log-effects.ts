@@ -9,7 +9,7 @@ import type { ListedError } from '../../systems/kit/pane.ts';
 import type { FeatureContext } from '../feature.ts';
 import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
-import { createLogsModel } from './log.ts';
+import { createLogsModel } from './LogView.tsx';
 import { fitToClipboard, setClipboard } from './log-clipboard.ts';
 import { defaultLogFilePath, describeSaveError, resolveTypedPath, saveLogLines, snapshotLogLines } from './log-save.ts';
 import type { LogLayout } from './log-types.ts';

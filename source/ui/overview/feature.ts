@@ -1,4 +1,4 @@
-import { useEffect } from 'react';
+import { useEffect, useRef } from 'react';
 import type { StackView } from '../../model/view.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { pruneRowMarks } from '../actions/state-marks.ts';
@@ -51,11 +51,11 @@ export const overviewFeature: Feature = {
         const currentView = view();
         // If a key has changed the state since this frame was drawn, the next frame does this instead.
         if (currentView === null || state() !== drawn) return;
-        const focused = ensureFocusedPaneExists(drawn, shown.panes);
-        const next = past === null ? pinRowSelection(pruneRowMarks(focused, currentView), shown.keys) : focused;
+        const focused = ensureFocusedPaneExists(drawn, shown().panes);
+        const next = past === null ? pinRowSelection(pruneRowMarks(focused, currentView), shown().keys) : focused;
         if (next !== drawn) setState(next);
       });
-      useSampling(monitor, view(), past === null ? shown.containers : null);
+      useSampling(monitor, view(), () => (past === null ? shown().containers : null));
     },
   }),
 };
@@ -65,24 +65,21 @@ const maxFullySampled = 60;
 
 /**
  * Chooses the containers whose resource usage the monitor samples: all in a normal stack, or only members and visible
- * ones in a very large stack. If `onScreen` is null (no container list is shown), the choice stays unchanged.
+ * ones in a very large stack. While no container list is shown, the choice stays unchanged.
  */
 function useSampling(
   monitor: Pick<Monitor, 'sampleOnly'>,
   view: StackView | null,
-  onScreen: readonly string[] | null,
+  listOnScreen: () => readonly string[] | null,
 ): void {
-  const containers = view?.report.containers ?? [];
-  const wanted =
-    containers.length <= maxFullySampled
-      ? null
-      : [...containers.filter((row) => row.role !== null).map((row) => row.name), ...(onScreen ?? [])];
-  // React compares dependencies by identity, so the list becomes a string. Null samples all; undefined changes nothing.
-  const wantedKey = wanted?.join('\n') ?? null;
-  const key = onScreen === null ? undefined : wantedKey;
-
-  // biome-ignore lint/correctness/useExhaustiveDependencies: `key` changes whenever `wanted` does
+  const sampled = useRef<string>(null);
   useEffect(() => {
-    if (key !== undefined) monitor.sampleOnly(wanted === null ? null : new Set(wanted));
-  }, [monitor, key]);
+    const onScreen = listOnScreen();
+    if (onScreen === null) return;
+    const containers = view?.report.containers ?? [];
+    const members = containers.filter((row) => row.role !== null).map((row) => row.name);
+    const wanted = containers.length <= maxFullySampled ? null : [...members, ...onScreen];
+    if (sampled.current !== String(wanted)) monitor.sampleOnly(wanted && new Set(wanted));
+    sampled.current = String(wanted);
+  });
 }

@@ -17,7 +17,7 @@ export const overviewLogFeature: Feature = {
     }
 
     return {
-      useFrame({ shown: { logContainer } }) {
+      useFrame({ shown }) {
         const hasContainers = (view()?.report.containers.length ?? 0) > 0;
         useEffect(() => {
           if (services === null || isByAddress || !hasContainers) return;
@@ -29,10 +29,10 @@ export const overviewLogFeature: Feature = {
           return () => void opening.then((logFeed) => logFeed?.stop());
         }, [hasContainers]);
 
-        const { logFeed } = loaded.current;
         useEffect(() => {
-          if (logContainer !== undefined) logFeed?.show(logContainer);
-        }, [logFeed, logContainer]);
+          const { logContainer } = shown();
+          if (logContainer !== undefined) loaded.current.logFeed?.show(logContainer);
+        });
       },
     };
   },

@@ -1,26 +1,29 @@
 /** Builds the contents of the overview's panes, and says how much room each needs. */
 import { findWorstLevel } from '../../base/levels.ts';
+import { systemPanes } from '../../keys/panes.ts';
 import type { StackView } from '../../model/view.ts';
 import { narrowReportToCluster } from '../../stack/clusters.ts';
-import type { PaneContent, PaneId, PaneOptions } from '../../systems/kit/pane.ts';
+import type { ListedError, PaneContent, PaneId, PaneOptions } from '../../systems/kit/pane.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { isRecentError, listErrors, readLiveActivity } from '../activity/error-list.ts';
+import { isRecentError, readLiveActivity } from '../activity/error-list.ts';
 import { countTableLines } from '../frame/rows.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { LayoutOptions, PaneNeed } from './layout.ts';
-import { isActivityPane, type OverviewPane, paneById, panesInStack } from './panes.ts';
+import { type OverviewPane, paneById, panesInStack } from './panes.ts';
 
 export type PagePane = { readonly pane: OverviewPane; readonly content: PaneContent | null };
 
-export type Page = Pick<LayoutOptions, 'needs' | 'focused' | 'filler'> & { readonly panes: Map<PaneId, PagePane> };
+export type Page = Readonly<{
+  panes: Map<PaneId, PagePane>;
+  claims: Pick<LayoutOptions, 'needs' | 'focused' | 'filler'>;
+}>;
 
 const logNeed: PaneNeed = { pane: 'log', kind: 'log', lines: Infinity, essentialLines: 0, hasProblem: false };
 
-export function buildPage(model: ScreenModel): Page {
+export function buildPage(model: ScreenModel, errors: readonly ListedError[]): Page {
   const { view, state, now } = model;
-  const errors = listErrors(model);
   const shown = [...panesInStack(view, state.pane).shown];
   const has = (pane: PaneId): boolean => shown.some(({ id }) => id === pane);
   const focused = has(state.pane) ? state.pane : (shown[0]?.id ?? 'containers');
@@ -46,10 +49,10 @@ export function buildPage(model: ScreenModel): Page {
 
   if (has('containers') && hasLogPane(model)) {
     const firstOther = needs.findIndex(({ kind }) => kind === 'other');
-    return { panes, needs: needs.toSpliced(firstOther, 0, logNeed), focused, filler: 'log' };
+    return { panes, claims: { needs: needs.toSpliced(firstOther, 0, logNeed), focused, filler: 'log' } };
   }
   const fillsWithStatements = has('statements') && (!state.replay || !has('timeline'));
-  return { panes, needs, focused, filler: fillsWithStatements ? 'statements' : 'timeline' };
+  return { panes, claims: { needs, focused, filler: fillsWithStatements ? 'statements' : 'timeline' } };
 }
 
 function hasLogPane({ view, state, services }: ScreenModel): boolean {
@@ -84,7 +87,7 @@ function measureNeed(
 
 function classifyPane(pane: PaneId, rowCount: number): PaneNeed['kind'] {
   if (pane === 'containers') return 'services';
-  if (pane === 'timeline' || isActivityPane(pane)) return 'other';
+  if (!systemPanes.some(({ id }) => id === pane)) return 'other';
   return rowCount > 1 ? 'cluster' : 'server';
 }
 

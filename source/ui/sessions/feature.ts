@@ -150,7 +150,7 @@ export const sessionsFeature: Feature = {
         return true;
       },
       afterIntent: () => watch.update(),
-      useFrame: ({ shown }) => useEffect(() => watch.update(shown.showsActivity === true)),
+      useFrame: ({ shown }) => useEffect(() => watch.update(shown().showsActivity === true)),
       start: watch.start,
     };
   },

@@ -2,7 +2,7 @@ import type { Level } from '../../base/levels.ts';
 import type { StackView } from '../../model/view.ts';
 import type { MonitorStore } from '../../monitor/types.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { listVerdictReasons } from '../frame/header.ts';
+import { listVerdictReasons } from '../frame/Header.tsx';
 import type { Clock } from '../frame/use-view.ts';
 import { wrapForMultiplexer } from '../logs/log-clipboard.ts';
 

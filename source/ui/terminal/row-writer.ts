@@ -1,17 +1,25 @@
 import { singleWidthPattern } from '../../base/single-width.ts';
 
-/**
- * Writes the changed parts of the screen's rows to the terminal, whenever Ink renders. Ink's own output builds several
- * objects for each of the screen's cells in every frame, which would double what paws-top allocates.
- */
+/** Combines Ink's frame with the dense rows. Returns null if the frame is not to be shown. */
+type Composer = (inkText: string) => readonly string[] | null;
+
+/** Stands between Ink and the terminal, and writes only the changed parts of each frame. */
 export type RowWriter = {
-  /** The stream to give to Ink. The rows are written again after Ink has drawn over them. */
+  /** The stream to give to Ink. Its frames go to the composer, and only its changes of mode to the terminal. */
   readonly inkStdout: NodeJS.WriteStream;
-  setRows(rows: readonly string[]): void;
-  /** Makes the next `flush` write every row, because the terminal's contents are unknown. */
+  setComposer(composer: Composer): void;
+  /** Writes nothing until Ink has rendered again, because its frame is older than the components. */
+  awaitRender(): void;
+  /** Ink's `onRender`. The frame is written once React has finished its commit. */
+  handleRender(): void;
+  /** Makes the next frame write every row, because the terminal's contents are unknown. */
   invalidate(): void;
-  flush(): void;
 };
+
+/** Ink writes each change of mode by itself, and begins a frame by erasing the last (log-update.js in Ink 8). */
+const modePattern = /^(\x1b\[\?\d+[hl])*$/;
+const erasePattern = /^(\x1b\[[\d;]*[AGHJK])+/;
+const leaveAlternateScreen = '\x1b[?1049l';
 
 /** The terminal shows nothing in between, so that a frame appears at once (mode 2026, synchronized output). */
 const beginFrame = '\x1b[?2026h';
@@ -19,15 +27,22 @@ const endFrame = '\x1b[?2026l';
 const eraseToEnd = '\x1b[K';
 const moveTo = (row: number, column: number): string => `\x1b[${row + 1};${column + 1}H`;
 
-export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
-  let rows: readonly string[] = [];
+export function createRowWriter(stdout: NodeJS.WriteStream, onFrame: () => void): RowWriter {
+  let compose: Composer = () => null;
+  let inkText = '';
+  let isRendered = false;
   let written: readonly SplitRow[] = [];
 
   const invalidate = (): void => {
     written = [];
   };
+  const awaitRender = (): void => {
+    isRendered = false;
+  };
 
   const flush = (): void => {
+    const rows = isRendered ? compose(inkText) : null;
+    if (rows === null) return;
     const scroll = findScroll(written, rows);
     const shown = scroll === null ? written : applyScroll(written, scroll);
     const next = rows.map((text, row) => (shown[row]?.text === text ? shown[row] : { text }));
@@ -36,25 +51,33 @@ export function createRowWriter(stdout: NodeJS.WriteStream): RowWriter {
     written = next;
     // Without an alternate screen, the shell's prompt appears where the cursor is left.
     if (update !== '') stdout.write(`${beginFrame}${update}${moveTo(rows.length - 1, 0)}${endFrame}`);
+    onFrame();
   };
 
-  // Ink's own frame is one empty line. It writes that after a resize, a suspension and console output (ink.js in Ink 8).
   const write = (text: string, onWritten?: () => void): boolean => {
-    const canContinue = stdout.write(text, onWritten);
-    if (text.includes('\n')) {
+    if (text === leaveAlternateScreen) awaitRender();
+    if (modePattern.test(text)) return text === beginFrame || text === endFrame || stdout.write(text, onWritten);
+
+    inkText = text.replace(erasePattern, '');
+    // Ink only erases before something else uses the terminal: a console, or a library's message on stderr.
+    if (inkText === '') {
       invalidate();
-      flush();
+      queueMicrotask(flush);
     }
-    return canContinue;
+    return true;
   };
 
   return {
     inkStdout: new Proxy(stdout, { get: (target, key) => (key === 'write' ? write : Reflect.get(target, key)) }),
-    setRows(next) {
-      rows = next;
+    setComposer(composer) {
+      compose = composer;
     },
+    handleRender() {
+      isRendered = true;
+      queueMicrotask(flush);
+    },
+    awaitRender,
     invalidate,
-    flush,
   };
 }
 

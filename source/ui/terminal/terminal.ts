@@ -265,7 +265,7 @@ class ExitHandler implements TerminalExitHandler {
     };
   }
 
-  /** Takes the terminal back from the shell after SIGCONT, and simulates a resize so that Ink redraws everything. */
+  /** Takes the terminal back from the shell after SIGCONT, and simulates a resize so that every row is written again. */
   #repaint(): void {
     if (this.#hasExited || this.#handover.isHandedOver()) return;
 
@@ -276,12 +276,6 @@ class ExitHandler implements TerminalExitHandler {
       stdin.setRawMode(true);
     }
     stdout.write(`${inkModes}${this.#modes}${this.#rawModes}${clearScreen}`);
-
-    const { columns } = stdout;
-    // Briefly narrowing by one column makes Ink discard its record of the screen contents.
-    stdout.columns = columns - 1;
-    stdout.emit('resize');
-    stdout.columns = columns;
     stdout.emit('resize');
   }
 }

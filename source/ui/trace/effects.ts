@@ -14,7 +14,7 @@ import { fitToClipboard, setClipboard } from '../logs/log-clipboard.ts';
 import { isApplication, isLinkedClient, listApplications } from './commands.ts';
 import { buildCutMenu } from './cut-menu.ts';
 import { toQueryRow } from './figures.ts';
-import { Attachments, hasFaultToHeal } from './model.ts';
+import { Attachments, hasFaultToHeal } from './model.tsx';
 import { RehearsalRun } from './rehearsal-run.ts';
 import { TraceSession } from './session.ts';
 import { formatFullText } from './text.ts';

@@ -43,7 +43,7 @@ const layers: readonly Layer[] = [
   { kind: 'help', top: 0, filter: '' },
   { kind: 'events', top: 0, filter: '' },
   { kind: 'palette', index: 0, filter: '' },
-  { kind: 'sort', index: 0 },
+  { kind: 'sort', index: 0, columns: [] },
   { kind: 'drills', drill: null, filter: '' },
   { kind: 'confirm', plan: plan(), typed: '', error: null },
   { kind: 'leave' },

@@ -1,12 +1,12 @@
 import type { LogPipeline } from '../../../source/logs/types.ts';
 import { createTheme } from '../../../source/text/theme.ts';
-import { drawScreen } from '../../../source/ui/frame/draw.ts';
-import { drawLayers } from '../../../source/ui/frame/draw-layers.ts';
 import { initialUiState } from '../../../source/ui/layers.ts';
-import { createLogsModel } from '../../../source/ui/logs/log.ts';
+import { createLogsModel } from '../../../source/ui/logs/LogView.tsx';
 import type { LogDisplayOptions, LogLayer } from '../../../source/ui/logs/log-types.ts';
 import { findLogLayer, openLogLayer } from '../../../source/ui/logs/state-logs.ts';
+import { layerViews } from '../../../source/ui/OpenLayer.tsx';
 import { now } from '../../helpers/snapshots.ts';
+import { drawScreen } from './draw-screen.tsx';
 import { viewOf } from './screen.ts';
 
 const layer = findLogLayer(openLogLayer(initialUiState, null, null)) as LogLayer;
@@ -35,7 +35,7 @@ export function renderLogFrame(
     readOnly: false,
     theme: createTheme({ LANG: 'C.UTF-8', NO_COLOR: '1' }),
     drills: null,
-    drawLayers: drawLayers,
+    layerViews,
     logs: createLogsModel(logs),
     actions: null,
     connections: null,

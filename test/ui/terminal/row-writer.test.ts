@@ -10,11 +10,15 @@ const theme = createTheme({ LANG: 'C.UTF-8' });
 
 function openWriter() {
   let output = '';
-  const writer = createRowWriter({ write: (text: string) => (output += text) } as unknown as NodeJS.WriteStream);
-  function draw(lines: readonly string[]): string {
+  const writer = createRowWriter(
+    { write: (text: string) => (output += text) } as unknown as NodeJS.WriteStream,
+    () => {},
+  );
+  async function draw(lines: readonly string[]): Promise<string> {
     const from = output.length;
-    writer.setRows(lines);
-    writer.flush();
+    writer.setComposer(() => lines);
+    writer.handleRender();
+    await Promise.resolve();
     return output.slice(from);
   }
   return { writer, draw, output: () => output };
@@ -50,17 +54,17 @@ test('after any sequence of frames, the terminal shows the last one, with its st
   await fc.assert(
     fc.asyncProperty(fc.array(frame, { maxLength: 3 }), frame, async (earlier, last) => {
       const { draw, output } = openWriter();
-      for (const lines of [...earlier, last]) draw(lines);
+      for (const lines of [...earlier, last]) await draw(lines);
       expect(await cellsAfter(output())).toEqual(await cellsAfter(last.join('\r\n')));
     }),
   );
 });
 
-test('only what has changed is written', () => {
+test('only what has changed is written', async () => {
   const { draw } = openWriter();
-  draw(['etcd1  12 ms  leader', 'etcd2  10 ms']);
-  expect(draw(['etcd1  12 ms  leader', 'etcd2  10 ms'])).toBe('');
-  const update = draw(['etcd1  15 ms  leader', 'etcd2  10 ms']);
+  await draw(['etcd1  12 ms  leader', 'etcd2  10 ms']);
+  expect(await draw(['etcd1  12 ms  leader', 'etcd2  10 ms'])).toBe('');
+  const update = await draw(['etcd1  15 ms  leader', 'etcd2  10 ms']);
   expect(update).toContain('15');
   expect(update).not.toMatch(/etcd|leader|ms/);
 });
@@ -68,9 +72,15 @@ test('only what has changed is written', () => {
 test('the rows are written again after Ink has printed over them', async () => {
   const { writer, draw, output } = openWriter();
   const lines = ['one', 'two', 'three', 'four', 'five', 'six'];
-  draw(lines);
-  writer.inkStdout.write('a warning\non two lines\n');
-  expect(await cellsAfter(output())).toEqual(await cellsAfter(lines.join('\r\n')));
+  await draw(lines);
+  const from = output().length;
+  // Ink erases its frame, lets the message go to stderr, and writes its frame again.
+  writer.inkStdout.write('\x1b[2K\x1b[1A\x1b[2K\x1b[G');
+  writer.inkStdout.write('\n');
+  await Promise.resolve();
+  expect(await cellsAfter(`a warning\non two lines\n${output().slice(from)}`)).toEqual(
+    await cellsAfter(lines.join('\r\n')),
+  );
 });
 
 test('rows that move up are scrolled, and the rows around them stay', async () => {
@@ -78,12 +88,12 @@ test('rows that move up are scrolled, and the rows around them stay', async () =
     fc.asyncProperty(frame, fc.nat(2), fc.integer({ min: 3, max: 5 }), line, async (first, top, end, added) => {
       const last = first.toSpliced(top, 1).toSpliced(end, 0, added);
       const { draw, output } = openWriter();
-      for (const lines of [first, last]) draw(lines);
+      for (const lines of [first, last]) await draw(lines);
       expect(await cellsAfter(output())).toEqual(await cellsAfter(last.join('\r\n')));
     }),
   );
 
   const { draw } = openWriter();
-  draw(['title', 'one', 'two', 'three', 'four', 'keys']);
-  expect(draw(['title', 'three', 'four', 'five', 'six', 'keys']).match(/[a-z]{3,}/g)).toEqual(['five', 'six']);
+  await draw(['title', 'one', 'two', 'three', 'four', 'keys']);
+  expect((await draw(['title', 'three', 'four', 'five', 'six', 'keys'])).match(/[a-z]{3,}/g)).toEqual(['five', 'six']);
 });

@@ -1,0 +1,121 @@
+import { Box } from 'ink';
+import { formatDuration, formatList } from '../../base/format.ts';
+import type { ActionPreview, ActionProgress, ActionTarget, DangerLevel } from '../../systems/kit/types.ts';
+import { systemTitle } from '../../systems/systems.ts';
+import { type Spans, span, titleSpans } from '../../text/spans.ts';
+import { padToWidth } from '../../text/text.ts';
+import { useArea } from '../components/Area.tsx';
+import { Dialog, Panel } from '../components/Dialog.tsx';
+import { bullets, Choices, Line, Paragraphs, TextInput, TypedConfirmation } from '../components/Line.tsx';
+import type { LayerOfKind } from '../layers.ts';
+import type { ActionDialog } from './action-types.ts';
+import { needsTypedConfirmation, requiredConfirmationText } from './state-actions.ts';
+
+/** Asks to confirm an action. A long preview scrolls, while the choices and the prompt stay visible. */
+export function ConfirmActionDialog({ layer }: { readonly layer: ActionDialog }) {
+  const { action, targets, preview, top, index, typed, error } = layer;
+  const isRefused = preview?.refused != null;
+  const isTyped = needsTypedConfirmation(layer);
+  const footer = (
+    <>
+      {!isTyped && <Paragraphs bullet={bullets.warning}>{error}</Paragraphs>}
+      {!isRefused && <Choices labels={preview?.choices.map(({ label }) => label) ?? []} selected={index} />}
+      {!isRefused && isTyped && (
+        <TypedConfirmation expected={requiredConfirmationText(layer)} purpose="confirm" typed={typed} error={error} />
+      )}
+    </>
+  );
+  return (
+    <Dialog title={actionTitleSpans(action.label, targets)} top={top} footer={footer}>
+      {preview === null && <Line>loading …</Line>}
+      {isRefused && <Line>This action cannot run now:</Line>}
+      {isRefused && <Paragraphs bullet={bullets.error}>{preview.refused}</Paragraphs>}
+      {preview?.refused === null && <Plan {...preview} danger={action.danger} skipped={layer.skippedMessages} />}
+    </Dialog>
+  );
+}
+
+const dangerBullets = { safe: bullets.note, disrupts: bullets.warning, destroys: bullets.error };
+const diffBullets = { '+': span('+ ', 'good'), '-': span('- ', 'bad'), ' ': span('  ') };
+
+type PlanProps = ActionPreview & { readonly danger: DangerLevel; readonly skipped: readonly string[] };
+
+const Plan = ({ effects, diff, commands, danger, skipped }: PlanProps) => (
+  <>
+    <Paragraphs bullet={bullets.warning}>{skipped}</Paragraphs>
+    <Paragraphs bullet={dangerBullets[danger]}>{effects}</Paragraphs>
+    {diff.map(({ sign, text }, index) => (
+      <Paragraphs key={index} bullet={diffBullets[sign]} style={sign === ' ' ? 'faint' : 'strong'}>
+        {text}
+      </Paragraphs>
+    ))}
+    {commands.map((command, index) => (
+      <Paragraphs key={index} bullet={span(padToWidth(index === 0 ? 'request' : '', 8), 'faint')} style="faint">
+        {command}
+      </Paragraphs>
+    ))}
+  </>
+);
+
+export const ActionInputDialog = ({ action, targets, typed, error }: LayerOfKind<'action-input'>) => (
+  <Panel title={actionTitleSpans(action.label, targets)}>
+    <Line>{action.prompt?.label ?? ''}</Line>
+    <Paragraphs style="faint">{action.prompt?.hint ?? ''}</Paragraphs>
+    <Box height={1} />
+    <TextInput value={typed} />
+    <Paragraphs bullet={bullets.error}>{error}</Paragraphs>
+  </Panel>
+);
+
+type ProgressProps = Readonly<{ progress: ActionProgress | null; top: number | null; now: number }>;
+const outputBullet = span('│ ', 'faint');
+
+/** Shows an action's timed steps, scrolled to the newest, and its result. */
+export function ActionProgressDialog({ progress, top, now }: ProgressProps) {
+  const { lines } = useArea();
+  if (progress === null) return <Panel title={[span('no action is running', 'faint')]} />;
+
+  const { action, targets, steps, stage, startedAt, output = [] } = progress;
+  // A failure's output is shown in full. Otherwise half the screen stays visible, with the action's effect.
+  const isFull = stage === 'failed' && output.length > 0;
+  const maxLines = isFull ? lines : Math.max(8, Math.ceil(lines / 2)) - 2;
+  const footer = <Outcome {...progress} now={now} />;
+  const formatTime = (at: number) => padToWidth(`+${((at - startedAt) / 1000).toFixed(1)} s`, 8, 'right');
+  return (
+    <Dialog title={actionTitleSpans(action.label, targets)} top={top} maxLines={maxLines} footer={footer}>
+      {steps.map(({ at, text }, index) => (
+        <Paragraphs key={index} bullet={span(`${formatTime(at)}  `, 'faint')}>
+          {text}
+        </Paragraphs>
+      ))}
+      {isFull && <Paragraphs bullet={outputBullet}>{output}</Paragraphs>}
+      {!isFull && output.map((line, index) => <Line key={index} style="faint">{`│ ${line}`}</Line>)}
+    </Dialog>
+  );
+}
+
+function Outcome({ stage, startedAt, endedAt, result, now }: ActionProgress & { readonly now: number }) {
+  const elapsedMs = Math.max(0, (endedAt ?? now) - startedAt);
+  const took = endedAt === null ? `${Math.floor(elapsedMs / 1000)} s` : formatDuration(elapsedMs);
+  if (stage === 'done') return <Paragraphs bullet={bullets.done}>{`Done after ${took}: ${result ?? ''}`}</Paragraphs>;
+  if (stage === 'failed')
+    return <Paragraphs bullet={bullets.error}>{`Failed after ${took}: ${result ?? ''}`}</Paragraphs>;
+  if (stage === 'stopping')
+    return <Line style="strong">{`stopping at the next safe point (running for ${took})`}</Line>;
+  return <Line>{[span(`running for ${took}`, 'strong'), span('; Esc does not stop it', 'faint')]}</Line>;
+}
+
+/** Formats a title such as `Restart ── patroni2 (paws-patroni2-1)`. */
+const actionTitleSpans = (label: string, targets: readonly ActionTarget[]): Spans =>
+  titleSpans(
+    label.charAt(0).toUpperCase() + label.slice(1),
+    targets.length === 1 ? fullName(targets[0]) : formatList(targets.map(({ name }) => name)),
+  );
+
+function fullName(target: ActionTarget | undefined): string {
+  if (target === undefined) return '';
+  const { name, container, system, member } = target;
+  // `container` is '' for a member known only by address, and null for a whole cluster or stack.
+  if (container !== null) return container === name || container === '' ? name : `${name} (${container})`;
+  return system !== null && member === null ? `${systemTitle(system)} cluster` : name;
+}

@@ -1,0 +1,180 @@
+import { Box } from 'ink';
+import { formatBytes, formatList, plural } from '../../base/format.ts';
+import { listMemberDrills } from '../../drills/plan/member-drills.ts';
+import { describeAsInjected } from '../../drills/plan/offer.ts';
+import { systemTitle } from '../../systems/systems.ts';
+import { searchByWords } from '../../text/filter.ts';
+import { type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
+import { padToWidth, sanitizeText, truncateEnd } from '../../text/text.ts';
+import { useKeyLayout } from '../components/key-layout.ts';
+import { Line, Paragraphs } from '../components/Line.tsx';
+import { Menu, type MenuItem, useMenuInside } from '../components/Menu.tsx';
+import { listOneOffShell, listProjectCommands } from '../connections/project-commands.tsx';
+import type { LayerProps, ScreenModel } from '../frame/screen.ts';
+import type { LayerOfKind } from '../layers.ts';
+import { suggestActions } from '../overview/suggestions.ts';
+import { listSelectionCommands } from '../trace/commands.ts';
+import { actionMenuItemsFor, filterActionMenuItems, profileAndStackMenuItems } from './action-menu-items.ts';
+import type { ActionMenuItem, MenuCommand, MenuDrill, MenuEntry } from './action-types.ts';
+import { loadingProfilesText } from './state-actions.ts';
+
+type MenuLayer = LayerOfKind<'actions'>;
+
+/** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
+function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionMenuItem[] {
+  if (actions === null || view === null || layer.of === 'commands' || layer.note === loadingProfilesText) return [];
+  const all =
+    layer.of === 'profiles'
+      ? profileAndStackMenuItems(actions.list(), view)
+      : actionMenuItemsFor(actions.list(), layer.subjects, view);
+  return filterActionMenuItems(all, layer.filter);
+}
+
+type PlainEntry = Omit<MenuCommand, 'intent'>;
+
+const filterEntries = <Entry extends PlainEntry>(entries: readonly Entry[], typed: string): readonly Entry[] =>
+  typed === '' ? entries : searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
+
+/** Returns the drills of the selected member, which follow the actions. They are planned only in the drill menu. */
+function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: ScreenModel): readonly MenuDrill[] {
+  const member = subjects.length === 1 ? subjects[0]?.member : null;
+  if (drills === null || view === null || member == null) return [];
+
+  const all = listMemberDrills(member, view).map((drill) => ({
+    id: drill.id,
+    group: 'drill',
+    name: drill.title ?? drill.label,
+    description: describeAsInjected(drill, view),
+  }));
+  return filterEntries(all, filter);
+}
+
+/** What the row needs now comes first, then the team's commands. Faults and tests follow the row's own actions. */
+function listEntries(layer: MenuLayer, model: ScreenModel): readonly MenuEntry[] {
+  const { subjects, filter, of } = layer;
+  const { view, state } = model;
+  const row = of === 'selection' && subjects.length === 1 ? subjects[0] : undefined;
+  const projectCommands =
+    row === undefined
+      ? []
+      : filterEntries([...listOneOffShell(model, row), ...listProjectCommands(model, row)], filter);
+  const commands = filterEntries(layer.commands ?? listSelectionCommands(subjects, model), filter);
+  const items = visibleActionMenuItems(layer, model);
+  const drills = visibleMemberDrills(layer, model);
+  if (filter !== '' || row === undefined || view === null || state.pane === 'clients')
+    return [...projectCommands, ...commands, ...items, ...drills];
+
+  const suggested = suggestActions(view.report, row.container).flatMap((suggestion) =>
+    items.filter(({ action, unavailableReason }) => action.id === suggestion.action && unavailableReason === null),
+  );
+  const others = items.filter((item) => !suggested.includes(item));
+  const onRow = others.filter(({ action }) => action.scope !== 'stack');
+  const onStack = others.filter(({ action }) => action.scope === 'stack');
+  return [...suggested, ...projectCommands, ...onRow, ...commands, ...onStack, ...drills];
+}
+
+/** The stack stays visible above the menu. */
+const maxLines = 20;
+/** The selected entry's description always has this height, so that the menu does not shift. */
+const detailLineCount = 2;
+
+/** The actions, grouped by scope. Unavailable ones show the reason. */
+export function ActionMenu({ layer, model }: LayerProps<MenuLayer>) {
+  const all = listEntries(layer, model);
+  useKeyLayout({ menuEntries: all });
+  const { columns: innerWidth, lines } = useMenuInside();
+  const room = Math.min(lines, maxLines);
+  const hasRoomForDetails = model.rows >= 20 || layer.of === 'commands' || all.length + detailLineCount <= room;
+  const selected = all[layer.index];
+  const selectedText = selected && 'action' in selected ? describeItem(selected) : (selected?.description ?? '');
+  const detailLines = hasRoomForDetails ? detailLineCount : 0;
+  const names = all.map((entry) => ('action' in entry ? shortenLabel(entry.action) : entry.name));
+  const nameWidth = Math.min(24, Math.max(12, ...names.map((name) => name.length)));
+
+  const groups = all.map((entry) => ('action' in entry ? formatGroupName(entry) : entry.group));
+  const rows = all.map((entry, index): MenuItem => {
+    const isAction = 'action' in entry;
+    const badge = isAction ? drawBadge(entry, model) : [];
+    const isAvailable = !isAction || entry.unavailableReason === null;
+    const label: Spans = [
+      span(padToWidth(groups[index] === groups[index - 1] ? '' : (groups[index] ?? ''), 11), 'faint'),
+      span(`${padToWidth(sanitizeText(names[index] ?? ''), nameWidth)}  `, isAvailable ? 'plain' : 'faint'),
+    ];
+    const description = sanitizeText(isAction ? summarizeItem(entry, model) : entry.description);
+    const descriptionWidth = innerWidth - spansWidth([...label, ...badge]) - 1;
+    return [[...label, span(truncateEnd(description, descriptionWidth), 'faint')], badge];
+  });
+
+  const maxItems = room - detailLines - (layer.note === null ? 0 : 1);
+  return (
+    <Menu
+      title={drawTitle(layer, model)}
+      items={rows}
+      index={layer.index}
+      maxItems={maxItems}
+      empty="no action matches"
+    >
+      {layer.note !== null && <Line style="faint">{layer.note}</Line>}
+      <Box height={detailLines} overflowY="hidden">
+        <Paragraphs style="faint">{selectedText.trim()}</Paragraphs>
+      </Box>
+    </Menu>
+  );
+}
+
+/** An unavailable entry shows the reason instead of its description, except for the profile that is running. */
+function summarizeItem(item: ActionMenuItem, model: ScreenModel): string {
+  const summary = profileSummary(item, model);
+  const isDescribed = item.unavailableReason === null || (summary !== null && isRunningProfile(item, model));
+  if (isDescribed) return summary ?? item.action.description;
+  return `${model.columns < 76 ? '✖' : 'unavailable:'} ${item.unavailableReason}`;
+}
+
+function describeItem({ action, unavailableReason, skipped }: ActionMenuItem): string {
+  const unavailable = unavailableReason === null ? '' : `Unavailable: ${unavailableReason}.`;
+  const skips = skipped.map((skip) => `Skips ${skip.target.name}: ${skip.unavailableReason}.`);
+  return [action.description, unavailable, ...skips].join(' ');
+}
+
+function formatGroupName({ action, targets }: ActionMenuItem): string {
+  const system = targets[0]?.system ?? null;
+  return action.scope === 'cluster' && system !== null ? systemTitle(system) : action.scope;
+}
+
+/** Describes a profile: its number of containers, and their memory use if all are running. Null for other entries. */
+function profileSummary({ action }: ActionMenuItem, { view }: ScreenModel): string | null {
+  const { services } = action;
+  if (services === undefined || view === null) return null;
+
+  const running = view.report.containers.filter(
+    ({ service, state }) => state === 'running' && service !== null && services.includes(service),
+  );
+  const missing = services.filter((name) => !running.some(({ service }) => service === name)).length;
+  const used = running.reduce((sum, row) => sum + (row.memoryBytes ?? 0), 0);
+  const amount = plural(services.length, 'container');
+  if (missing === 0) return `${amount}, using ${formatBytes(used)}`;
+  return `${amount}, ${missing === services.length ? 'all' : missing} to start`;
+}
+
+/** The badge at the end of an entry, which marks the running profile or an available destructive action. */
+function drawBadge(item: ActionMenuItem, model: ScreenModel): Spans {
+  if (isRunningProfile(item, model)) return [span('●', 'good'), span(' active')];
+  return item.action.danger === 'destroys' && item.unavailableReason === null ? [span('destructive', 'strong')] : [];
+}
+
+const isRunningProfile = ({ action }: ActionMenuItem, { view }: ScreenModel): boolean =>
+  [view?.report.profile, ...(view?.report.project?.profiles ?? [])].some((name) => action.id === `profile.${name}`);
+
+/** Strips the scope from the start of the label, because the group name already shows it. */
+const shortenLabel = ({ label, scope }: ActionMenuItem['action']): string =>
+  label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
+
+function drawTitle({ of, subjects, filter }: MenuLayer, { view, columns }: ScreenModel): Spans {
+  const stack = view?.report.stack ?? '';
+  const names = subjects.map(({ name }) => name);
+  const subjectLabel = names.length > 1 ? `${names.length} marked: ${formatList(names)}` : (names[0] ?? stack);
+  // A long subject must leave room for the typed text and the visible range.
+  const fittedLabel = truncateEnd(sanitizeText(subjectLabel), columns - 31 - filter.length);
+  const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', fittedLabel);
+  return [...title, span('  : ', 'strong'), span(sanitizeText(filter)), span('▏')];
+}

@@ -1,0 +1,67 @@
+/** The text of dialogs. Its styles come from the theme, which knows NO_COLOR and the user's colours. */
+import { Box, Text } from 'ink';
+import { use } from 'react';
+import { paintLine, paintSelectedLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { sanitizeText, truncateStart, widthOf, wrapText } from '../../text/text.ts';
+import type { Style } from '../../text/theme.ts';
+import { ThemeContext, useArea } from './Area.tsx';
+import { MouseArea, toLayerTarget } from './MouseArea.tsx';
+
+type LineProps = { readonly children: Spans | string; readonly style?: Style; readonly isSelected?: boolean };
+
+/** One line, which is cut to fit. A string is sanitized; spans must already be. */
+export function Line({ children, style, isSelected }: LineProps) {
+  const theme = use(ThemeContext);
+  const spans = typeof children === 'string' ? [span(sanitizeText(children), style)] : children;
+  const painted = (isSelected ? paintSelectedLine : paintLine)(spans, useArea().columns, theme);
+  return <Text>{theme.encode(painted).trimEnd() || ' '}</Text>;
+}
+
+export const bullets = {
+  note: span('· ', 'faint'),
+  warning: span('▲ ', 'warning'),
+  error: span('✖ ', 'bad'),
+  done: span('✔ ', 'good'),
+} as const;
+
+export type ParagraphProps = {
+  readonly children: string | readonly string[] | null;
+  readonly bullet?: TextSpan;
+  readonly style?: Style;
+};
+
+/** Sanitizes and wraps each of its texts, beside a bullet or a label. */
+export function Paragraphs({ children, bullet = span(''), style = 'plain' }: ParagraphProps) {
+  const { paint, encode } = use(ThemeContext);
+  const columns = useArea().columns - widthOf(bullet.text);
+  return [children ?? []].flat().map((text, index) => (
+    <Box key={index}>
+      {bullet.text !== '' && <Text>{encode(paint[bullet.style](bullet.text))}</Text>}
+      <Text>{encode(wrapText(sanitizeText(text, 2_000), columns).map(paint[style]).join('\n'))}</Text>
+    </Box>
+  ));
+}
+
+/** What the user has typed, of which the end stays visible, and why it was rejected. */
+export function TextInput({ value, error = null }: { readonly value: string; readonly error?: string | null }) {
+  const { columns } = useArea();
+  const shown = truncateStart(sanitizeText(value, 4_000), error === null ? columns - 4 : Math.max(8, columns - 40));
+  const errorSpans = error === null ? [] : [span(' ✖', 'bad'), span(` ${sanitizeText(error)}`, 'strong')];
+  return <Line>{[span('> ', 'strong'), span(shown), span('▏'), ...errorSpans]}</Line>;
+}
+
+type ConfirmationProps = Readonly<{ expected: string; purpose: string; typed: string; error: string | null }>;
+
+export const TypedConfirmation = ({ expected, purpose, typed, error }: ConfirmationProps) => (
+  <>
+    <Line>{[span('Type '), span(sanitizeText(expected), 'strong'), span(` and press Enter to ${purpose}:`)]}</Line>
+    <TextInput value={typed} error={error} />
+  </>
+);
+
+export const Choices = ({ labels, selected = 0 }: { readonly labels: readonly string[]; readonly selected?: number }) =>
+  labels.map((label, index) => (
+    <MouseArea key={index} targetAt={() => toLayerTarget(index)}>
+      <Line isSelected={index === selected}>{`${index === selected ? '›' : ' '} ${label}`}</Line>
+    </MouseArea>
+  ));

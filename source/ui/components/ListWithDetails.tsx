@@ -1,0 +1,64 @@
+import { plural } from '../../base/format.ts';
+import { type Spans, span } from '../../text/spans.ts';
+import type { TableSection } from '../../text/table.ts';
+import { layOutTableRows, visibleTableRows } from '../frame/rows.ts';
+import { Area, type AreaSize, useArea } from './Area.tsx';
+import { Frame, filterSpans, useFrameInside } from './Frame.tsx';
+import { useKeyLayout } from './key-layout.ts';
+import { toLayerTarget } from './MouseArea.tsx';
+
+type ListProps = {
+  readonly title: Spans;
+  readonly table: TableSection;
+  readonly selectedKey: string | undefined;
+  readonly filter: string;
+  /** Text shown when there are no rows. */
+  readonly empty: string;
+};
+type DetailsProps = { readonly title?: Spans; readonly lines?: (area: AreaSize) => readonly Spans[] };
+
+/** The largest part of the screen's height that the list may take. */
+const maxListShare = 0.55;
+
+/** A full-screen list with the details of the selected row below it. */
+export function ListWithDetails({ details, ...list }: ListProps & { readonly details: DetailsProps | null }) {
+  const { columns, lines } = useArea();
+  const frameAndHeadingLines = lines - useFrameInside().lines + 1;
+  const listLines = Math.min(
+    Math.max(1, list.table.keys.length) + frameAndHeadingLines,
+    Math.ceil(lines * maxListShare),
+  );
+  return (
+    <>
+      <Area columns={columns} lines={listLines}>
+        <List {...list} />
+      </Area>
+      <Area columns={columns} lines={lines - listLines}>
+        <Details {...details} />
+      </Area>
+    </>
+  );
+}
+
+function List({ title, table, selectedKey, filter, empty }: ListProps) {
+  const { columns, lines } = useFrameInside();
+  const { keys, sortable } = table;
+  const { rows, position } = visibleTableRows(layOutTableRows([table], columns, lines), selectedKey, lines, false);
+  useKeyLayout({ keys, sortable, lines: keys.length, page: Math.max(1, lines - 1) });
+  return (
+    <Frame
+      title={title}
+      corner={[...filterSpans(filter), ...position]}
+      rows={keys.length === 0 ? [[span(empty, 'faint')]] : rows.map(({ spans }) => spans)}
+      isSelected={(row) => selectedKey !== undefined && rows[row]?.key === selectedKey}
+      targetAt={(row) => toLayerTarget(keys.indexOf(rows[row]?.key ?? ''))}
+    />
+  );
+}
+
+function Details({ title = [], lines }: DetailsProps) {
+  const inside = useFrameInside();
+  const rows = lines?.(inside) ?? [];
+  const corner = rows.length > inside.lines ? [span(plural(rows.length - inside.lines, 'more line'), 'faint')] : [];
+  return <Frame title={title} corner={corner} edge="faint" rows={rows.slice(0, inside.lines)} />;
+}

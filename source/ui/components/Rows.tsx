@@ -1,0 +1,28 @@
+import { Box, Text } from 'ink';
+import { memo, use } from 'react';
+import { paintLine, type Spans } from '../../text/spans.ts';
+import { ThemeContext, useArea } from './Area.tsx';
+import { rowsByBox, WriterContext } from './Canvas.tsx';
+
+/**
+ * The fast path for tables, graphs and log lines, which must be painted to the width of their box. Ink only places
+ * them, and the canvas hands them to the writer. Screen readers and component tests have no writer, and get `<Text>`.
+ */
+export const Rows = memo(
+  function Rows({ lines }: { readonly lines: readonly string[] }) {
+    const encoded = lines.map(use(ThemeContext).encode);
+    return (
+      <Box ref={(box) => void (box && rowsByBox.set(box, encoded))} height={lines.length} flexShrink={0}>
+        {use(WriterContext) === null && <Text>{encoded.map((line) => line.trimEnd()).join('\n')}</Text>}
+      </Box>
+    );
+  },
+  (before, { lines }) => before.lines.length === lines.length && lines.every((line, row) => line === before.lines[row]),
+);
+
+/** Lines outside any frame, such as the header. Each has a margin of one column on both sides. */
+export function StatusLines({ lines }: { readonly lines: readonly Spans[] }) {
+  const { columns } = useArea();
+  const theme = use(ThemeContext);
+  return <Rows lines={lines.map((line) => ` ${paintLine(line, columns - 2, theme)} `)} />;
+}

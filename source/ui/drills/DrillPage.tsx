@@ -1,0 +1,130 @@
+import { plural } from '../../base/format.ts';
+import { selectDrillTopology } from '../../drills/observe/topology-history.ts';
+import { formatFaultOffset } from '../../drills/report/result-view.ts';
+import { withSystemTitle } from '../../drills/report/summary-view.ts';
+import type { Topology } from '../../model/topology.ts';
+import { drawTopology } from '../../stack/topology/draw.ts';
+import type { DrillProgress, DrillReport } from '../../systems/kit/drills/types.ts';
+import { systemTitle } from '../../systems/systems.ts';
+import { joinSpans, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
+import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
+import type { AreaSize } from '../components/Area.tsx';
+import { Frame, useFrameInside } from '../components/Frame.tsx';
+import { toLayerTarget } from '../components/MouseArea.tsx';
+import { useScroll } from '../components/ScrollView.tsx';
+import type { LayerProps } from '../frame/screen.ts';
+import type { LayerOfKind } from '../layers.ts';
+import { drawLiveLanes, drawResultLanes } from './drill-lanes.ts';
+import { drawDrillPhaseTable, drillRowsFromProgress, slowRecoveryWarnings } from './drill-phases.ts';
+import { drawDrillResults, drawDrillVerdict } from './drill-result.ts';
+import { drillStageLabels, formatTimer, summarizeFaults } from './drill-text.ts';
+
+/** The lines of one part of the screen. */
+type Section = readonly Spans[];
+
+/**
+ * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
+ * first. If not everything fits, the newest timeline entries are shown until the user scrolls.
+ */
+export function DrillPage({ layer, model }: LayerProps<LayerOfKind<'drill'>>) {
+  // A replay has no `progress`, only a recorded report. A live drill has no report until it has finished.
+  const progress = model.drills?.progress ?? null;
+  const report = progress === null ? (model.recordedDrillReport?.() ?? null) : progress.report;
+  const inside = useFrameInside();
+
+  let mainSections: readonly Section[];
+  if (report !== null) mainSections = reportSections(report, inside.columns, progress);
+  else if (progress !== null) mainSections = progressSections(progress, model.now, inside);
+  else mainSections = [[[span('no drill is running', 'faint')]]];
+
+  const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
+  const topology =
+    progress && model.view ? selectDrillTopology(progress.plan, model.view) : (report?.topology?.after ?? []);
+  // The diagram follows the status line of a running drill, and comes last in a result.
+  const topologyIndex = report === null ? 1 : mainSections.length;
+  const sections = withTopology(mainSections, topology, inside, topologyIndex);
+
+  // Separate the sections with blank lines if that still leaves room for part of the timeline.
+  const compact = sections.flat();
+  const spaced = sections.flatMap((section, index) => (index === 0 ? section : [[], ...section]));
+  const hasRoomForGaps = spaced.length + Math.min(timeline.length, 6) < inside.lines;
+  const sectionLines = hasRoomForGaps ? [...spaced, []] : compact;
+  const allLines = [...sectionLines, ...timeline];
+
+  const timelineRoom = Math.max(0, inside.lines - sectionLines.length);
+  const [heading = [], ...entries] = timeline;
+  const newest = timelineRoom < 2 || timeline.length === 0 ? [] : [heading, ...entries.slice(-(timelineRoom - 1))];
+
+  // `layer.top` is the first visible line, or null until the user scrolls.
+  const scroll = useScroll(allLines.length, { top: layer.top ?? 0 });
+  const shown =
+    layer.top === null ? [...sectionLines, ...newest].slice(0, inside.lines) : allLines.slice(scroll.from, scroll.to);
+  const hiddenCount = allLines.length - shown.length;
+
+  const id = report?.drill ?? progress?.plan.drill.id ?? '';
+  const more = hiddenCount === 0 ? [] : [span(plural(hiddenCount, 'more line'), 'faint')];
+  const corner = layer.top === null ? more : scroll.corner;
+  return <Frame title={titleSpans('Drill', id)} corner={corner} rows={shown} targetAt={() => toLayerTarget()} />;
+}
+
+/** The timeline's heading and newest entries, and the blank lines between the sections. */
+const reservedLines = 9;
+const minTimelineLines = 3;
+
+/** Inserts the topology at `index`, in the largest form that leaves room for the timeline, if any does. */
+function withTopology(sections: readonly Section[], topology: Topology, { columns, lines }: AreaSize, index: number) {
+  const free = lines - sections.flat().length;
+  const diagram = drawTopology(topology, columns, free - Math.min(reservedLines, Math.floor(lines / 5)));
+  const isShown = diagram.length > 0 && diagram.length <= free - minTimelineLines;
+  return isShown ? sections.toSpliced(index, 0, diagram) : sections;
+}
+
+/** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
+function progressSections(progress: DrillProgress, now: number, { columns, lines }: AreaSize): Section[] {
+  if (progress.plan.drill.isHeldByUser) return [headLines(progress, now, columns)];
+
+  const rows = drillRowsFromProgress(progress, now);
+  const before = [
+    headLines(progress, now, columns),
+    [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
+  ];
+  const lanes = drawLiveLanes(rows, progress, columns);
+  const fits = before.flat().length + lanes.length < lines;
+  return [...before, fits ? lanes : lanes.slice(1)].filter((section) => section.length > 0);
+}
+
+/** Builds the sections of a finished drill. Nothing is dropped, because the result can be scrolled. */
+function reportSections(report: DrillReport, columns: number, progress: DrillProgress | null): readonly Section[] {
+  return [
+    drawDrillVerdict(report, columns),
+    drawDrillResults(report, columns, progress?.comparisons),
+    drawResultLanes(report, progress?.clientLanes, columns),
+  ].filter((part) => part.length > 0);
+}
+
+function headLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
+  const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
+  const status = [[span(summarizeFaults(plan), 'strong')], [span(drillStageLabels[stage])]];
+  const line = (since: Spans) => joinSpans([...status, [...elapsed, ...since]], ' · ');
+  const full = line(injectedAt === null ? [] : [span(' since the fault')]);
+  const statusLine = spansWidth(full) <= columns ? full : line([]);
+  if (waitsFor === '') return [statusLine];
+
+  const waitingLines = wrapText(sanitizeText(`waiting for ${waitsFor}`), columns);
+  return [statusLine, ...waitingLines.map((text) => [span(text, 'faint')])];
+}
+
+function timelineLines(timeline: DrillReport['timeline'], columns: number): readonly Spans[] {
+  if (timeline.length === 0) return [];
+  return [
+    [span('Timeline', 'strong')],
+    ...timeline.map(({ atMs, source, text }): Spans => {
+      const time = `${formatFaultOffset(atMs, columns >= 70 ? 2 : 1)} s`;
+      return [
+        span(padToWidth(time, 9, 'right'), 'faint'),
+        span(`  ${padToWidth(sanitizeText(systemTitle(source)), 9)} `, 'faint'),
+        span(sanitizeText(withSystemTitle(text))),
+      ];
+    }),
+  ];
+}

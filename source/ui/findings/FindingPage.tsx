@@ -1,0 +1,82 @@
+import { describeCode, type Finding, fixOf, problemsOf } from '../../model/finding.ts';
+import { groupByCause, listContext } from '../../stack/causes.ts';
+import { levelMark } from '../../systems/kit/pane.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
+import type { Style } from '../../text/theme.ts';
+import { useArea } from '../components/Area.tsx';
+import { ScrollView } from '../components/ScrollView.tsx';
+import { listVerdictReasons } from '../frame/Header.tsx';
+import type { LayerProps, ScreenModel } from '../frame/screen.ts';
+import type { LayerOfKind } from '../layers.ts';
+import { type FixOffer, findFixOffer } from './fix-offer.ts';
+
+type RootCause = { readonly finding: Finding; readonly consequences: readonly Finding[] };
+
+/** Returns the root causes of the verdict, and the one that the layer shows. */
+function selectRootCause(
+  { step }: LayerOfKind<'finding'>,
+  { view, now }: ScreenModel,
+): { readonly causes: readonly RootCause[]; readonly shown: RootCause | undefined } {
+  const problems = view === null ? [] : problemsOf({ reasons: listVerdictReasons(view, now) });
+  const causes = groupByCause(problems)
+    .flatMap(({ roots, consequences }) => roots.map((finding) => ({ finding, consequences })))
+    .sort((a, b) => problems.indexOf(a.finding) - problems.indexOf(b.finding));
+  return { causes, shown: causes.at(step % causes.length) };
+}
+
+const labelColumns = 10;
+const noProblems = 'The verdict lists no problems. D runs further checks.';
+const stillChecking = 'The clients and their errors are still being checked.';
+
+/** Draws one root cause with its evidence, its fix and its consequences. */
+export function FindingPage({ layer, model }: LayerProps<LayerOfKind<'finding'>>) {
+  const { causes, shown } = selectRootCause(layer, model);
+  const body = useArea();
+  const empty = [[span(model.view?.awaitsInspection ? stillChecking : noProblems)]];
+  if (shown === undefined) return <ScrollView title={titleSpans('Cause and fix')} lines={empty} position={layer} />;
+
+  const width = body.columns - 4;
+  function drawField(label: string, texts: readonly string[], style: Style = 'plain'): readonly Spans[] {
+    const lines = texts
+      .flatMap((text) => text.split('\n'))
+      .flatMap((text, index) =>
+        hangingIndentSpans([span(padToWidth(index === 0 ? label : '', labelColumns), 'faint')], text, width, style),
+      );
+    return lines.length === 0 || body.lines < 18 ? lines : [...lines, []];
+  }
+
+  const { finding, consequences } = shown;
+  const offer = findFixOffer(finding, model);
+  const others = causes.filter((cause) => cause !== shown).map((cause) => cause.finding.text);
+  const lines = [
+    ...drawField('cause', [finding.text], 'strong'),
+    ...drawField('evidence', finding.evidence ?? []),
+    ...drawField('fix', [fixOf(finding)], 'strong'),
+    ...drawField('action', offer === null ? [] : [`Enter: ${offer.label} …`], 'strong'),
+    ...drawField('context', listContext([finding, ...consequences])),
+    ...drawField(
+      'leads to',
+      consequences.map(({ text }) => text),
+    ),
+    ...drawField('code', [`${finding.code}: ${describeCode(finding.code).meaning}`], 'faint'),
+    ...drawField('others', others, 'faint'),
+  ];
+  const position = causes.length > 1 ? [`${causes.indexOf(shown) + 1} of ${causes.length}`] : [];
+  const title = [levelMark(finding.level), span(' '), ...titleSpans('Cause and fix', ...position)];
+  return <ScrollView title={title} lines={lines} position={layer} />;
+}
+
+export function findShownFix(
+  layer: LayerOfKind<'finding'>,
+  model: ScreenModel,
+): { readonly text: string; readonly offer: FixOffer | null } | null {
+  const finding = selectRootCause(layer, model).shown?.finding;
+  if (finding === undefined) return null;
+
+  // The text may be pasted into a terminal, so it has no control characters.
+  const lines = fixOf(finding)
+    .split('\n')
+    .map((line) => sanitizeText(line, Infinity));
+  return { text: lines.join('\n'), offer: findFixOffer(finding, model) };
+}

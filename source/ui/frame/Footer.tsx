@@ -1,0 +1,191 @@
+import { useMemo } from 'react';
+import { formatCount } from '../../base/format.ts';
+import { isApplication } from '../../base/topology.ts';
+import { formatChord } from '../../keys/chord.ts';
+import { bindingsInScope } from '../../keys/resolve.ts';
+import type { KeyBinding, KeyIntent, KeyScope } from '../../keys/types.ts';
+import { createTextFilter } from '../../text/filter.ts';
+import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { sanitizeText, truncateStart, widthOf } from '../../text/text.ts';
+import type { Theme } from '../../text/theme.ts';
+import { actionRunStatus } from '../actions/state-actions.ts';
+import { StatusLines } from '../components/Rows.tsx';
+import { selectedTarget } from '../detail/targets.ts';
+import { blockedIntentReason } from '../history/state-history.ts';
+import { activeFilterText, emptyLayout, type Layer, topologyPane } from '../layers.ts';
+import { isBindingUnsupported, panesInStack } from '../overview/panes.ts';
+import { type Suggestion, suggestActions } from '../overview/suggestions.ts';
+import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
+import type { ScreenModel } from './screen.ts';
+
+/** Bindings with a `rank` come first, the lowest in front. */
+type FooterBinding = KeyBinding & { readonly rank?: number };
+
+/** Returns a binding as it should be displayed now, or null if it is disabled. */
+type DisplayBinding = (binding: KeyBinding) => FooterBinding | null;
+
+const gap = '  ';
+
+/** The keys that help now and, while a filter is being typed, its text. `rowKeys` are those of the focused pane. */
+export function Footer({ model, rowKeys }: { readonly model: ScreenModel; readonly rowKeys: readonly string[] }) {
+  const { state, view, columns, theme, actions } = model;
+  const row = describeSelectedRow(model, rowKeys);
+  const input = state.typing ? describeFilterInput(model) : [];
+  const { lacks, faults } = view?.snapshot.engine ?? {};
+  const panes = Object.values(panesInStack(view, state.pane)).map((page) => page.map(({ id }) => id));
+  const facts = JSON.stringify([row, input, panes, lacks, faults, view?.report.verdict.level, view?.report.profile]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings a new model, but rarely other keys
+  return useMemo(
+    () => <StatusLines lines={[fitHints(listUsefulKeys(model, row), columns, theme, input)]} />,
+    [state, columns, theme, actions?.progress, facts],
+  );
+}
+
+/** Drops the least important hints until the rest fit. */
+function fitHints(bindings: readonly KeyBinding[], columns: number, theme: Theme, before: Spans): Spans {
+  const width = columns - 2 - (before.length === 0 ? 0 : spansWidth(before) + gap.length);
+  let hints = bindings.map((binding) => {
+    const spans = hintSpans(binding, theme);
+    return { spans, width: spansWidth(spans), priority: binding.hint?.priority ?? 0 };
+  });
+
+  const totalWidth = (): number => hints.reduce((sum, hint) => sum + hint.width, 0) + gap.length * (hints.length - 1);
+  while (hints.length > 0 && totalWidth() > width) {
+    const minPriority = Math.min(...hints.map(({ priority }) => priority));
+    hints = hints.filter(({ priority }) => priority > minPriority);
+  }
+
+  return joinSpans([before, ...hints.map(({ spans }) => spans)], gap);
+}
+
+/** Returns the bindings to show in the footer. A dialog or text input hides the bindings of all other scopes. */
+function hintsFor(scopes: readonly KeyScope[], toDisplayed: DisplayBinding): readonly KeyBinding[] {
+  let shownScopes = scopes;
+  if (scopes.includes('dialog')) shownScopes = ['dialog'];
+  else if (scopes[0] === 'text') shownScopes = ['text'];
+
+  const takenChords = new Set<string>();
+  const hints: FooterBinding[] = [];
+  for (const scope of shownScopes) {
+    for (const binding of bindingsInScope(scope)) {
+      const firstChord = binding.chords[0] ?? '';
+      const displayed = toDisplayed(binding);
+      // A key belongs to the first scope that binds it, even if it is disabled there. The history keys (`past`) are the
+      // exception: they come before all other scopes, so a disabled one leaves its key to those.
+      if (takenChords.has(firstChord) || (scope === 'past' && displayed === null)) continue;
+      for (const chord of binding.chords) takenChords.add(chord);
+      if (displayed?.hint !== undefined) hints.push(displayed);
+    }
+  }
+  return hints.toSorted((a, b) => (a.rank ?? hints.length) - (b.rank ?? hints.length));
+}
+
+function hintSpans(binding: KeyBinding, theme: Theme): Spans {
+  const chords = binding.hint?.keys ?? binding.chords.slice(0, 1);
+  const keys = chords.map((chord) => formatChord(chord, theme.ascii)).join(theme.ascii ? '/' : '');
+  return [span(keys, 'strong'), span(` ${binding.hint?.label ?? binding.label}`, 'faint')];
+}
+
+type SelectedRow = {
+  readonly suggestions: readonly Suggestion[];
+  readonly isClient: boolean;
+  readonly exists: boolean;
+};
+
+function describeSelectedRow({ state, view }: ScreenModel, keys: readonly string[]): SelectedRow {
+  if (view === null || state.layers.length > 0) return { suggestions: [], isClient: false, exists: true };
+
+  const target = selectedTarget(state, { ...emptyLayout, keys }, view);
+  const container = view.report.containers.find(({ name }) => name === target?.container);
+  const isRunningApplication = container?.state === 'running' && isApplication(container);
+  const mayAct = state.actions && state.readOnlyReason === null && state.past === null && state.pane !== 'timeline';
+  return {
+    suggestions: mayAct ? suggestActions(view.report, container?.name ?? null) : [],
+    isClient: isRunningApplication || state.pane === 'clients' || state.pane === 'statements',
+    exists: state.pane !== 'containers' || (target !== null && container?.state !== 'missing'),
+  };
+}
+
+/** Without a container, these keys have nothing to show or to change. */
+const containerIntents: readonly KeyIntent['ui'][] = ['topology', 'console', 'graph-span', 'logs', 'act', 'break'];
+/** The footer's priorities beside a row's suggestions. Finding a service and its log matters as much as acting on it. */
+const rowPriorities: Partial<Record<KeyIntent['ui'], number>> = { logs: 84, actions: 83, move: 82 };
+const suggestionPriorities = [91, 81, 71];
+
+/** Puts the keys of the suggested actions first, and drops those that the row has no use for. */
+function adaptToRow(binding: KeyBinding, { suggestions, exists }: SelectedRow): FooterBinding | null {
+  const { intent, hint } = binding;
+  const rank = suggestions.findIndex(({ action }) => intent.ui === 'act' && intent.actions.includes(action));
+  const suggestion = suggestions[rank];
+  if (suggestion !== undefined)
+    return { ...binding, rank, hint: { priority: suggestionPriorities[rank] ?? 0, label: suggestion.label } };
+  if (!exists && containerIntents.includes(intent.ui)) return null;
+
+  const priority = suggestions.length > 0 ? rowPriorities[intent.ui] : undefined;
+  return hint === undefined || priority === undefined ? binding : { ...binding, hint: { ...hint, priority } };
+}
+
+function listUsefulKeys(model: ScreenModel, row: SelectedRow): readonly KeyBinding[] {
+  const { view, state } = model;
+  const isActionRunning = actionRunStatus(model.actions?.progress ?? null) === 'running';
+  const canChoose = hasChoices(state.layers.at(-1));
+  const hasProfiles = view?.report.profile !== null || (view.report.project?.profiles.length ?? 0) > 0;
+  const hasFinding = state.layers.length === 0 && (view?.report.verdict.level ?? 'ok') !== 'ok';
+
+  const isUseful = ({ intent, scope }: KeyBinding): boolean => {
+    if (!isIntentEnabled(state, intent) || blockedIntentReason(state, intent) !== null) return false;
+    // The keys that step in time work in the live view too, but are not advertised there.
+    if (intent.ui === 'step') return state.past !== null || state.replay;
+    if (intent.ui === 'finding') return hasFinding;
+    if (intent.ui === 'trace') return row.isClient;
+    // The log pane names this use of the key.
+    if (intent.ui === 'back') return isIntentEnabled({ ...state, hasChosenRow: false }, intent);
+    if (intent.ui === 'profiles') return hasProfiles;
+    if (intent.ui === 'pane') return !panesInStack(view, state.pane).shown.some(({ id }) => id === intent.to);
+    if (intent.ui === 'action-stop') return isActionRunning;
+    return intent.ui !== 'move' || scope !== 'dialog' || canChoose;
+  };
+
+  const toDisplayed = (binding: KeyBinding) => {
+    if (binding.chords.length === 0 || !isUseful(binding) || isBindingUnsupported(binding, model)) return null;
+    if (state.pane === topologyPane && binding.intent.ui === 'topology') return { ...binding, hint: tablesHint };
+    return state.isPaused && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : adaptToRow(binding, row);
+  };
+
+  return hintsFor(activeKeyScopes(state), toDisplayed);
+}
+
+function describeFilterInput(model: ScreenModel): Spans {
+  const { state, columns } = model;
+  const typed = activeFilterText(state);
+  const problem = state.layers.at(-1)?.kind === 'log' ? searchNote(model, typed) : createTextFilter(typed).error;
+  // Keep the end of the typed text visible, along with the message about it.
+  const room = columns - 5 - (problem === null ? 0 : widthOf(problem) + 1);
+  const visibleText = truncateStart(sanitizeText(typed, 4_000), Math.max(8, room));
+  return [
+    span('/', 'strong'),
+    span(visibleText, state.typing === 'replace' ? 'inverse' : 'plain'),
+    span('▏'),
+    ...(problem === null ? [] : [span(` ${problem}`, 'strong')]),
+  ];
+}
+
+/** While the display is paused, the key that resumes it has the highest priority in the footer. */
+const resumeHint = { priority: 101, label: 'resume' };
+/** The topology hides all panes, so the key that leaves it must fit even in a narrow footer. */
+const tablesHint = { priority: 93, label: 'tables' };
+
+/** Whether a layer has items to choose from, in which case the footer shows the hint for the arrow keys. */
+function hasChoices(top: Layer | undefined): boolean {
+  if (top?.kind === 'action') return (top.preview?.choices.length ?? 0) > 1;
+  return top?.kind !== 'action-progress' && top?.kind !== 'attach' && top?.kind !== 'project-command';
+}
+
+/** Returns the number of matches so far, or the search error. Null if there is no result for this pattern yet. */
+function searchNote({ logs }: ScreenModel, typed: string): string | null {
+  const search = logs?.logs.finder.state ?? null;
+  if (search === null || search.pattern !== typed) return null;
+  if (search.error !== null) return search.error;
+  const matchCount = search.hits === 1 ? '1 match' : `${formatCount(search.hits)} matches`;
+  return search.caughtUp ? matchCount : `${matchCount} so far`;
+}

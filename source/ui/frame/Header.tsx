@@ -1,0 +1,229 @@
+import { formatBytes, formatDuration, formatPercent } from '../../base/format.ts';
+import { findWorstLevel } from '../../base/levels.ts';
+import type { Finding } from '../../model/finding.ts';
+import type { Report } from '../../model/report.ts';
+import type { StackView } from '../../model/view.ts';
+import { orderByCause, textWithEvidence } from '../../stack/causes.ts';
+import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
+import { isKnownStopped } from '../../stack/project-rules.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import { levelMark, levelSpans, viewAgeMs } from '../../systems/kit/pane.ts';
+import type { System } from '../../systems/system.ts';
+import { systems } from '../../systems/systems.ts';
+import { alignLeftAndRight, fitSpans, joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { useArea } from '../components/Area.tsx';
+import { StatusLines } from '../components/Rows.tsx';
+import { isSmallStack } from '../overview/panes.ts';
+import { activityIndicators } from './activity-header.ts';
+import { linkToReasonGraphs } from './links.ts';
+import type { ScreenModel } from './screen.ts';
+import { type HeaderTimeState, headerClock, historyIndicators, recordingIndicators } from './time-indicators.ts';
+
+type HeaderStatus = {
+  readonly time: HeaderTimeState;
+  /** Replaces the stack's name. */
+  readonly title?: string | null;
+  readonly isPaused: boolean;
+  readonly refreshing: boolean;
+  readonly readOnly: boolean;
+  /** Status of a running or finished drill or action, as alternative wordings, longest first. Empty if there is none. */
+  readonly activity: readonly Spans[];
+};
+
+const stoppedMark = span('–', 'faint');
+
+export function selectHeaderStatus(model: ScreenModel): HeaderStatus {
+  const { view, state, now, clock = now, play = null, recording = null, refreshing, readOnly } = model;
+  const time = { at: now, clock, past: state.past !== null, play, recorded: recording };
+  // Only a Patroni or Sentinel cluster has a name that its user chose.
+  const title = (view?.report.patroni ?? view?.report.sentinel) == null ? state.addressTitle : null;
+  return { time, title, refreshing, readOnly, isPaused: state.isPaused, activity: activityIndicators(model) };
+}
+
+/** The first line: verdict, stack, remaining tolerance, resource usage and time. */
+export function Header({ view, ...status }: HeaderStatus & { readonly view: StackView | null }) {
+  return <StatusLines lines={[chooseWording(view, status, useArea().columns - 2)]} />;
+}
+
+/** Lists candidate lines from the most to the least detailed, and returns the first that fits. */
+function chooseWording(view: StackView | null, options: HeaderStatus, width: number): Spans {
+  const { time: timeState } = options;
+  const time = headerClock(timeState);
+  const historyWordings = historyIndicators(timeState);
+  const recordingWordings = recordingIndicators(timeState);
+  const line = (left: Spans, right: Spans) => alignLeftAndRight(left, right, width);
+  if (view === null) return line([span('paws-top', 'strong'), span('  looking for the stack', 'faint')], time);
+
+  const { report } = view;
+  const isProvisional = view.awaitsInspection === true && report.verdict.level === 'ok';
+
+  /** Returns the indicators on the right, such as REC and PAUSED. `pick` chooses one of the wordings of each. */
+  const marksWith = (pick: (marks: readonly Spans[]) => Spans | undefined): Spans[] => [
+    pick(options.activity) ?? [],
+    pick(recordingWordings) ?? [],
+    pick(historyWordings) ?? [],
+    options.isPaused
+      ? [span(' PAUSED ', 'inverse'), span(` ${formatDuration(timeState.clock - view.snapshot.at)}`)]
+      : [],
+    options.refreshing ? [span('polling', 'strong')] : [],
+    isProvisional ? [span('still checking', 'strong')] : [],
+  ];
+
+  const marks = marksWith((wordings) => wordings[0]);
+  if (view.isIdle) marks.push([span('idle', 'faint')]);
+  if (options.readOnly) marks.push([span('read-only', 'faint')]);
+  const shorterMarks = marksWith((wordings) => wordings[1] ?? wordings[0]);
+  const shortestMarks = marksWith((wordings) => wordings.at(-1));
+
+  const verdict = isKnownStopped(report) ? [stoppedMark, span(' STOPPED', 'strong')] : levelSpans(report.verdict.level);
+  const stack: Spans = [span(sanitizeText(options.title ?? report.stack), 'strong')];
+  const profile: Spans = [span(sanitizeText(nameProfiles(report)))];
+  const fullLabel = joinSpans([stack, profile, [span(describeStackSize(report))]], ' · ');
+  const right = [...marks, isProvisional ? [] : usageSpans(report), time];
+
+  // The least important parts are dropped first. Each layout is tried with each wording of the tolerance.
+  const tolerance = toleranceWordings(report, 'all');
+  const [longTolerance = [], shortTolerance = []] = tolerance;
+  const fullLeft = joinSpans([verdict, fullLabel, longTolerance], '   ');
+  const fullRight = joinSpans(right, '  ');
+  if (spansWidth(fullLeft) + 2 + spansWidth(fullRight) <= width) return line(fullLeft, fullRight);
+
+  const wideLayouts = [
+    { label: fullLabel, right },
+    { label: joinSpans([stack, profile], ' · '), right },
+    { label: [], right },
+    { label: stack, right: [...marks, time] },
+  ];
+  const rightSides = [
+    [...marks, time],
+    marks,
+    [...shorterMarks, time],
+    shorterMarks,
+    [...shortestMarks, time],
+    shortestMarks,
+  ];
+  const noTolerance: readonly Spans[] = [[]];
+
+  const candidates: { left: Spans[]; right: Spans[] }[] = [];
+  for (const { label, right } of wideLayouts) {
+    for (const text of [longTolerance, shortTolerance]) candidates.push({ left: [verdict, label, text], right });
+  }
+  // The narrow candidates omit the stack's name. They show the tolerance of all systems, of unhealthy ones, or of none.
+  for (const wordings of [tolerance, toleranceWordings(report, 'unhealthy'), noTolerance]) {
+    for (const right of rightSides) {
+      for (const text of wordings) candidates.push({ left: [joinSpans([verdict, text], '  ')], right });
+    }
+  }
+
+  const fits = ({ left, right }: (typeof candidates)[number]) =>
+    spansWidth(joinSpans([joinSpans(left, '   '), ...right], '  ')) <= width;
+  const chosen = candidates.find(fits) ?? { left: [verdict], right: [historyWordings.at(-1) ?? [], time] };
+  return line(joinSpans(chosen.left, '   '), joinSpans(chosen.right, '  '));
+}
+
+/**
+ * Shows how many members each system can still lose, as alternative wordings, longest first: `etcd can lose 1  pg can
+ * lose 1`, then `can lose: etcd 1  pg 1`. A count of 0 is highlighted only if the system is not ok.
+ */
+function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readonly Spans[] {
+  if (isKnownStopped(report)) return [[]];
+
+  const entriesBySystem = systemNames.map((system) => {
+    const { shortTitle: name = system, canLose }: System = systems[system];
+    const clusters = clustersIn(report, system).map((cluster) => cluster.report);
+    const level = findWorstLevel(clusters.map(({ verdict }) => ({ level: verdict })));
+    if (clusters.length === 0 || (include === 'unhealthy' && level === 'ok')) return null;
+    if (level === 'down' || level === 'unknown') return { name, value: levelMark(level), isCount: false };
+
+    // That a single server has no spare is no news.
+    if (isSmallStack(report) && clusters.every(({ members }) => members.length === 1)) return null;
+
+    const counts = clusters.map((cluster) => canLose?.(cluster) ?? null).filter((count) => count !== null);
+    if (counts.length === 0) return null;
+
+    const spare = Math.min(...counts);
+    return { name, value: span(String(spare), spare === 0 && level !== 'ok' ? 'warning' : 'plain'), isCount: true };
+  });
+  const entries = entriesBySystem.filter((entry) => entry !== null);
+
+  const drawEntries = (verb: string) =>
+    entries.map(({ name, value, isCount }) => [span(`${name} ${isCount ? verb : ''}`, 'faint'), value]);
+  const label = entries.some(({ isCount }) => isCount) ? [span('can lose: ', 'faint')] : [];
+  return [
+    joinSpans(drawEntries('can lose '), '  '),
+    [...label, ...joinSpans(drawEntries(''), '  ')],
+    [...label, ...joinSpans(drawEntries(''), ' ')],
+  ];
+}
+
+function nameProfiles({ profile, project }: Report): string {
+  const profiles = project?.profiles ?? [];
+  return profile ?? profiles.join(', ');
+}
+
+function usageSpans({ containers, engine }: Report): Spans {
+  if (containers.length === 0) return [];
+
+  const sum = (values: readonly (number | null)[]) =>
+    values.reduce<number | null>((total, value) => (value === null ? total : (total ?? 0) + value), null);
+  const current = engine.state === 'connected' ? containers : [];
+  const cpu = sum(current.map((row) => row.cpuPercent));
+  const memory = sum(current.map((row) => row.memoryBytes));
+  const cpuText = cpu === null ? '–' : `${formatPercent(cpu)}%`;
+  return [span('cpu ', 'faint'), span(cpuText), span('  mem ', 'faint'), span(formatBytes(memory))];
+}
+
+const fixHint = '  fix (f)';
+
+/** Lists up to `maxLines` reasons why the stack is not ok, root causes first. The last line shows how many more there are. */
+export function listReasonLines(view: StackView | null, columns: number, maxLines: number, now: number): Spans[] {
+  if (view === null) return [];
+
+  const reasons = listVerdictReasons(view, now);
+  const shown = reasons.slice(0, Math.max(1, maxLines));
+  const hidden = reasons.length - shown.length;
+
+  return shown.map((reason, index) => {
+    const more = hidden > 0 && index === shown.length - 1 ? ` +${hidden} more (v)` : '';
+    const line = linkToReasonGraphs(reasonSpans(reason), view, reason);
+    // The footer has this key too, so the reason is cut for it only where the panes repeat its details.
+    const hasRoom =
+      (columns >= 100 && isSmallStack(view.report)) || spansWidth(line) + fixHint.length + more.length <= columns - 2;
+    const hints = index === 0 && reason.level !== 'ok' && !isProjectStop(reason) && hasRoom ? fixHint + more : more;
+    const width = columns - 2 - hints.length;
+    return [...fitSpans(line, width), span(hints, 'faint')];
+  });
+}
+
+/** A consequence is indented under its cause. */
+export function reasonMarkSpans(reason: Finding): Spans {
+  const mark = isProjectStop(reason) ? stoppedMark : levelMark(reason.level);
+  return reason.cause === undefined ? [mark, span(' ')] : [span('  '), mark, span(' ')];
+}
+
+const isProjectStop = ({ code }: Finding): boolean => code === 'containers.project-stopped';
+
+export const reasonSpans = (reason: Finding): Spans => [
+  ...reasonMarkSpans(reason),
+  span(sanitizeText(textWithEvidence(reason))),
+];
+
+/** Returns the verdict reasons, root causes first. A lost engine connection comes first, because the other reasons may then be stale. */
+export function listVerdictReasons(view: StackView, now: number): readonly Finding[] {
+  const { engine, verdict } = view.report;
+  if (engine.state === 'connected') return orderByCause(verdict.reasons);
+
+  const disconnectedMs = view.snapshot.at - view.snapshot.engine.since + viewAgeMs(view, now);
+  const why = engine.error === undefined ? '' : `: ${engine.error}`;
+  // The version is null if the engine has never answered.
+  const text =
+    engine.version === null
+      ? `retrying: ${engine.error ?? 'the container engine has not answered yet'}`
+      : `lost the engine connection ${formatDuration(disconnectedMs)} ago, reconnecting${why}`;
+  const code = engine.version === null ? 'engine.unavailable' : 'engine.disconnected';
+  return [
+    { system: 'engine', code, level: 'unknown', text },
+    ...orderByCause(verdict.reasons.filter((reason) => reason.system !== 'engine')),
+  ];
+}

@@ -1,0 +1,109 @@
+import { isLogSourceSelected } from '../../logs/source-names.ts';
+import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
+import { levelMark } from '../../systems/kit/pane.ts';
+import { type Spans, span } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { useArea } from '../components/Area.tsx';
+import { Frame, useFrameInside } from '../components/Frame.tsx';
+import { useKeyLayout } from '../components/key-layout.ts';
+import { toLayerTarget } from '../components/MouseArea.tsx';
+import type { LogLayerProps, LogsModel } from '../frame/screen.ts';
+import { createFilteredLogView, type FilteredLogView } from './filtered-log-view.ts';
+import { LogDialog, logServiceNames } from './LogDialog.tsx';
+import { createLogGutter, drawLogLine } from './log-line.ts';
+import { type LogPage, layOutLogPage } from './log-page.ts';
+import { createLogPainter } from './log-painter.ts';
+import { createTimestampFormatter } from './log-timestamp.ts';
+import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
+import type { LogLayer } from './log-types.ts';
+
+export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogView, Dialog: LogDialog });
+
+/** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
+function LogView({ layer, logs, model }: LogLayerProps<LogLayer>) {
+  const { theme } = model;
+  const display = model.state.logDisplay;
+  const body = useArea();
+  const inside = useFrameInside();
+  const { buffer, finder, follower } = logs;
+  const view = filterLog(layer, display.context, logs);
+
+  // The hint about a hidden match can be left out here, because a search has a status line with or without it.
+  const hasStatus = logStatusLine(layer, display, logs, null).length > 0;
+  const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
+
+  // A slot is a line's place in the ring buffer. Relative times count from the cursor's line, if it is still there.
+  const cursorMs = layer.cursor !== null && buffer.contains(layer.cursor) ? buffer.ms(layer.cursor.slot) : null;
+  const stamps = createTimestampFormatter(display.timestamps, buffer, {
+    narrow: body.columns < 76,
+    from: cursorMs ?? model.clock ?? model.now, // the real time, even if the log was opened at a past moment
+    exact: cursorMs !== null,
+  });
+  const shownSources = follower.sources
+    .map(({ source }) => source)
+    .filter((source) => isLogSourceSelected(source, layer.services));
+
+  const gutter = createLogGutter(shownSources, stamps, body.columns);
+  const columns = Math.max(1, inside.columns - gutter.columns);
+  const shift = display.wrap ? 0 : layer.scrollX;
+  const maskSecrets = (source: number, line: string): string =>
+    model.logFeed?.maskSecrets(shownSources.find(({ index }) => index === source)?.container ?? '', line) ?? line;
+  const painter = createLogPainter(buffer, finder, { display, theme, columns, rows, shift, maskSecrets });
+  const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
+  const page = layOutLogPage(layer, buffer, view, rows, heightOf);
+
+  const marked = new Set(layer.marked.filter((line) => buffer.contains(line)).map((line) => line.slot));
+  const isSearching = finder.state !== null && finder.state.error === null;
+  /** For each row, the index of the log line that it belongs to. */
+  const lineIndexByRow: number[] = [];
+  const painted = page.slots.flatMap((slot, index) => {
+    const hit = isSearching && finder.matches(slot);
+    const context = isSearching && layer.onlyMatches && !hit;
+    const flags = { marked: marked.has(slot), hit, cursor: slot === page.cursor, context };
+    const drawn = drawLogLine(slot, flags, { buffer, gutter, painter, theme, columns: inside.columns });
+    for (const _ of drawn) lineIndexByRow.push(index);
+    return drawn;
+  });
+
+  // `page.above` counts the rows of a wrapped first line that are scrolled off the top.
+  const content: (Spans | string)[] = painted.slice(page.above, page.above + rows);
+  const streamError = page.slots.length === 0 ? logStreamError(layer, logs) : null;
+  if (streamError !== null) {
+    content.push([levelMark('degraded'), span(` ${sanitizeText(streamError)}`)]);
+  } else if (page.slots.length === 0) {
+    content.push(...emptyLogMessages(layer, logs).map((text) => [span(text, 'faint')]));
+  }
+  // The status line would repeat a stream error that is shown above, so it is then drawn only for a message.
+  if (hasStatus && (streamError === null || layer.message !== null)) {
+    const isCursorOnMatch = page.cursor !== null && isSearching && finder.matches(page.cursor);
+    const hiddenMatch = isCursorOnMatch ? painter.hiddenMatchPosition(page.cursor) : null;
+    while (content.length < rows) content.push([]);
+    content.splice(rows, Infinity, logStatusLine(layer, display, logs, hiddenMatch));
+  }
+
+  const { title, corner } = logTitleAndPosition(layer, logs, findPageRange(page, buffer), body.columns - 2);
+  const log = { ids: idsOf(page, buffer), ...view.layout };
+  useKeyLayout({ log, lines: buffer.size, page: Math.max(1, page.slots.length - 1), services: logServiceNames(logs) });
+  const targetAt = (row: number) => toLayerTarget(row >= 0 && row < rows ? lineIndexByRow[page.above + row] : -1);
+  return <Frame title={title} corner={corner} rows={content} targetAt={targetAt} />;
+}
+
+/** Filters the buffer by the layer's services and levels, and by the search if it is valid and matches-only mode is on. */
+function filterLog(layer: LogLayer, context: number, { buffer, finder, follower }: LogPipeline): FilteredLogView {
+  const { services, levels, onlyMatches } = layer;
+  const selected = follower.sources.filter(({ source }) => isLogSourceSelected(source, services));
+  const sources = services === null ? null : new Set(selected.map(({ source }) => source.index));
+  const search = finder.state;
+  const matches = search !== null && search.error === null ? (slot: number) => finder.matches(slot) : null;
+  return createFilteredLogView(buffer, { sources, levels, matches, context: onlyMatches ? context : null });
+}
+
+const idsOf = ({ slots }: LogPage, buffer: LogBuffer): readonly LogLineId[] => slots.map((slot) => buffer.idOf(slot));
+
+function findPageRange({ slots }: LogPage, buffer: LogBuffer) {
+  const first = slots[0];
+  const last = slots.at(-1);
+  if (first === undefined || last === undefined) return null;
+  const position = (slot: number) => (buffer.positionOf(buffer.idOf(slot)) ?? 0) + 1;
+  return { first: position(first), last: position(last), of: buffer.size };
+}

@@ -1,0 +1,167 @@
+import { listMenuDrills } from '../../drills/plan/choose.ts';
+import { keyBindings } from '../../keys/bindings.ts';
+import { formatBindingKeys } from '../../keys/key-reference.ts';
+import { isLogBinding } from '../../keys/resolve.ts';
+import type { KeyBinding, KeyIntent, KeyScope } from '../../keys/types.ts';
+import type { StackChoice } from '../../platform/platform.ts';
+import { membersIn } from '../../stack/clusters.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import { memberKey } from '../../systems/kit/pane.ts';
+import { searchByWords } from '../../text/filter.ts';
+import { span } from '../../text/spans.ts';
+import { nextSortOrder } from '../../text/table.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
+import { listActionTargetPairs } from '../actions/action-menu-items.ts';
+import { useKeyLayout } from '../components/key-layout.ts';
+import { Menu, type MenuItem } from '../components/Menu.tsx';
+import { listProjectCommands } from '../connections/project-commands.tsx';
+import { allContainerTargets, listedMemberTargets } from '../detail/targets.ts';
+import type { LayerProps, ScreenModel } from '../frame/screen.ts';
+import { activeTableId, closeTopLayer, type LayerOfKind, type UiState } from '../layers.ts';
+import { findLogLayer } from '../logs/state-logs.ts';
+import { isBindingUnsupported, paneById } from '../overview/panes.ts';
+import { sessionTabs } from '../sessions/tabs.ts';
+import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
+import { listApplications, listClientCommands } from '../trace/commands.ts';
+
+/** A palette entry: the intent of a key binding, or an action on a target. */
+type Command = { readonly name: string; readonly help: string; readonly keys: string; readonly intent: KeyIntent };
+
+/**
+ * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
+ * appear only above a log. Drills, members and actions appear only once something is typed, because there are so many.
+ */
+function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
+  const { state, theme } = model;
+  const below = closeTopLayer(state);
+  const scopes: readonly KeyScope[] =
+    findLogLayer(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
+
+  const isListed = (binding: KeyBinding): boolean => {
+    if (!scopes.includes(binding.scope) || unlisted.has(binding.intent.ui)) return false;
+    if (!isBindingAvailable(state, binding) || isBindingUnsupported(binding, model)) return false;
+    const dependsOnScreen = isLogBinding(binding) || binding.scope === 'past';
+    return !dependsOnScreen || isIntentEnabled(below, binding.intent);
+  };
+
+  const commands = keyBindings.filter(isListed).map((binding) => ({
+    name: binding.label,
+    help: binding.help,
+    keys: formatBindingKeys(binding, theme.ascii),
+    intent: binding.intent,
+  }));
+  const projectCommands = listProjectCommands(model).map(({ name, description, intent }) => ({
+    name,
+    help: description,
+    keys: '',
+    intent,
+  }));
+  if (typed === '') return [...projectCommands, ...commands];
+
+  const all = [
+    ...projectCommands,
+    ...commands,
+    ...drillCommands(model),
+    ...memberCommands(model),
+    ...actionCommands(model),
+    ...clientCommands(model),
+  ];
+  return searchByWords(typed, all, ({ name, help }) => ({ name, description: help }));
+}
+
+/** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
+const unlisted: ReadonlySet<KeyIntent['ui']> = new Set(['move', 'node-step', 'page', 'palette', 'back', 'quit-now']);
+
+function drillCommands({ drills, view }: ScreenModel): readonly Command[] {
+  if (drills === null || view === null) return [];
+  return listMenuDrills(view).map(({ id, label, does }) => ({
+    name: sanitizeText(id),
+    help: sanitizeText(`${label}: ${does}`),
+    keys: '',
+    intent: { ui: 'break', drill: id },
+  }));
+}
+
+function memberCommands({ view }: ScreenModel): readonly Command[] {
+  if (view === null) return [];
+  const members = systemNames.flatMap((system) =>
+    membersIn(view.report, system).map(({ name }) => ({ name, pane: system, key: memberKey(system, name, undefined) })),
+  );
+
+  const others: { name: string; pane: string; key: string }[] = [];
+  for (const { name, member, container } of allContainerTargets(view)) {
+    if (member === null && container !== null) others.push({ name, pane: 'containers', key: container });
+  }
+
+  return [...members, ...others].map(({ name, pane, key }) => ({
+    name: sanitizeText(name),
+    help: 'Show its details',
+    keys: '',
+    intent: { ui: 'show', pane, key },
+  }));
+}
+
+function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
+  if (actions === null || view === null) return [];
+  const subjects = [...allContainerTargets(view), ...listedMemberTargets(view)];
+  return listActionTargetPairs(actions.list(), subjects, view).map(({ action, target }) => ({
+    name: sanitizeText(`${action.label.toLowerCase()} ${target.name}`),
+    help: sanitizeText(action.description),
+    keys: '',
+    intent: { ui: 'act', actions: [action.id], on: [target] },
+  }));
+}
+
+function clientCommands({ state, view, trace }: ScreenModel): readonly Command[] {
+  if (!state.canAttach || view === null) return [];
+  return listApplications(view).flatMap((client) =>
+    listClientCommands(client, trace?.attachedClient === client).map(({ name, description, intent }) => ({
+      name: sanitizeText(`${name} ${client}`),
+      help: description,
+      keys: '',
+      intent,
+    })),
+  );
+}
+
+function stackChoices(typed: string, stacks: readonly StackChoice[] | string): readonly Command[] {
+  const all = (typeof stacks === 'string' ? [] : stacks).map(
+    ({ label, flags }): Command => ({ name: sanitizeText(label), help: '', keys: '', intent: { ui: 'switch', flags } }),
+  );
+  return typed === '' ? all : searchByWords(typed, all, ({ name }) => ({ name }));
+}
+
+export function CommandPalette({ layer, model }: LayerProps<LayerOfKind<'palette'>>) {
+  const { filter, stacks } = layer;
+  const choices = stacks === undefined ? paletteChoices(filter, model) : stackChoices(filter, stacks);
+  const nameWidths = choices.slice(0, 40).map(({ name }) => name.length + 2);
+  const maxWidth = stacks === undefined ? 32 : 72;
+  const width = Math.min(maxWidth, Math.max(20, ...nameWidths));
+  const rows = choices.map(
+    ({ name, help, keys }): MenuItem => [[span(padToWidth(name, width)), span(help, 'faint')], [span(keys, 'faint')]],
+  );
+
+  const title = [
+    span(stacks === undefined ? ': ' : 'Switch to ', 'strong'),
+    span(sanitizeText(layer.filter)),
+    span('▏'),
+  ];
+  const noStack = typeof stacks === 'string' ? sanitizeText(stacks) : 'no other stack matches';
+  const empty = stacks === undefined ? 'no command matches' : noStack;
+  useKeyLayout({ commands: choices.map(({ intent }) => intent) });
+  return <Menu title={title} items={rows} index={layer.index} maxItems={12} empty={empty} />;
+}
+
+export function SortMenu({ layer, state }: { readonly layer: LayerOfKind<'sort'>; readonly state: UiState }) {
+  const sessionList = state.layers.find((below) => below.kind === 'sessions');
+  const current = state.sorts[activeTableId(state)];
+  const rows = layer.columns.map((sortable): MenuItem => {
+    const next = nextSortOrder(sortable, current).descending ? 'descending ↓' : 'ascending ↑';
+    const currentMark =
+      current?.column === sortable.column ? [span(current.descending ? 'current ↓' : 'current ↑', 'faint')] : [];
+    return [[span(padToWidth(sortable.title, 14)), span(next, 'faint')], currentMark];
+  });
+  const table = sessionList ? sessionTabs[sessionList.view] : paneById(state.pane);
+  const title = [span('Sort ', 'strong'), span(`${table.title} by`)];
+  return <Menu title={title} items={rows} index={layer.index} />;
+}

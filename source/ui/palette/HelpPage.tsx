@@ -1,0 +1,73 @@
+import { use } from 'react';
+import { formatBindingKeys, groupBindingsByScope } from '../../keys/key-reference.ts';
+import { mouseHelp } from '../../keys/mouse.ts';
+import type { KeyBinding } from '../../keys/types.ts';
+import { createTextFilter } from '../../text/filter.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { padToWidth } from '../../text/text.ts';
+import { ThemeContext } from '../components/Area.tsx';
+import { TextFrame, useFrameInside } from '../components/Frame.tsx';
+import { Line } from '../components/Line.tsx';
+import { useScroll } from '../components/ScrollView.tsx';
+import type { ScreenModel } from '../frame/screen.ts';
+import type { LayerOfKind } from '../layers.ts';
+import { closeTopLayer } from '../layers.ts';
+import { isBindingUnsupported } from '../overview/panes.ts';
+import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
+
+type HelpProps = Pick<ScreenModel, 'view' | 'state'> & { readonly layer: LayerOfKind<'help' | 'events'> };
+type HelpGroup = { readonly title: string; readonly entries: readonly Readonly<{ keys: string; help: string }>[] };
+
+/** All key bindings, grouped by scope, and a legend of the symbols. Only the visible lines become components. */
+export function HelpPage(props: HelpProps) {
+  const { matches } = createTextFilter(props.layer.filter);
+  const { columns } = useFrameInside();
+  const groups = [...listKeyGroups(props, use(ThemeContext).ascii), mouseHelp, { title: 'Symbols', entries: symbols }];
+  const lines: Spans[] = [];
+  for (const { title, entries } of groups) {
+    const matching = entries.filter(({ keys, help }) => matches(`${keys} ${help} ${title}`));
+    if (matching.length === 0) continue;
+    if (lines.length > 0) lines.push([]);
+    lines.push([span(title, 'faint')]);
+    for (const { keys, help } of matching)
+      lines.push(...hangingIndentSpans([span('  '), span(padToWidth(keys, 16), 'strong')], help, columns));
+  }
+
+  const { from, to, corner } = useScroll(lines.length, props.layer);
+  return (
+    <TextFrame title={titleSpans('Keys')} corner={corner}>
+      {lines.length === 0 && <Line style="faint">no key matches</Line>}
+      {lines.slice(from, to).map((line, row) => (
+        <Line key={from + row}>{line}</Line>
+      ))}
+    </TextFrame>
+  );
+}
+
+/** If help is opened from logs, drills, sessions or history, the keys of that screen come first. */
+function listKeyGroups({ view, state }: HelpProps, isAscii: boolean): readonly HelpGroup[] {
+  const isPastOrReplay = state.past !== null || state.replay;
+  const firstScope = activeKeyScopes(closeTopLayer(state)).find(
+    (scope) => ['log', 'drill', 'sessions', 'trace'].includes(scope) || (scope === 'past' && isPastOrReplay),
+  );
+  const isOffered = (key: KeyBinding) => isBindingAvailable(state, key) && !isBindingUnsupported(key, { view, state });
+  const toEntry = (binding: KeyBinding) => ({ keys: formatBindingKeys(binding, isAscii), help: binding.help });
+  return groupBindingsByScope(isOffered)
+    .toSorted((a, b) => Number(b.scope === firstScope) - Number(a.scope === firstScope))
+    .map(({ title, bindings }) => ({ title, entries: bindings.map(toEntry) }));
+}
+
+const symbols = [
+  { keys: '● ▲ ✖ ?', help: 'ok, degraded, down, unknown' },
+  {
+    keys: 'can lose 1',
+    help: 'If any one member fails, the system keeps accepting writes or recovers by failing over',
+  },
+  { keys: '*etcd1', help: 'The row is marked; actions apply to all marked rows' },
+  { keys: '★', help: 'The etcd leader, Patroni leader or Redis master' },
+  { keys: 'stale 2 s', help: 'The last response is 2 s old and the next is overdue, so the metrics are hidden' },
+  { keys: 'no answer', help: 'The member did not answer a poll, but it may still be running' },
+  { keys: 'missing', help: 'The container was removed' },
+  { keys: 'PAST', help: 'The screen shows an earlier time; press Esc to return to the live view' },
+  { keys: 'PAUSED', help: 'The display is paused while monitoring continues; press p or Esc to resume' },
+] as const;
