@@ -241,8 +241,19 @@ class StackMonitor {
 
   /** Applies new container states at once, then runs discovery. Runs are queued, so their results stay in order. */
   #rediscover(events: readonly ContainerEvent[]): void {
+    if (events.length > 0 && events.every((event) => this.#isOfOtherProject(event))) return;
     this.#applyContainerStates(events);
     this.#discovering = this.#discovering.then(() => this.#runDiscovery(events));
+  }
+
+  /** What another project means for this one, such as its dashboards, is found by the discovery after each ping. */
+  #isOfOtherProject({ containerId, project }: ContainerEvent): boolean {
+    const { stack, containers = [] } = this.#discovered?.topology ?? {};
+    // A network's event names no project.
+    const owner =
+      project ?? this.#watch?.details.find(({ container }) => container.id === containerId)?.container.project;
+    if (!this.#isStackChosen || owner == null || owner === stack) return false;
+    return containers.length > 0 && containers.every((container) => container.project !== owner);
   }
 
   #applyContainerStates(events: readonly ContainerEvent[]): void {

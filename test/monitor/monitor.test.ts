@@ -152,6 +152,20 @@ test('later discoveries stay on the stack that was found first', async () => {
   await expect.poll(() => requestedStacks).toEqual([null, 'paws']);
 });
 
+test("another project's container causes no discovery", async () => {
+  const engine = fakeEngine(names.map((name) => details(name)));
+  const onDiscovery = vi.fn();
+  monitor = watch(engine, answer, { onDiscovery });
+  await monitor.refresh();
+  const { inspect } = engine.calls;
+  engine.emit({ containerId: 'theirs', project: 'other', type: 'started' });
+  await expect.poll(() => engine.calls.inspect).toBeGreaterThan(inspect);
+  await monitor.refresh();
+  expect(onDiscovery).toHaveBeenCalledTimes(1);
+  engine.emit({ containerId: 'ours', project: 'paws', type: 'started' });
+  await expect.poll(() => onDiscovery).toHaveBeenCalledTimes(2);
+});
+
 test("container events use the engine's timestamp, converted to the local clock", async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   engine.setClockSkew(90_000);

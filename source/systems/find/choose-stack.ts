@@ -18,7 +18,8 @@ export const plainStackName = 'containers';
 export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
   if (project === null) return listStacks(all)[0] ?? { name: '', containers: [] };
 
-  const groups = groupByProject(all);
+  // Recognising a container parses its command, which is wasted on other projects.
+  const groups = groupByProject(all.filter(({ container }) => (container.project ?? project) === project));
   const group = groups.find(({ name }) => name === project) ?? groups.find((other) => hasPlainName(other, project));
   return { name: project, containers: group?.containers ?? [] };
 }
