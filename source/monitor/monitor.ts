@@ -48,6 +48,8 @@ import type { CreateInspector, Inspector, Monitor, MonitorOptions } from './type
 const roundMs = 250;
 const latePublishDelayMs = 100;
 const fileCheckIntervalMs = 1_000;
+/** Every third ping. */
+const settledDiscoveryMs = 14_000;
 
 export function createMonitor(options: MonitorOptions): Monitor {
   const monitor = new StackMonitor(options);
@@ -95,6 +97,7 @@ class StackMonitor {
   readonly #stranded: ReturnType<typeof createStrandedClientTracker>;
   /** Late responses arrive in bursts when the machine is busy, so publish them together. */
   readonly #publishLate = createDeferredCall(() => this.#publish([]));
+  #lastInput: (Pick<PlatformWatcher, 'details' | 'view'> & { readonly at: number }) | null = null;
   readonly #retryDiscovery = createDeferredCall(() => this.#rediscover([]));
   readonly #fileCheck = createDeferredCall(() => this.#checkFiles());
 
@@ -233,7 +236,9 @@ class StackMonitor {
     this.#watch ??= watchPlatform({
       connect: this.#options.connect,
       now: this.#options.now,
-      onChange: (events) => this.#rediscover(events),
+      onChange: (events) => {
+        if (this.#needsDiscovery(events)) this.#rediscover(events);
+      },
       onEvent: (event) => this.#onEvent(event),
     });
     return this.#watch;
@@ -241,9 +246,21 @@ class StackMonitor {
 
   /** Applies new container states at once, then runs discovery. Runs are queued, so their results stay in order. */
   #rediscover(events: readonly ContainerEvent[]): void {
-    if (events.length > 0 && events.every((event) => this.#isOfOtherProject(event))) return;
+    this.#lastInput = this.#watch && { details: this.#watch.details, view: this.#watch.view, at: this.#options.now() };
     this.#applyContainerStates(events);
     this.#discovering = this.#discovering.then(() => this.#runDiscovery(events));
+  }
+
+  /** Each ping reports a change without events. A healthy, unchanged stack need not read its files again that often. */
+  #needsDiscovery(events: readonly ContainerEvent[]): boolean {
+    if (events.length > 0) return !events.every((event) => this.#isOfOtherProject(event));
+
+    const last = this.#lastInput;
+    if (last === null || last.view !== this.#watch?.view || this.store.get()?.report.verdict.level !== 'ok')
+      return true;
+    const { details } = this.#watch;
+    const isSame = details.length === last.details.length && details.every((entry, at) => entry === last.details[at]);
+    return !isSame || this.#options.now() - last.at >= settledDiscoveryMs;
   }
 
   /** What another project means for this one, such as its dashboards, is found by the discovery after each ping. */

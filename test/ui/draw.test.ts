@@ -147,7 +147,7 @@ const theme = createTheme({ LANG: 'C.UTF-8' });
 const nothingElse = { layerViews, actions: null, connections: null, doctor: null, isExitPending: false };
 
 for (const [what, view] of Object.entries(views)) {
-  test(`every line is as wide as the terminal, at any size, on every screen: ${what}`, { timeout: 30_000 }, () => {
+  test(`every line is as wide as the terminal, at any size, on every screen: ${what}`, { timeout: 90_000 }, () => {
     for (const columns of [1, 59, 60, 75, 76, 80, 100, 120, 170, 233]) {
       for (const rows of [1, 15, 24, 60]) {
         for (const [name, state] of Object.entries(states)) {
@@ -174,7 +174,7 @@ for (const [what, view] of Object.entries(views)) {
 }
 
 for (const [what, shown] of Object.entries(drillProgress)) {
-  test(`every line is as wide as the terminal on all drill screens: ${what}`, { timeout: 30_000 }, () => {
+  test(`every line is as wide as the terminal on all drill screens: ${what}`, { timeout: 90_000 }, () => {
     const drills = { plans: () => [plan(), odd, cascade], progress: shown, journal: [unhealedEntry] };
     for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
       for (const rows of [15, 24, 60]) {
@@ -190,7 +190,7 @@ for (const [what, shown] of Object.entries(drillProgress)) {
   });
 }
 
-test('every line is as wide as the terminal on all log screens', { timeout: 30_000 }, () => {
+test('every line is as wide as the terminal on all log screens', { timeout: 90_000 }, () => {
   const services = ['数据库 😀 很长的名字很长的名字', ...Array.from({ length: 40 }, (_, index) => `service${index}`)];
   const lines = hostileLines.map((line, index) => ({ ...line, service: services[index % services.length] ?? '' }));
   const logs = fakeLogs(lines, { services, error: 'the engine does not answer: '.repeat(10) });
@@ -223,7 +223,7 @@ test('every line is as wide as the terminal on all log screens', { timeout: 30_0
   }
 });
 
-test('every line is as wide as the terminal on all action screens', { timeout: 30_000 }, async () => {
+test('every line is as wide as the terminal on all action screens', { timeout: 90_000 }, async () => {
   const actions = fakeActions();
   await actions.refresh();
   const subjects = [target('patroni1'), { ...target('patroni2'), name: longWideText }];

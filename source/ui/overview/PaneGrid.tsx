@@ -1,23 +1,36 @@
 import { Box } from 'ink';
-import { Children, isValidElement, type PropsWithChildren } from 'react';
+import { Children, createContext, isValidElement, memo, type PropsWithChildren, type ReactNode, use } from 'react';
 import type { PaneId } from '../../systems/kit/pane.ts';
 import { Area } from '../components/Area.tsx';
 import type { LayoutBand } from './layout.ts';
 
+type GridProps = { readonly bands: readonly LayoutBand[] };
+const PanesContext = createContext<ReadonlyMap<PaneId, ReactNode>>(new Map());
+const Slot = ({ id }: { readonly id: PaneId }) => use(PanesContext).get(id);
+
 /** Places each child in the slot that its `id` was granted by `layOutPanes`. */
-export function PaneGrid({ bands, children }: PropsWithChildren<{ readonly bands: readonly LayoutBand[] }>) {
+export function PaneGrid({ bands, children }: PropsWithChildren<GridProps>) {
   const panes = Children.toArray(children).filter(isValidElement<{ readonly id: PaneId }>);
-  return bands.map(({ columns }) => (
+  return (
+    <PanesContext value={new Map(panes.map((pane) => [pane.props.id, pane]))}>
+      <Bands bands={bands} />
+    </PanesContext>
+  );
+}
+
+/** The boxes render only when the layout changes. */
+const Bands = memo(({ bands }: GridProps) =>
+  bands.map(({ columns }) => (
     <Box key={columns[0]?.slots[0]?.pane} flexShrink={0}>
       {columns.map(({ width, slots }) => (
         <Box key={slots[0]?.pane} flexDirection="column">
           {slots.map(({ pane, lines }) => (
             <Area key={pane} columns={width} lines={lines}>
-              {panes.find(({ props }) => props.id === pane)}
+              <Slot id={pane} />
             </Area>
           ))}
         </Box>
       ))}
     </Box>
-  ));
-}
+  )),
+);
