@@ -6,7 +6,7 @@ import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { createMultilineEntryTracker } from '../../logs/entries.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import { createOwnLineTest } from '../../logs/own-statements.ts';
-import { parseLogLine } from '../../logs/parse-line.ts';
+import { parseForDisplay } from '../../logs/request-line.ts';
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { createDeferredCall } from '../../monitor/deferred-call.ts';
 import type { FollowedLog } from '../../monitor/types.ts';
@@ -73,7 +73,7 @@ export class ServiceLog {
 
     // A progress bar overwrites itself after each carriage return.
     const visible = stripEscapeSequences(line.text.slice(line.text.lastIndexOf('\r') + 1));
-    const { level, message, fields, format } = parseLogLine(visible);
+    const { level, message, fields, format } = parseForDisplay(visible);
     const pairs = format === 'json' ? fields.map(([name, value]) => `${name}=${value}`) : [];
     const text = sanitizeForTerminal(this.#options.redact([message, ...pairs].join(' ')));
     const shown = { service: displayName(this.container), at: line.at, level, text };

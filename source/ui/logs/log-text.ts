@@ -1,5 +1,5 @@
 import { type AnsiSpan, parseAnsiSpans } from '../../logs/ansi.ts';
-import { parseLogLine } from '../../logs/parse-line.ts';
+import { parseForDisplay } from '../../logs/request-line.ts';
 import { sanitizeForTerminal, toSanitizedSpans } from '../../logs/sanitize.ts';
 import type { LogBuffer } from '../../logs/types.ts';
 import type { LogDisplayText, StyledRun } from './log-rows.ts';
@@ -44,7 +44,7 @@ export function decodeLogDisplayText(
   const maxLength = columns * 2 + 64;
   if (display.raw) return { ...joinPieces(splitIntoPieces(line, display.ansi, maxLength)), omittedBytes };
 
-  const { message, format, fields: all } = parseLogLine(maskSecrets?.(buffer.source(slot), line) ?? line);
+  const { message, format, fields: all } = parseForDisplay(maskSecrets?.(buffer.source(slot), line) ?? line);
   const fields = format === 'json' ? all : all.filter(([name]) => !boilerplateFields.has(name));
   const shown = joinPieces(splitIntoPieces(message, display.ansi, maxLength));
   if (fields.length === 0) return { ...shown, omittedBytes };

@@ -1,0 +1,57 @@
+/** Puts the method, path, status and duration of a JSON request log in front, for display. */
+import { forEachJsonPair, jsonValueText } from '../base/log-formats/scan-json.ts';
+import { type ParsedLogLine, parseLogLine } from './parse-line.ts';
+
+/** pino-http nests its fields in `req` and `res`, and Caddy in `request`. */
+const nestingKeys = new Set(['req', 'res', 'request', 'response', 'http']);
+
+type Field = readonly [name: string, value: string];
+type FieldPattern = readonly [name: RegExp, value: RegExp];
+
+const patterns = {
+  method: [/^(http[._]|request_)?method$/, /^[A-Z]{3,7}$/],
+  path: [/^(http[._]|request_)?(url|uri|path)$/, /^(\/|https?:)/],
+  // django-structlog has both in one field.
+  methodAndPath: [/^request$/, /^[A-Z]{3,7} \//],
+  status: [/^(http[._])?(status(_?code)?|code)$/i, /^[1-5]\d\d$/],
+  duration: [/^(response_?time|duration|latency|elapsed|took)(_?ms|_s|_seconds)?$/i, /^\d[\w.µ+-]*$/],
+} as const satisfies Record<string, FieldPattern>;
+
+/** Like `parseLogLine`, but a request's message begins like `GET /orders 404 2 ms`. */
+export function parseForDisplay(text: string): ParsedLogLine {
+  const line = parseLogLine(text);
+  if (line.format !== 'json') return line;
+
+  const nested = line.fields.filter(([name, value]) => nestingKeys.has(name) && value.startsWith('{'));
+  const all = [...line.fields, ...nested.flatMap(([, value]) => listFields(value))];
+  const find = ([name, value]: FieldPattern) => all.find((field) => name.test(field[0]) && value.test(field[1]));
+  const combined = find(patterns.methodAndPath);
+  const request = combined ? [combined] : [find(patterns.method), find(patterns.path)];
+  if (request.includes(undefined)) return line;
+
+  const duration = find(patterns.duration);
+  const leading = [...request, find(patterns.status), duration].filter((field) => field !== undefined);
+  const summary = leading.map((field) => (field === duration ? formatDuration(field, text) : field[1])).join(' ');
+  const rest = line.fields.filter((field) => !leading.includes(field) && !nested.includes(field));
+  return { ...line, message: `${summary}  ${line.message}`.trimEnd(), fields: [...rest, ...nested] };
+}
+
+function listFields(json: string): readonly Field[] {
+  const fields: Field[] = [];
+  forEachJsonPair(json, (key, from, to) => {
+    fields.push([key, jsonValueText(json, from, to)]);
+    return false;
+  });
+  return fields;
+}
+
+/** A number whose unit is unknown keeps its name instead. */
+function formatDuration([name, value]: Field, line: string): string {
+  if (Number.isNaN(Number(value))) return value;
+  // pino-http's responseTime is in ms. zap's production encoder, which Caddy uses, writes durations and `ts` in seconds.
+  const isMs = /ms$|^responseTime$/i.test(name);
+  const isSeconds = /_s(econds)?$/.test(name) || /"ts": ?\d{10}\./.test(line);
+  if (!isMs && !isSeconds) return `${name}=${value}`;
+  const ms = Number(value) * (isMs ? 1 : 1_000);
+  return `${ms < 10 ? Number(ms.toPrecision(2)) : Math.round(ms)} ms`;
+}
