@@ -106,9 +106,11 @@ function addAnswers(preview: ActionPreview, choices: readonly ActionChoice[], an
 
   const warnings = answers.flatMap((answer) => answer.warnings);
   const effects = [...new Set([...dangers.map(toSentence), ...preview.effects, ...warnings.map(toSentence)])];
-  if (harmful.length === 0) return { ...preview, effects };
+  const losses = [...(preview.losses ?? []), ...[...dangers, ...warnings].map(toSentence)];
+  const warned = losses.length === 0 ? { ...preview, effects } : { ...preview, effects, losses };
+  if (harmful.length === 0) return warned;
   // Enter selects the first choice.
   const isCancelFirst = safe.length === 0 || preview.choices[0]?.id === cancelChoice.id;
   const variants = preview.choices.filter(({ input }) => input !== undefined);
-  return { ...preview, effects, choices: [...(isCancelFirst ? [cancelChoice] : []), ...safe, ...harmful, ...variants] };
+  return { ...warned, choices: [...(isCancelFirst ? [cancelChoice] : []), ...safe, ...harmful, ...variants] };
 }

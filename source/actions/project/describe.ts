@@ -4,6 +4,7 @@ import { dirname, relative } from 'node:path';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
+import type { PlanTable } from '../../systems/kit/types.ts';
 import { type Draft as CallDraft, findImageWork } from './calls.ts';
 import type { Preview } from './preview.ts';
 import { exists } from './select.ts';
@@ -17,7 +18,7 @@ type Draft = CallDraft &
     readonly concerned: readonly ServiceFacts[];
   };
 
-export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'hasWarnings'> {
+export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losses' | 'table'> {
   const { facts, changes, possibleChanges, previews } = draft;
   const changed = facts.services.filter(({ name }) =>
     [...changes, ...possibleChanges].some(({ service }) => service === name),
@@ -25,21 +26,59 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'hasWa
   const resources = previews.flatMap(({ steps }) => steps?.deletedResources ?? []);
   const added = changes.length > 0 ? [] : previews.flatMap(({ steps }) => steps?.createdResources ?? []);
   const losses = describeLosses(draft);
+  const tabulated = [
+    ...describeChanges(changes),
+    ...describeFollowers(draft),
+    ...describePossibleChanges(possibleChanges),
+  ];
   const sentences = [
+    ...losses,
     ...facts.notices,
     ...describeWarnings(draft),
     ...describeImages(draft),
     ...resources.map((resource) => `Replaces the ${resource}.`),
     ...added.map((resource) => `Creates the ${resource}.`),
-    ...describeChanges(changes),
-    ...describeFollowers(draft),
-    ...describePossibleChanges(possibleChanges),
-    ...losses,
+    ...tabulated,
     ...describeExceptions(draft),
     ...describeWhatIsLeft(draft),
     ...describeFiles(changed),
   ];
-  return { effects: sentences.map(sanitizeLine), hasWarnings: losses.length > 0 };
+  const table = { rows: listRows(draft), sentences: tabulated.map(sanitizeLine) };
+  return { effects: sentences.map(sanitizeLine), losses: losses.map(sanitizeLine), table };
+}
+
+/** The containers of a service share a row, unless they undergo different changes. */
+function listRows(draft: Draft): PlanTable['rows'] {
+  const rows = [...draft.changes, ...draft.possibleChanges].map((change) => ({
+    service: sanitizeLine(change.service),
+    action: nameAction(change),
+    reason: draft.changes.includes(change) ? sanitizeLine(explainChange(change, draft)) : 'only if an image changes',
+  }));
+  return [...Map.groupBy(rows, (row) => JSON.stringify(row)).values()].map((group) => {
+    const row = group[0] as PlanTable['rows'][number];
+    return group.length === 1 ? row : { ...row, service: `${row.service} ×${group.length}` };
+  });
+}
+
+function nameAction({ kind, outcome }: PlannedChange): string {
+  if (kind === 'create') return { runs: 'create, start', completes: 'create, run', stopped: 'create' }[outcome];
+  if (kind === 'replace') return { runs: 'replace', completes: 'replace, run', stopped: 'replace, no start' }[outcome];
+  if (kind === 'start' && outcome === 'completes') return 'run again';
+  return kind === 'resume' ? 'unpause' : kind;
+}
+
+function explainChange({ kind, service, container, differences }: PlannedChange, draft: Draft): string {
+  if (kind === 'replace' && differences.length > 0) return describeDifferences(differences);
+  const replace = isForced(service, draft) ? 'as requested' : 'a dependency or a network changes';
+  const remove = `${container} is no longer needed`;
+  return {
+    replace,
+    remove,
+    create: 'no container yet',
+    start: 'not running',
+    resume: 'paused',
+    restart: 'follows a dependency',
+  }[kind];
 }
 
 const formatNames = (services: readonly ServiceFacts[]): string => formatFullList(services.map(({ name }) => name));
@@ -126,10 +165,13 @@ function describeChanges(changes: readonly PlannedChange[]): readonly string[] {
     .map((group) => describeChange(group[0] as PlannedChange, formatFullList(group.map(({ container }) => container))));
 }
 
-function describeFollowers({ changes, request, selection }: Draft): readonly string[] {
-  const forced = request.replaces === 'all' || request.renewsVolumes ? selection.targets.map(({ name }) => name) : [];
-  const unedited = changes.filter(({ kind, differences }) => kind === 'replace' && differences.length === 0);
-  const names = unedited.map(({ service }) => service).filter((name) => !forced.includes(name));
+const isForced = (service: string, { request, selection }: Draft): boolean =>
+  (request.replaces === 'all' || request.renewsVolumes === true) &&
+  selection.targets.some(({ name }) => name === service);
+
+function describeFollowers(draft: Draft): readonly string[] {
+  const unedited = draft.changes.filter(({ kind, differences }) => kind === 'replace' && differences.length === 0);
+  const names = unedited.map(({ service }) => service).filter((name) => !isForced(name, draft));
   return names.length === 0 ? [] : [`Compose replaces ${formatUnique(names)} because of a dependency or a network.`];
 }
 

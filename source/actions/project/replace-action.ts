@@ -72,6 +72,11 @@ export async function previewReplacement(context: ActionContext, builds: boolean
   });
   const planned = [...replacements.values()].map(({ plan }) => plan);
   const effects = [...new Set([...planned.flatMap((plan) => plan.effects), ...preview.effects])];
+  const losses = planned.flatMap((plan) => plan.losses);
+  const table = {
+    rows: planned.flatMap((plan) => plan.table.rows),
+    sentences: planned.flatMap((plan) => plan.table.sentences),
+  };
   const choices = preview.choices.map((choice) =>
     builds ? { ...choice, label: choice.label.replace('recreate', 'rebuild') } : choice,
   );
@@ -83,10 +88,13 @@ export async function previewReplacement(context: ActionContext, builds: boolean
       changes.filter((change) => change.kind === 'replace' && memberOfTarget(change, context.stackState) !== null)
         .length > 1,
   );
-  if (!replacesSeveralMembers) return { ...preview, effects, choices };
+  if (!replacesSeveralMembers) return { ...preview, effects, losses, table, choices };
+  const outage = 'These members go down at the same time: Compose recreates all replicas of a service.';
   return {
     ...preview,
-    effects: [...effects, 'These members go down at the same time: Compose recreates all replicas of a service.'],
+    effects: [...effects, outage],
+    losses: [...losses, outage],
+    table,
     choices: [cancelChoice, ...choices.filter(({ id }) => id !== cancelChoice.id)],
   };
 }

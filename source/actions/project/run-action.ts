@@ -58,7 +58,7 @@ const plans = createPlanStore(prepareForTargets);
 
 export async function previewChange(context: ActionContext, request: Request, label: string): Promise<ActionPreview> {
   const change = await plans.renew(context, request);
-  const { calls, effects, blockers } = change.plan;
+  const { calls, effects, losses, table, blockers } = change.plan;
   const question = findQuestion([change], context.input);
   if (question !== null) return question;
   if (blockers[0] !== undefined) return refusedPreview(blockers[0].message);
@@ -74,6 +74,8 @@ export async function previewChange(context: ActionContext, request: Request, la
   }
   return createActionPreview({
     effects: [...(await describeInterruptions(change)), ...effects],
+    losses,
+    table,
     commands: formatCalls(change.plan),
     choices: [{ id: 'go', label }, ...variants],
   });

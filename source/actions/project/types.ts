@@ -10,6 +10,7 @@ import type { ValueChoice } from '../../platform/compose/project/compare.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
+import type { PlanTable } from '../../systems/kit/types.ts';
 
 export type ProjectRequest = {
   /** Null selects the services of the active profiles, and any other that has a container. */
@@ -141,9 +142,10 @@ export type ProjectPlan = {
   readonly offeredJobs: readonly string[];
   /** The variables about which to ask the user. Without an answer, their values stay. */
   readonly unclearVariables: readonly string[];
-  /** Sentences for the user: every change, then what is kept or cannot be kept. */
+  /** Sentences for the user: what cannot be kept, every change, then what is kept. */
   readonly effects: readonly string[];
-  /** Whether one of them says that something cannot be kept. */
-  readonly hasWarnings: boolean;
+  /** Those of them that say that something cannot be kept. */
+  readonly losses: readonly string[];
+  readonly table: PlanTable;
   readonly blockers: readonly Blocker[];
 };

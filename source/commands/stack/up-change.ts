@@ -107,7 +107,7 @@ async function review(
   );
   const isDown = facts.services.every(({ containers }) => containers.length === 0);
   const hasDoubtfulFiles = canAsk && isDown && facts.notices.length > 0;
-  if (onlyStarts && !plan.hasWarnings && removed.length === 0 && !hasDoubtfulFiles)
+  if (onlyStarts && plan.losses.length === 0 && removed.length === 0 && !hasDoubtfulFiles)
     return { ...change, plan: { ...plan, possibleChanges: [] } };
 
   await requireConsent('Apply this plan?', context.signal);

@@ -51,10 +51,19 @@ export type ActionChoice = {
 
 export type DiffLine = { readonly sign: '+' | '-' | ' '; readonly text: string };
 
+/** A change of a project, by service. The screen shows it in place of the `sentences` among the effects. */
+export type PlanTable = {
+  readonly rows: readonly Readonly<Record<'service' | 'action' | 'reason', string>>[];
+  readonly sentences: readonly string[];
+};
+
 /** What an action would do in the current state. Two previews are equivalent if their JSON is equal. */
 export type ActionPreview = {
   /** Sentences that describe what is affected, what stops, and for how long. */
   readonly effects: readonly string[];
+  /** Those of the `effects` that say what is lost or at risk. */
+  readonly losses?: readonly string[];
+  readonly table?: PlanTable;
   /** The exact requests and commands that will be sent, without secrets. */
   readonly commands: readonly string[];
   /** A redacted `commands` for the timeline and recordings. Omitted if `commands` has no user input that may be secret. */

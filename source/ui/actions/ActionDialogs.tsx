@@ -1,10 +1,10 @@
 import { Box } from 'ink';
 import { formatDuration, formatList } from '../../base/format.ts';
-import type { ActionPreview, ActionProgress, ActionTarget, DangerLevel } from '../../systems/kit/types.ts';
+import type { ActionPreview, ActionProgress, ActionTarget, DangerLevel, PlanTable } from '../../systems/kit/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { type Spans, span, titleSpans } from '../../text/spans.ts';
-import { padToWidth } from '../../text/text.ts';
-import { useArea } from '../components/Area.tsx';
+import { padToWidth, widthOf } from '../../text/text.ts';
+import { AreaContext, useArea } from '../components/Area.tsx';
 import { Dialog, Panel } from '../components/Dialog.tsx';
 import { bullets, Choices, Line, Paragraphs, TextInput, TypedConfirmation } from '../components/Line.tsx';
 import type { LayerOfKind } from '../layers.ts';
@@ -40,10 +40,16 @@ const diffBullets = { '+': span('+ ', 'good'), '-': span('- ', 'bad'), ' ': span
 
 type PlanProps = ActionPreview & { readonly danger: DangerLevel; readonly skipped: readonly string[] };
 
-const Plan = ({ effects, diff, commands, danger, skipped }: PlanProps) => (
+const Plan = ({ effects, losses = [], table, diff, commands, danger, skipped }: PlanProps) => (
   <>
     <Paragraphs bullet={bullets.warning}>{skipped}</Paragraphs>
-    <Paragraphs bullet={dangerBullets[danger]}>{effects}</Paragraphs>
+    <Paragraphs bullet={danger === 'destroys' ? bullets.error : bullets.warning} style="strong">
+      {[...new Set(losses)]}
+    </Paragraphs>
+    {table && table.rows.length > 0 && <ServiceTable rows={table.rows} />}
+    <Paragraphs bullet={table ? bullets.note : dangerBullets[danger]}>
+      {effects.filter((text) => !losses.includes(text) && !table?.sentences.includes(text))}
+    </Paragraphs>
     {diff.map(({ sign, text }, index) => (
       <Paragraphs key={index} bullet={diffBullets[sign]} style={sign === ' ' ? 'faint' : 'strong'}>
         {text}
@@ -56,6 +62,30 @@ const Plan = ({ effects, diff, commands, danger, skipped }: PlanProps) => (
     ))}
   </>
 );
+
+function ServiceTable({ rows }: Pick<PlanTable, 'rows'>) {
+  const { columns, lines } = useArea();
+  const all = [{ service: 'SERVICE', action: 'ACTION', reason: 'REASON' }, ...rows];
+  const measure = (cell: 'service' | 'action') =>
+    Math.min(Math.floor(columns / 3), Math.max(...all.map((row) => widthOf(row[cell]))));
+  const widths = { service: measure('service'), action: measure('action'), reason: 0 };
+  widths.reason = columns - widths.service - widths.action - 6;
+  return (
+    <Box flexDirection="column" paddingLeft={2} marginBottom={lines < 16 ? 0 : 1}>
+      {all.map((row, index) => (
+        <Box key={index} gap={2}>
+          {(['service', 'action', 'reason'] as const).map((cell) => (
+            <Box key={cell} width={widths[cell]}>
+              <AreaContext value={{ columns: widths[cell], lines }}>
+                <Paragraphs style={index === 0 ? 'faint' : 'plain'}>{row[cell]}</Paragraphs>
+              </AreaContext>
+            </Box>
+          ))}
+        </Box>
+      ))}
+    </Box>
+  );
+}
 
 export const ActionInputDialog = ({ action, targets, typed, error }: LayerOfKind<'action-input'>) => (
   <Panel title={actionTitleSpans(action.label, targets)}>

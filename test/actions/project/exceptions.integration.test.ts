@@ -89,7 +89,7 @@ if (runsLongScenarios()) {
     await press(['U'], /› keep the container's value of API/);
     await press(['\x1b[B'], /› use the files' value/);
     await press(['Enter'], /› apply/);
-    await press(['J'], /Runs the job \S+ again/);
+    await press(['J'], /migrate +run again +not running/);
     const { events } = await project.watch(() => press(['Enter'], /Done after/));
     expect(events).toEqual({ 'migrate-1': 'start', 'web-1': replaced });
     expect(await project.variablesOf('web')).toContain('API=sandbox');

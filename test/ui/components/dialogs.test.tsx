@@ -59,3 +59,23 @@ test("an action's dialog offers its choices, unless the action is refused", () =
   update(<ConfirmActionDialog layer={{ ...layer, index: 0, preview: preview({ refused: 'no' }) }} />);
   expect(selected()).toBeUndefined();
 });
+
+test('a plan begins with its losses, which alone are warnings, and has a row for each service', () => {
+  const table = {
+    rows: [{ service: 'web ×2', action: 'replace', reason: 'variable PORT' }],
+    sentences: ['Replaces web.'],
+  };
+  const effects = ['Replaces web.', 'Uses compose.yaml.', 'TOKEN is lost.'];
+  const planned = preview({ effects, losses: ['TOKEN is lost.'], table, commands: [] });
+  expect(
+    show(<ConfirmActionDialog layer={{ ...layer, preview: planned }} />)
+      .lines()
+      .slice(2, 7),
+  ).toEqual([
+    '  ▲ TOKEN is lost.',
+    '    SERVICE  ACTION   REASON',
+    '    web ×2   replace  variable PORT',
+    '',
+    '  · Uses compose.yaml.',
+  ]);
+});
