@@ -2,29 +2,28 @@ import { displayWidth } from '../base/format.ts';
 import { isUtf8Locale } from '../base/locale.ts';
 
 /**
- * SGR parameters for the colours that distinguish services. They carry no status meaning and are readable on dark and
- * light backgrounds. The order is fixed, so that a service has the same colour in the UI and in piped output.
+ * SGR parameters for the colours that distinguish services. They are readable on dark and light backgrounds. Green,
+ * yellow and red are left out, because they would say how a service is doing.
  */
 export const serviceColours = {
   cyan: '36',
   magenta: '35',
   // The normal blue is too dark on black.
   blue: '94',
-  green: '32',
-  'strong-cyan': '1;36',
-  'strong-magenta': '1;35',
-  'strong-blue': '1;94',
-  'strong-green': '1;32',
+  orange: '38;5;172',
+  slate: '38;5;66',
+  pink: '38;5;205',
+  violet: '38;5;99',
+  tan: '38;5;137',
 } as const;
 export type ServiceColour = keyof typeof serviceColours;
 
 const hues = Object.keys(serviceColours) as ServiceColour[];
 
-/** Returns a stable colour for a name. Names that differ only in their last digit normally get different colours. */
-export function chooseServiceColour(name: string): ServiceColour {
-  // With these constants, web, worker, api and db get four different hues.
-  const hash = [...name].reduce((sum, letter) => (117 * sum + (letter.codePointAt(0) ?? 0)) % 1_009, 0);
-  return hues[hash % hues.length] ?? 'cyan';
+/** Gives each of a stack's names its own colour while there are enough. Any other name has none. */
+export function assignServiceColours(names: readonly string[]): (name: string) => ServiceColour | 'plain' {
+  const colours = new Map([...new Set(names)].map((name, index) => [name, hues[index % hues.length]]));
+  return (name) => colours.get(name) ?? 'plain';
 }
 
 /**
@@ -62,10 +61,7 @@ const styleCodes: Record<Style, StyleCodes> = {
 };
 
 function hueStyleCodes(): Record<ServiceColour, StyleCodes> {
-  const entries = Object.entries(serviceColours).map(([hue, codes]): [string, StyleCodes] => {
-    const [color = '', strong] = codes.split(';').reverse();
-    return [hue, strong === undefined ? { color } : { on: strong, off: '22', color }];
-  });
+  const entries = Object.entries(serviceColours).map(([hue, color]) => [hue, { color }]);
   return Object.fromEntries(entries) as Record<ServiceColour, StyleCodes>;
 }
 

@@ -7,7 +7,7 @@ import { parseLogLine } from '../../logs/parse-line.ts';
 import { toSanitizedSpans } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import { chooseServiceColour, serviceColours } from '../../text/theme.ts';
+import { assignServiceColours, serviceColours } from '../../text/theme.ts';
 import { decodeLogLine } from './logs-filter.ts';
 import type { LogSourceRegistry } from './logs-sources.ts';
 
@@ -116,7 +116,8 @@ function createNameFormatter(sources: LogSourceRegistry, color: boolean): (sourc
     const origin = sources.get(source);
     const name = origin === null ? '' : logSourceName(origin);
     const padded = name + ' '.repeat(Math.max(0, columns - displayWidth(name)));
-    const shown = paint(padded, serviceColours[chooseServiceColour(name)], color);
+    const hue = assignServiceColours(sources.all.map(logSourceName))(name);
+    const shown = hue === 'plain' ? padded : paint(padded, serviceColours[hue], color);
     names.set(source, shown);
     return shown;
   };

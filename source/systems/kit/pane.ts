@@ -1,5 +1,6 @@
 import { formatCount, formatDuration, formatElapsed, formatList } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
+import { displayName } from '../../base/replicas.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import { isLoginFailure } from '../../model/presence.ts';
@@ -11,7 +12,7 @@ import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, type SortOrder, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { chooseServiceColour, type Style } from '../../text/theme.ts';
+import { assignServiceColours, type Style } from '../../text/theme.ts';
 import type { HasNumericField } from './metrics.ts';
 import type { SessionsState } from './sessions.ts';
 
@@ -128,9 +129,30 @@ function listProblemTexts(row: MemberRowBase, view: StackView, now: number): rea
   return [span(age === null ? 'polling' : `stale ${formatDuration(age)}`, 'faint')];
 }
 
-/** Renders a member's name, with a star for the leader: `etcd2 ★`. */
-const memberCell = (name: string, isLeader: boolean): TextSpan =>
-  span(`${sanitizeText(name)}${isLeader ? ' ★' : ''}`, chooseServiceColour(name));
+const coloursBySnapshot = new WeakMap<Snapshot, (name: string) => Style>();
+
+/** Returns a service's colour, which is the same in every pane and log. */
+export function chooseServiceColour(name: string, view: Pick<StackView, 'snapshot'> | null): Style {
+  if (view === null) return 'plain';
+  const { snapshot } = view;
+  const colourOf = coloursBySnapshot.get(snapshot) ?? assignServiceColours(snapshot.containers.map(displayName).sort());
+  coloursBySnapshot.set(snapshot, colourOf);
+  return colourOf(name);
+}
+
+/** Colours the first column, which has the member's name. With several clusters, its heading is the cluster's name. */
+const toNameColumn = <Row extends Named>(
+  column: Column<Row>,
+  view: StackView,
+  cluster: string | null,
+): Column<Row> => ({
+  ...column,
+  title: cluster === null ? column.title : sanitizeText(cluster),
+  cell(row, columns) {
+    const cell = column.cell(row, columns);
+    return typeof cell === 'string' ? span(sanitizeText(cell), chooseServiceColour(row.name, view)) : cell;
+  },
+});
 
 /** Renders a member's role. The one that accepts writes stands out. */
 export const roleCell = (role: string): TextSpan =>
@@ -158,9 +180,8 @@ export const memberTable = <Row extends MemberRowBase>(
   { sort, now, cluster }: PaneOptions,
 ): TableSection =>
   createTableSection({
-    // With several clusters, the first column's heading is the name of the cluster.
     columns: columns.map((column, index) =>
-      index === 0 && cluster?.system === system ? { ...column, title: sanitizeText(cluster.name) } : column,
+      index === 0 ? toNameColumn(column, view, cluster?.system === system ? cluster.name : null) : column,
     ),
     rows,
     key: ({ name }) => memberKey(system, name, cluster),
@@ -189,7 +210,7 @@ export const memberNameColumn = <Row extends Named>(isLeader: (row: Row) => bool
   width: 8,
   grows: { by: 'content', max: 24 },
   priority: 100,
-  cell: (row) => memberCell(row.name, isLeader(row)),
+  cell: (row) => `${row.name}${isLeader(row) ? ' ★' : ''}`,
   sort: (row) => row.name,
 });
 

@@ -43,7 +43,7 @@ function LogView({ layer, logs, model }: LogLayerProps<LogLayer>) {
     .map(({ source }) => source)
     .filter((source) => isLogSourceSelected(source, layer.services));
 
-  const gutter = createLogGutter(shownSources, stamps, body.columns);
+  const gutter = createLogGutter(shownSources, stamps, body.columns, model.view);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const shift = display.wrap ? 0 : layer.scrollX;
   const maskSecrets = (source: number, line: string): string =>

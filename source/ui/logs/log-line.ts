@@ -1,11 +1,12 @@
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
 import type { LogBuffer, LogSource } from '../../logs/types.ts';
+import type { StackView } from '../../model/view.ts';
+import { chooseServiceColour } from '../../systems/kit/pane.ts';
 import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
-import { chooseServiceColour } from '../../text/theme.ts';
 import { levelLetters } from './level-letters.ts';
 import type { LogPainter } from './log-painter.ts';
 import type { TimestampFormatter } from './log-timestamp.ts';
@@ -18,7 +19,7 @@ export type LogGutter = {
   readonly service: number;
   readonly nameOf: (source: number) => string;
   /** Returns a service's colour. If only one service is shown, it is not coloured, which reduces the output by 10 %. */
-  readonly colourOf: (name: string) => Style;
+  readonly colourOf: (source: number) => Style;
 };
 
 /** Truncates a long replica name but keeps its trailing number, the only part that distinguishes it. */
@@ -38,9 +39,11 @@ export function createLogGutter(
   sources: readonly LogSource[],
   timestamps: TimestampFormatter,
   columns: number,
+  view: StackView | null,
 ): LogGutter {
   const maxColumns = maxServiceColumns(columns);
   const names = new Map(sources.map((source) => [source.index, gutterName(source, maxColumns)]));
+  const colours = new Map(sources.map((source) => [source.index, chooseServiceColour(logSourceName(source), view)]));
   const isSingleService = new Set(names.values()).size <= 1;
   const widest = Math.max(0, ...[...names.values()].map(widthOf));
   const service = isSingleService && columns < 100 ? 0 : Math.min(maxColumns, widest);
@@ -52,7 +55,7 @@ export function createLogGutter(
     timestamps,
     service,
     nameOf: (source) => names.get(source) ?? '?',
-    colourOf: isSingleService ? () => 'plain' : chooseServiceColour,
+    colourOf: (source) => (isSingleService ? 'plain' : (colours.get(source) ?? 'plain')),
   };
 }
 
@@ -100,7 +103,8 @@ function markSpan({ marked, hit }: LogLineFlags): TextSpan {
 
 function gutterSpans(slot: number, flags: LogLineFlags, buffer: LogBuffer, gutter: LogGutter): Spans {
   const { timestamps, service, nameOf } = gutter;
-  const name = nameOf(buffer.source(slot));
+  const source = buffer.source(slot);
+  const name = nameOf(source);
   const continues = buffer.continues(slot);
   const letter = continues ? undefined : levelLetters[buffer.level(slot) ?? 'info'];
 
@@ -108,7 +112,7 @@ function gutterSpans(slot: number, flags: LogLineFlags, buffer: LogBuffer, gutte
     markSpan(flags),
     ...(timestamps.columns > 0 ? [span(`${timestamps.of(slot)} `, 'faint')] : []),
     // In a multi-line entry, only the first line gets the service's colour.
-    ...(service > 0 ? [span(padToWidth(name, service), continues ? 'faint' : gutter.colourOf(name)), span(' ')] : []),
+    ...(service > 0 ? [span(padToWidth(name, service), continues ? 'faint' : gutter.colourOf(source)), span(' ')] : []),
     letter ?? span(' '),
     span(' '),
   ];
@@ -128,7 +132,7 @@ function noteRow(slot: number, flags: LogLineFlags, { buffer, gutter, theme, col
   const spans: Spans = [
     markSpan(flags),
     span(stamp, 'faint'),
-    ...(name === '' ? [] : [span(padToWidth(name, service), gutter.colourOf(name)), span(' ')]),
+    ...(name === '' ? [] : [span(padToWidth(name, service), gutter.colourOf(source)), span(' ')]),
     span('── ', 'faint'),
     span(text, 'strong'),
     span(` ${rule}`, 'faint'),

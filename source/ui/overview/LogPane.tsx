@@ -6,9 +6,10 @@ import { displayName } from '../../base/replicas.ts';
 import type { LogExcerpt, LogFeed, RecentLine } from '../../evidence/services/types.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
+import { chooseServiceColour } from '../../systems/kit/pane.ts';
 import { paintLine, type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf } from '../../text/text.ts';
-import { chooseServiceColour, type Theme } from '../../text/theme.ts';
+import type { Style, Theme } from '../../text/theme.ts';
 import { ThemeContext, useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import type { UiState } from '../layers.ts';
@@ -32,10 +33,12 @@ export function LogPane(props: LogPaneProps) {
   const names = containers.filter(({ name }) => container === null || name === container).map(displayName);
   const nameColumns = Math.min(useArea().columns >= 100 ? 16 : 11, Math.max(0, ...names.map(widthOf)));
 
-  const rows = excerpt.lines.map((line) => paintLogLine(line, nameColumns, inside.columns, theme));
+  const rows = excerpt.lines.map((line) =>
+    paintLogLine(line, chooseServiceColour(line.service, view), nameColumns, inside.columns, theme),
+  );
   if (rows.length === 0) rows.push(paintLine([span('no log lines yet', 'faint')], inside.columns, theme));
 
-  const title = buildTitle(container === null ? null : (names[0] ?? container), excerpt);
+  const title = buildTitle(container === null ? null : (names[0] ?? container), excerpt, view);
   const corner = container !== null && state.pane === 'containers' ? [span('Esc all services', 'faint')] : [];
   return <Frame title={title} corner={corner} edge="faint" rows={rows} />;
 }
@@ -56,7 +59,11 @@ function readExcerpt({ container, logFeed, state, view }: LogPaneProps, count: n
   return excerpt;
 }
 
-function buildTitle(service: string | null, { sampled, skippedCount, failure }: LogExcerpt): Spans {
+function buildTitle(
+  service: string | null,
+  { sampled, skippedCount, failure }: LogExcerpt,
+  view: StackView | null,
+): Spans {
   const notes: string[] = [];
   if (sampled.length > 0) notes.push(`sampled: too many lines from ${formatList(sampled)}`);
   if (skippedCount > 0) notes.push(`${plural(skippedCount, 'log')} not followed`);
@@ -65,24 +72,27 @@ function buildTitle(service: string | null, { sampled, skippedCount, failure }: 
     span('l ', 'faint'),
     span('Log'),
     span(' ── ', 'faint'),
-    service === null ? span('all services') : span(sanitizeText(service), chooseServiceColour(service)),
+    service === null ? span('all services') : span(sanitizeText(service), chooseServiceColour(service, view)),
     ...notes.flatMap((note) => [span(' · ', 'faint'), span(sanitizeText(note), 'strong')]),
   ];
 }
 
-const paintedLines = new WeakMap<RecentLine, Readonly<{ nameColumns: number; columns: number; row: string }>>();
+const paintedLines = new WeakMap<
+  RecentLine,
+  Readonly<{ colour: Style; nameColumns: number; columns: number; row: string }>
+>();
 
-function paintLogLine(line: RecentLine, nameColumns: number, columns: number, theme: Theme): string {
+function paintLogLine(line: RecentLine, colour: Style, nameColumns: number, columns: number, theme: Theme): string {
   const cached = paintedLines.get(line);
-  if (cached?.columns === columns && cached.nameColumns === nameColumns) return cached.row;
+  if (cached?.columns === columns && cached.nameColumns === nameColumns && cached.colour === colour) return cached.row;
 
   const spans = [
     span(columns >= 70 ? `${formatTimeOfDay(line.at)} ` : '', 'faint'),
-    span(`${padToWidth(sanitizeText(line.service), nameColumns)} `, chooseServiceColour(line.service)),
+    span(`${padToWidth(sanitizeText(line.service), nameColumns)} `, colour),
     levelLetters[line.level ?? 'info'] ?? span(' '),
     span(` ${sanitizeText(line.text)}`, line.level === 'debug' ? 'faint' : 'plain'),
   ];
   const row = paintLine(spans, columns, theme);
-  paintedLines.set(line, { nameColumns, columns, row });
+  paintedLines.set(line, { colour, nameColumns, columns, row });
   return row;
 }

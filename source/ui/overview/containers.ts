@@ -6,13 +6,18 @@ import { isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { historyPointsPerFiveMinutes, type Pane, type PaneOptions, viewAgeMs } from '../../systems/kit/pane.ts';
+import {
+  chooseServiceColour,
+  historyPointsPerFiveMinutes,
+  type Pane,
+  type PaneOptions,
+  viewAgeMs,
+} from '../../systems/kit/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { chooseServiceColour } from '../../text/theme.ts';
 import { describeWait, drawNotes, drawPorts } from './service-cells.ts';
 
 type Row = ContainerRow & {
@@ -237,10 +242,11 @@ const memoryCell = (used: number | null, { memoryLimitBytes: limit }: Row): Text
   span(formatBytes(used), used !== null && limit && used / limit > 0.9 ? 'bad' : 'plain');
 
 /** A column's two numbers are its width and its priority. A narrow pane drops the lowest priorities first. */
-const columnsFor = ({ report, history }: StackView, rows: readonly Row[]): readonly Column<Row>[] => [
+const columnsFor = ({ snapshot, report, history }: StackView, rows: readonly Row[]): readonly Column<Row>[] => [
   leftAlignedColumn('name', 'NAME', 10, 100, {
     grows: { by: 'content', max: 28 },
-    cell: (row) => span(sanitizeText(row.shownName), chooseServiceColour(displayName(row))),
+    cell: (row) =>
+      span(sanitizeText(row.shownName), row.isFailing ? 'bad' : chooseServiceColour(displayName(row), { snapshot })),
     sort: (row) => row.shownName,
   }),
   leftAlignedColumn('state', 'STATE', 11, 90, { cell: stateCell, sort: (row) => row.state }),

@@ -2,7 +2,7 @@
 import { formatCount } from '../../base/format.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
-import { chooseServiceColour } from '../../text/theme.ts';
+import { assignServiceColours } from '../../text/theme.ts';
 import { Frame, filterSpans, useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { toLayerTarget } from '../components/MouseArea.tsx';
@@ -33,13 +33,13 @@ function drawHeading({ time, server, statement, rows, took }: Widths): Spans {
   return [span(left + padToWidth('ROWS', rows, 'right') + padToWidth('TOOK', took, 'right'), 'faint')];
 }
 
-function drawRow(row: TraceRow, widths: Widths): Spans {
+function drawRow(row: TraceRow, widths: Widths, members: readonly string[]): Spans {
   const { sentAt, member } = row.runs[0] ?? row.latest;
   const rows = sumRuns(row, 'rows');
   const tookMs = sumRuns(row, 'durationMs');
   return [
     span(padToWidth(formatTimeOfDay(sentAt, widths.time > 12), widths.time), row.isAfterPause ? 'plain' : 'faint'),
-    span(padToWidth(sanitizeText(member), widths.server), chooseServiceColour(member)),
+    span(padToWidth(sanitizeText(member), widths.server), assignServiceColours(members)(member)),
     ...drawStatement(row, widths.statement, describeResult(row.latest)),
     span(padToWidth(rows === null ? '' : ` ${formatCount(rows)}`, widths.rows, 'right')),
     span(padToWidth(tookMs === null ? '' : formatMs(tookMs), widths.took, 'right')),
@@ -93,7 +93,7 @@ export function TraceList({ layer, session, isPaused }: ListProps) {
     <Frame
       title={drawTitle(session)}
       corner={drawCorner(layer, session, isPaused)}
-      rows={[...above, ...shown.map((row) => drawRow(row, widths))]}
+      rows={[...above, ...shown.map((row) => drawRow(row, widths, session.plan.members))]}
       isSelected={(line) => indexAt(line) === selectedIndex}
       targetAt={(line) => toLayerTarget(indexAt(line))}
     />

@@ -35,6 +35,6 @@ test('a service selects the logs of all its replicas, and a replica only its own
 });
 
 test('a narrow log gutter keeps the number of a replica', () => {
-  const gutter = createLogGutter(sources, { columns: 0 } as Parameters<typeof createLogGutter>[1], 80);
+  const gutter = createLogGutter(sources, { columns: 0 } as Parameters<typeof createLogGutter>[1], 80, null);
   expect(sources.map(({ index }) => gutter.nameOf(index))).toEqual(['backgrou…-1', 'backgrou…-2', 'db']);
 });

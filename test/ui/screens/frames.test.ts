@@ -74,3 +74,9 @@ test('draws only ASCII characters when UTF-8 is unavailable', async () => {
   expect(screen.text()).not.toMatch(/[^\x20-\x7e\n]/);
   await expect(`${screen.text()}\n`).toMatchFileSnapshot('ascii-120x40.txt');
 });
+
+test("a failing service's name is red, and no name is green", async () => {
+  const screen = await openScreen({ view: viewOf(unhealthy) });
+  expect(screen.raw()).toContain('\x1b[1;31mredis3');
+  expect(screen.raw()).not.toMatch(/\x1b\[(1;)?32m(etcd|patroni|redis|sentinel|backend)/);
+});

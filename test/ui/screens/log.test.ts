@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
-import { chooseServiceColour, createTheme } from '../../../source/text/theme.ts';
+import { assignServiceColours, createTheme } from '../../../source/text/theme.ts';
 import { type FakeLine, type FakeLogs, failover, fakeLogs, hostileLines, stackServices } from './fake-logs.ts';
 import { renderLogFrame, renderLogText } from './render-log.ts';
 import { openScreen, type TestScreen } from './screen.ts';
@@ -217,9 +217,11 @@ test('for any log content, every row is exactly the terminal width and contains 
 });
 
 test('a service always gets the same colour, and members of one system get different colours', () => {
-  const hues = (name: string) => [1, 2, 3].map((number) => chooseServiceColour(`${name}${number}`));
+  const colourOf = assignServiceColours(stackServices);
+  expect(new Set(stackServices.slice(0, 8).map(colourOf)).size).toBe(8);
+  const hues = (name: string) => [1, 2, 3].map((number) => colourOf(`${name}${number}`));
   for (const name of ['etcd', 'patroni', 'redis', 'sentinel']) expect(new Set(hues(name)).size).toBe(3);
   expect(hues('redis')).toEqual(hues('redis'));
   const { paint } = createTheme({ LANG: 'C.UTF-8', NO_COLOR: '1' });
-  expect(stackServices.map((name) => paint[chooseServiceColour(name)](name))).toEqual(stackServices);
+  expect(stackServices.map((name) => paint[colourOf(name)](name))).toEqual(stackServices);
 });
