@@ -80,6 +80,8 @@ export type KeyBinding = {
 export type ActionIntent =
   /** Toggles a row's mark, copies a connection string, or opens the actions, profiles, connection strings or doctor. */
   | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' }
+  /** Opens the selected service's published port in the browser. */
+  | { readonly ui: 'browse' }
   /** Asks for a password that a server requires. */
   | { readonly ui: 'password' }
   /** Opens the first available action in `actions`. `on` overrides the selected targets; `input` skips the prompt. */

@@ -11,7 +11,7 @@ import type { ActionTarget } from '../../systems/kit/types.ts';
 import { canActOnRow } from '../actions/state-actions.ts';
 import { selectedPaneAndKey, selectedTarget } from '../detail/targets.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
-import { closeTopLayer, toggleLayer, type UiState } from '../layers.ts';
+import { closeTopLayer, splitLayers, toggleLayer, type UiState } from '../layers.ts';
 import {
   finishLoadingConnectionStrings,
   showCopyResult,
@@ -19,6 +19,8 @@ import {
   withStatusMessage,
 } from './state-connections.ts';
 import type { HandoverSession } from './terminal-handover.ts';
+
+const canBrowse = ({ replay, isByAddress }: UiState): boolean => !replay && !isByAddress;
 
 /** Opens consoles, which temporarily take over the terminal, and lists connection strings. */
 export const connectionsFeature: Feature = {
@@ -31,6 +33,7 @@ export const connectionsFeature: Feature = {
       isAvailable: ({ connections }) => connections,
       isEnabled: ({ layers }) => layers.at(-1)?.kind === 'connections',
     },
+    browse: { isAvailable: canBrowse, isEnabled: (state) => canBrowse(state) && !splitLayers(state).dialog },
     console: { isAvailable: ({ actions }) => actions, isEnabled: canActOnRow },
   },
   scopes: { connections: () => ['dialog', 'list', 'global'], 'project-command': () => ['dialog', 'list', 'global'] },
@@ -115,6 +118,7 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
 
   return {
     perform(intent) {
+      if (intent.ui === 'browse') browse(context).then(showNote, (error) => showNote(toProblem(error).message));
       if (consoles !== null && performConsoleIntent(consoles, intent)) return true;
       if (connections === null) return false;
 
@@ -129,6 +133,14 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
       return true;
     },
   };
+}
+
+async function browse(context: FeatureContext): Promise<string> {
+  const { state, layout, view } = context;
+  const target = selectedTarget(state(), layout(), view());
+  const row = view()?.report.containers.find(({ name }) => name === target?.container);
+  const { browseService } = await import('./browser.ts');
+  return browseService(row, context);
 }
 
 function askToRun(state: UiState, { command, target }: Extract<KeyIntent, { of: 'command' }>): UiState {

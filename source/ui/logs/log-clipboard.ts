@@ -57,9 +57,11 @@ export async function setClipboard(text: string, env: Env, write: (sequence: str
   }
 }
 
+export const isOverSsh = (env: Env): boolean => Boolean(env.SSH_CONNECTION || env.SSH_CLIENT || env.SSH_TTY);
+
 /** Returns none over SSH: this machine's clipboard is then not the user's, and must not get a password. */
 function listCopyCommands(env: Env): Command[] {
-  if (env.SSH_CONNECTION || env.SSH_CLIENT || env.SSH_TTY || !env.PATH) return [];
+  if (isOverSsh(env) || !env.PATH) return [];
   const commands: Command[] = [['pbcopy']];
   if (env.WAYLAND_DISPLAY) commands.push(['wl-copy']);
   if (env.DISPLAY) commands.push(['xclip', '-selection', 'clipboard'], ['xsel', '--clipboard', '--input']);
