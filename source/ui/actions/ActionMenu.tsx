@@ -49,7 +49,7 @@ function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: 
   return filterEntries(all, filter);
 }
 
-/** What the row needs now comes first, then the team's commands. Faults and tests follow the row's own actions. */
+/** What the row needs now comes first, then the team's commands. What cannot run now comes last. */
 function listEntries(layer: MenuLayer, model: ScreenModel): readonly MenuEntry[] {
   const { subjects, filter, of } = layer;
   const { view, state } = model;
@@ -67,10 +67,11 @@ function listEntries(layer: MenuLayer, model: ScreenModel): readonly MenuEntry[]
   const suggested = suggestActions(view.report, row.container).flatMap((suggestion) =>
     items.filter(({ action, unavailableReason }) => action.id === suggestion.action && unavailableReason === null),
   );
-  const others = items.filter((item) => !suggested.includes(item));
+  const unavailable = items.filter(({ unavailableReason }) => unavailableReason !== null);
+  const others = items.filter((item) => !suggested.includes(item) && !unavailable.includes(item));
   const onRow = others.filter(({ action }) => action.scope !== 'stack');
   const onStack = others.filter(({ action }) => action.scope === 'stack');
-  return [...suggested, ...projectCommands, ...onRow, ...commands, ...onStack, ...drills];
+  return [...suggested, ...projectCommands, ...onRow, ...commands, ...onStack, ...drills, ...unavailable];
 }
 
 /** The stack stays visible above the menu. */

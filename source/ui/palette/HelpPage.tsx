@@ -2,17 +2,20 @@ import { use } from 'react';
 import { formatBindingKeys, groupBindingsByScope } from '../../keys/key-reference.ts';
 import { mouseHelp } from '../../keys/mouse.ts';
 import type { KeyBinding } from '../../keys/types.ts';
+import type { StackView } from '../../model/view.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
-import { padToWidth } from '../../text/text.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { ThemeContext } from '../components/Area.tsx';
 import { TextFrame, useFrameInside } from '../components/Frame.tsx';
 import { Line } from '../components/Line.tsx';
 import { useScroll } from '../components/ScrollView.tsx';
+import { findRowTarget } from '../detail/targets.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { closeTopLayer } from '../layers.ts';
 import { isBindingUnsupported } from '../overview/panes.ts';
+import { suggestActions } from '../overview/suggestions.ts';
 import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
 
 type HelpProps = Pick<ScreenModel, 'view' | 'state'> & { readonly layer: LayerOfKind<'help' | 'events'> };
@@ -44,17 +47,38 @@ export function HelpPage(props: HelpProps) {
   );
 }
 
-/** If help is opened from logs, drills, sessions or history, the keys of that screen come first. */
-function listKeyGroups({ view, state }: HelpProps, isAscii: boolean): readonly HelpGroup[] {
+/** If help is opened from logs, drills, sessions or history, the keys of that screen come first, and else the row's. */
+function listKeyGroups({ view, state, layer }: HelpProps, isAscii: boolean): readonly HelpGroup[] {
   const isPastOrReplay = state.past !== null || state.replay;
   const firstScope = activeKeyScopes(closeTopLayer(state)).find(
     (scope) => ['log', 'drill', 'sessions', 'trace'].includes(scope) || (scope === 'past' && isPastOrReplay),
   );
   const isOffered = (key: KeyBinding) => isBindingAvailable(state, key) && !isBindingUnsupported(key, { view, state });
   const toEntry = (binding: KeyBinding) => ({ keys: formatBindingKeys(binding, isAscii), help: binding.help });
-  return groupBindingsByScope(isOffered)
-    .toSorted((a, b) => Number(b.scope === firstScope) - Number(a.scope === firstScope))
-    .map(({ title, bindings }) => ({ title, entries: bindings.map(toEntry) }));
+  const groups = groupBindingsByScope(isOffered).toSorted(
+    (a, b) => Number(b.scope === firstScope) - Number(a.scope === firstScope),
+  );
+  const offered = groups.flatMap(({ bindings }) => bindings);
+  const isOnRow = firstScope === undefined && layer.filter === '' && state.layers.length === 1;
+  const first = view !== null && isOnRow ? listRowGroup(offered, view, state) : [];
+  return [...first, ...groups].map(({ title, bindings }) => ({ title, entries: bindings.map(toEntry) }));
+}
+
+/** Returns the keys that help on the selected row, or no group if it is no service or member. */
+function listRowGroup(offered: readonly KeyBinding[], view: StackView, { pane, selected }: ScreenModel['state']) {
+  const target = findRowTarget(view, pane, selected[pane] ?? '');
+  if (target === null) return [];
+
+  const row = view.report.containers.find(({ name }) => name === target.container);
+  const suggested = suggestActions(view.report, target.container).flatMap(({ action }) =>
+    offered.filter(({ intent }) => intent.ui === 'act' && intent.actions.includes(action)),
+  );
+  const ids = ['list.logs', 'list.open', 'list.shell'];
+  if (target.member !== null) ids.push('list.console');
+  else if (row?.state === 'running' && row.ports?.length) ids.push('list.browse');
+  const usual = [...ids, 'list.actions'].flatMap((id) => offered.filter((binding) => binding.id === id));
+  const fix = offered.filter(({ intent }) => intent.ui === 'finding' && view.report.verdict.level !== 'ok');
+  return [{ title: `For ${sanitizeText(target.name)}`, bindings: [...fix, ...suggested, ...usual] }];
 }
 
 const symbols = [

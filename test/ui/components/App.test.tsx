@@ -64,3 +64,9 @@ test('a screen reader gets the panes from Ink, as text', async () => {
   await screen.until(/sentinel1/);
   expect(screen.raw()).not.toMatch(/\x1b\[2;1H/);
 });
+
+test('help begins with the keys of the selected row', async () => {
+  const { stdin, text } = await openApp();
+  stdin.write('j?');
+  await expect.poll(text).toMatch(/Keys.*\n.*For etcd2.*\n.*r +Restart the container/);
+});
