@@ -201,6 +201,8 @@ export const keyBindings: readonly KeyBinding[] = [
     label: 'palette', help: 'Search for a command, a drill or a member by name', hint: { priority: 30 } },
   { id: 'screen.help', chords: ['?'], scope: 'global', intent: { ui: 'help' },
     label: 'help', help: 'Show this list of keys; press / to search it', hint: { priority: 95 } },
+  { id: 'app.legend', chords: ['L'], scope: 'global', intent: { ui: 'dialog', name: 'legend' }, yieldsKey: true,
+    label: 'legend', help: 'Explain the symbols on the screen' },
   { id: 'screen.back', chords: ['esc'], scope: 'global', intent: { ui: 'back' },
     label: 'back', help: 'Go back one step: stop typing, clear the filter, return to the live view, clear the marks, or close the view',
     hint: { priority: 92 } },

@@ -32,6 +32,8 @@ export type KeyIntent =
   /** Switches between the topology and the tables, or selects the next node of the topology. */
   | { readonly ui: 'topology' }
   | { readonly ui: 'node-step'; readonly by: 1 | -1 }
+  /** Opens or closes one of the `namedDialogs` of ui/OpenLayer.tsx. */
+  | { readonly ui: 'dialog'; readonly name: string }
   /** Opens the details of a row. */
   | { readonly ui: 'show'; readonly pane: PaneId; readonly key: string }
   | { readonly ui: 'accept' | 'erase' | 'erase-all' }

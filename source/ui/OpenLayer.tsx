@@ -1,5 +1,6 @@
 /** The component of each kind of layer. This file is loaded when the first layer opens. */
 
+import type { ReactNode } from 'react';
 import { ActionInputDialog, ActionProgressDialog, ConfirmActionDialog } from './actions/ActionDialogs.tsx';
 import { ActionMenu } from './actions/ActionMenu.tsx';
 import { ConnectionStringsMenu, PasswordDialog } from './connections/ConnectionDialogs.tsx';
@@ -12,11 +13,12 @@ import { DrillPage } from './drills/DrillPage.tsx';
 import { EventsPage } from './events/EventsPage.tsx';
 import { FindingPage } from './findings/FindingPage.tsx';
 import { pendingQuitMessage } from './frame/activity-header.ts';
-import type { LayerProps, LayerViews } from './frame/screen.ts';
+import type { LayerProps, LayerViews, ScreenModel } from './frame/screen.ts';
 import type { DialogLayer, PageLayer } from './layers.ts';
 import { isActivityPane } from './overview/panes.ts';
 import { CommandPalette, SortMenu } from './palette/CommandPalette.tsx';
 import { HelpPage } from './palette/HelpPage.tsx';
+import { LegendDialog } from './palette/LegendDialog.tsx';
 import { ActivityDetails, SessionDetails, SessionsPage } from './sessions/SessionsPage.tsx';
 import { listNodeKeys, TopologyPage } from './topology/TopologyPage.tsx';
 
@@ -53,10 +55,17 @@ function OpenPage({ layer, model }: LayerProps<PageLayer | undefined>) {
   }
 }
 
+/** The dialogs that only show something. A key opens one with the intent `{ ui: 'dialog', name }`. */
+const namedDialogs: Readonly<Record<string, (top: number, model: ScreenModel) => ReactNode>> = {
+  legend: (top) => <LegendDialog top={top} />,
+};
+
 /** A dialog or a menu covers the bottom of the page. */
 function OpenDialog({ layer, model }: LayerProps<DialogLayer>) {
   const { now, state, drills, actions, logs, trace } = model;
   switch (layer.kind) {
+    case 'dialog':
+      return namedDialogs[layer.name]?.(layer.top, model);
     case 'actions':
       return <ActionMenu layer={layer} model={model} />;
     case 'action':

@@ -103,7 +103,7 @@ function canAccept(top: Layer | undefined): boolean {
   if (top?.kind === 'confirm') return top.plan.missing.length === 0;
   if (top?.kind === 'action') return top.preview !== null && top.preview.refused === null;
   if (top?.kind === 'attach') return top.plan !== null;
-  if (top?.kind === 'action-progress') return false;
+  if (top?.kind === 'action-progress' || top?.kind === 'dialog') return false;
   if (top?.kind === 'heal') return top.stage !== 'healing';
   return top?.kind !== 'leave';
 }

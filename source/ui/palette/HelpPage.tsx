@@ -17,6 +17,7 @@ import { closeTopLayer } from '../layers.ts';
 import { isBindingUnsupported } from '../overview/panes.ts';
 import { suggestActions } from '../overview/suggestions.ts';
 import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
+import { symbols } from './LegendDialog.tsx';
 
 type HelpProps = Pick<ScreenModel, 'view' | 'state'> & { readonly layer: LayerOfKind<'help' | 'events'> };
 type HelpGroup = { readonly title: string; readonly entries: readonly Readonly<{ keys: string; help: string }>[] };
@@ -80,18 +81,3 @@ function listRowGroup(offered: readonly KeyBinding[], view: StackView, { pane, s
   const fix = offered.filter(({ intent }) => intent.ui === 'finding' && view.report.verdict.level !== 'ok');
   return [{ title: `For ${sanitizeText(target.name)}`, bindings: [...fix, ...suggested, ...usual] }];
 }
-
-const symbols = [
-  { keys: '● ▲ ✖ ?', help: 'ok, degraded, down, unknown' },
-  {
-    keys: 'can lose 1',
-    help: 'If any one member fails, the system keeps accepting writes or recovers by failing over',
-  },
-  { keys: '*etcd1', help: 'The row is marked; actions apply to all marked rows' },
-  { keys: '★', help: 'The etcd leader, Patroni leader or Redis master' },
-  { keys: 'stale 2 s', help: 'The last response is 2 s old and the next is overdue, so the metrics are hidden' },
-  { keys: 'no answer', help: 'The member did not answer a poll, but it may still be running' },
-  { keys: 'missing', help: 'The container was removed' },
-  { keys: 'PAST', help: 'The screen shows an earlier time; press Esc to return to the live view' },
-  { keys: 'PAUSED', help: 'The display is paused while monitoring continues; press p or Esc to resume' },
-] as const;

@@ -7,12 +7,16 @@ import { type LayerOfKind, replaceTopLayer, toggleLayer } from '../layers.ts';
 /** The command palette, which also serves as the picker of stacks. Enter closes it and runs the selected entry. */
 export const paletteFeature: Feature = {
   keys: {
+    dialog: {
+      isAvailable: () => true,
+      reduce: (state, { name }) => toggleLayer(state, { kind: 'dialog', name, top: 0 }),
+    },
     stacks: {
       isAvailable: ({ canSwitchStack }) => canSwitchStack,
       reduce: (state) => toggleLayer(state, { kind: 'palette', index: 0, filter: '', stacks: 'loading' }),
     },
   },
-  scopes: { palette: () => ['text', 'dialog', 'global'] },
+  scopes: { palette: () => ['text', 'dialog', 'global'], dialog: () => ['dialog', 'list', 'global'] },
   createEffects({ state, setState, layout, dependencies: { stacks, drills, actions } }) {
     function showStacks(list: NonNullable<LayerOfKind<'palette'>['stacks']>): void {
       const top = state().layers.at(-1);

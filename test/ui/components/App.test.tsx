@@ -70,3 +70,11 @@ test('help begins with the keys of the selected row', async () => {
   stdin.write('j?');
   await expect.poll(text).toMatch(/Keys.*\n.*For etcd2.*\n.*r +Restart the container/);
 });
+
+test('a key opens a named dialog, and Esc closes it', async () => {
+  const { stdin, text } = await openApp();
+  stdin.write('L');
+  await expect.poll(text).toMatch(/Symbols\n.*ok, degraded/);
+  stdin.write('\x1b');
+  await expect.poll(text).not.toContain('Symbols');
+});
