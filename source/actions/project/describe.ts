@@ -49,14 +49,19 @@ export function describePlan(draft: Draft): Pick<ProjectPlan, 'effects' | 'losse
 
 /** The containers of a service share a row, unless they undergo different changes. */
 function listRows(draft: Draft): PlanTable['rows'] {
-  const rows = [...draft.changes, ...draft.possibleChanges].map((change) => ({
-    service: sanitizeLine(change.service),
-    action: nameAction(change),
-    reason: draft.changes.includes(change) ? sanitizeLine(explainChange(change, draft)) : 'only if an image changes',
-  }));
-  return [...Map.groupBy(rows, (row) => JSON.stringify(row)).values()].map((group) => {
-    const row = group[0] as PlanTable['rows'][number];
-    return group.length === 1 ? row : { ...row, service: `${row.service} ×${group.length}` };
+  const groups = Map.groupBy([...draft.changes, ...draft.possibleChanges], (change) =>
+    [describeChange(change, change.service), draft.changes.includes(change)].join(),
+  );
+  return [...groups.values()].map((group) => {
+    const change = group[0] as PlannedChange;
+    const names = formatFullList(group.map(({ container }) => container));
+    return {
+      service: sanitizeLine(group.length === 1 ? change.service : `${change.service} ×${group.length}`),
+      action: nameAction(change),
+      reason: draft.changes.includes(change)
+        ? sanitizeLine(explainChange(change, names, draft))
+        : 'only if an image changes',
+    };
   });
 }
 
@@ -67,14 +72,14 @@ function nameAction({ kind, outcome }: PlannedChange): string {
   return kind === 'resume' ? 'unpause' : kind;
 }
 
-function explainChange({ kind, service, container, differences }: PlannedChange, draft: Draft): string {
+function explainChange({ kind, service, differences }: PlannedChange, names: string, draft: Draft): string {
   if (kind === 'replace' && differences.length > 0) return describeDifferences(differences);
   const replace = isForced(service, draft) ? 'as requested' : 'a dependency or a network changes';
-  const remove = `${container} is no longer needed`;
+  const remove = `no longer needs ${names}`;
   return {
     replace,
     remove,
-    create: 'no container yet',
+    create: `needs ${names}`,
     start: 'not running',
     resume: 'paused',
     restart: 'follows a dependency',
