@@ -18,6 +18,7 @@ export function stopYoungGenerationGrowth(): void {
 }
 
 let keepsHeapSmall = false;
+let shortPauseRequests = 0;
 
 /** Collects garbage early and keeps the young generation small. Call it after startup, which it would slow down. */
 export function keepHeapSmall(): void {
@@ -28,11 +29,16 @@ export function keepHeapSmall(): void {
 }
 
 /**
- * A small heap needs a long collection every few seconds, which a drill would measure as downtime. This trades about
- * 10 MB for rarer and shorter ones, until the returned function is called.
+ * A small heap needs a long collection every few seconds, which a drill would measure as downtime, and which is a
+ * quarter of the work in a flood of log lines. This trades about 10 MB for rarer and shorter ones, until each
+ * caller has called the returned function once.
  */
 export function preferShortPauses(): () => void {
   if (!keepsHeapSmall) return () => {};
   setFlagsFromString('--no-optimize-for-size');
-  return keepHeapSmall;
+  shortPauseRequests += 1;
+  return () => {
+    shortPauseRequests -= 1;
+    if (shortPauseRequests === 0) keepHeapSmall();
+  };
 }
