@@ -43,6 +43,16 @@ describe.each(['2.26', '5'])('with the recorded answers of Compose %s', (version
     expect(summarise(await replay(situation))).toBe(expected);
   });
 
+  test('the table has one row for each service, with its reason', async () => {
+    const scaled = await replay('scaled service');
+    expect(scaled.table.rows).toMatchObject([{ service: 'worker ×2', action: 'replace' }]);
+    expect(scaled.effects).toEqual(expect.arrayContaining([...scaled.table.sentences]));
+    expect((await replay('stopped and removed')).table.rows).toEqual([
+      { service: 'db', action: 'start', reason: 'not running' },
+      { service: 'web', action: 'create, start', reason: 'needs shop-web-1' },
+    ]);
+  });
+
   test('dependencies are left out only if Compose would change them', async () => {
     expect((await replay('scaled dependency')).calls[0]?.args.at(-1)).toBe('--scale=worker=2');
     expect((await replay('edited dependency')).calls[0]?.args.at(-1)).toBe('--no-deps');

@@ -36,6 +36,8 @@ async function openApp() {
   const app = render(tree);
   onTestFinished(app.unmount);
   await started.promise;
+  // The library's stream has no height, so Ink would use that of the real terminal.
+  Object.assign(app.stdout, { rows: 24 }).emit('resize');
   const readHistory = vi.spyOn(view.history, 'series');
   return { stdin: app.stdin, readHistory, text: () => stripVTControlCharacters(app.lastFrame() ?? '') };
 }
@@ -67,8 +69,8 @@ test('a screen reader gets the panes from Ink, as text', async () => {
 
 test('help begins with the keys of the selected row', async () => {
   const { stdin, text } = await openApp();
-  stdin.write('j?');
-  await expect.poll(text).toMatch(/Keys.*\n.*For etcd2.*\n.*r +Restart the container/);
+  stdin.write('3j?');
+  await expect.poll(text).toMatch(/Keys.*\n.*For patroni2.*\n.*r +Restart the container/);
 });
 
 test('a key opens a named dialog, and Esc closes it', async () => {
