@@ -8,7 +8,7 @@ import { compareRace, listDoubledTables } from '../rows/race-judge.ts';
 import type { ObservedRequest } from '../rows/types.ts';
 import type { RowWatch } from '../rows/watch.ts';
 import { compareTotals } from '../trace/compare.ts';
-import type { ExpectedWrite } from '../trace/expected.ts';
+import { type ExpectedWrite, recordsActivity } from '../trace/expected.ts';
 import { listStoredWrites } from '../trace/stored.ts';
 import type { TracedRequest } from './request-log.ts';
 
@@ -42,6 +42,12 @@ const toSample = ({ id, statements, rows }: TracedRequest): ObservedRequest => (
   statements: statements.filter(({ fate }) => fate !== 'open'),
   rows,
 });
+
+/** Even a harmless difference counts, since it may be a lock that expires. A fault's requests have no rows of their own. */
+function matchesProfile(profile: Profile, { id, statements, rows, cut }: TracedRequest): boolean {
+  const { differences } = compareRequest(profile, cut === null ? { id, statements } : { id, statements, rows }, true);
+  return differences.every(({ reason }) => reason === 'same-result' || reason === 'bookkeeping');
+}
 
 export class Expectation {
   readonly timing: Timing;
@@ -122,10 +128,36 @@ export class Expectation {
 
   /** Whether it has no run at all of a write that every clean request has made. */
   lacksWrite(request: TracedRequest): boolean {
+    return this.#listAbsentTexts(request).length > 0 && !this.isComplete(request);
+  }
+
+  #listAbsentTexts(request: TracedRequest): string[] {
     const stored = new Set(listStoredWrites(request).map(({ key }) => key));
     const isAbsent = ({ isRequired, isJudged, purpose, example }: ExpectedWrite): boolean =>
       isRequired && (isJudged || purpose === 'transient') && !stored.has(example.key);
-    return this.writes.some(isAbsent) && !this.isComplete(request);
+    return this.writes.filter(isAbsent).map(({ example }) => example.statement.text);
+  }
+
+  /**
+   * Whether the write that the `latest` of `all` requests lack has ended by itself, as a gift for the first customers
+   * does. To outlast a restart, damage needs a request that left something unusual, or a worker that was not restarted.
+   */
+  hasWriteEnded(latest: readonly TracedRequest[], all: readonly TracedRequest[]): boolean {
+    if (latest.some((request) => this.isUnprocessed(request))) return false;
+    const absent = new Set(latest.flatMap((request) => this.#listAbsentTexts(request)));
+    const logged = all.filter(({ isAcknowledged }) => isAcknowledged).flatMap((request) => [...request.logged]);
+    const followsResponse = logged.some(
+      ({ statement, isAfterResponse }) => isAfterResponse && absent.has(statement.text),
+    );
+    if (this.timing.hasWorker && followsResponse) return false;
+
+    const withoutWrite = learnProfile(latest.map(toSample), this.profile.accepted);
+    const lastComplete = all.findLastIndex((request) => !this.lacksWrite(request));
+    return all.slice(lastComplete).every((request) => {
+      if (listStoredWrites(request).every(recordsActivity) || matchesProfile(this.profile, request)) return true;
+      const hasLostWrite = request.statements.some(({ text, fate }) => absent.has(text) && fate !== 'committed');
+      return !hasLostWrite && matchesProfile(withoutWrite, request);
+    });
   }
 
   /** Whether it has stored nothing, or only a job that no worker has fetched. */

@@ -73,8 +73,7 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
   if (result === 'dropped' || result === 'repeated') {
     // Only a fresh process shows whether the cut has broken this write, or whether clean requests differ in it.
     run.observation = { ...observation, isRestarted: true };
-    await restart(rehearsal);
-    if (await learnFromCleanWrites(rehearsal)) return;
+    if (await learnAfterRestart(rehearsal)) return;
     run.observation = {
       ...observation,
       health: 'stalled',
@@ -89,9 +88,12 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
 
 /**
  * Damage can outlast a restart, as a lock in a table does. A request that lacks a write therefore counts as clean only
- * between two that have it. Returns whether any request was complete.
+ * between two that have it, or if that write has ended by itself. Returns whether any request was clean.
  */
-async function learnFromCleanWrites({ path, writes, limitMs, signal }: Rehearsal): Promise<boolean> {
+async function learnFromCleanWrites(
+  { path, writes, limitMs, signal }: Rehearsal,
+  isRestarted = false,
+): Promise<boolean> {
   if (path === null || writes === null) return false;
   const { expectation } = path;
   let incomplete: TracedRequest[] = [];
@@ -108,7 +110,15 @@ async function learnFromCleanWrites({ path, writes, limitMs, signal }: Rehearsal
     learned += samples.length;
     incomplete = [];
   }
-  return learned > 0;
+  const mayHaveEnded = incomplete.length > 0 && (isRestarted || learned > 0);
+  if (!mayHaveEnded || !expectation.hasWriteEnded(incomplete, writes.log.requests)) return learned > 0;
+  for (const sample of incomplete) expectation.addSample(sample);
+  return true;
+}
+
+async function learnAfterRestart(rehearsal: Rehearsal): Promise<boolean> {
+  await restart(rehearsal);
+  return learnFromCleanWrites(rehearsal, true);
 }
 
 async function verify(rehearsal: Rehearsal, run: TrialRun, mayBeLate: boolean): Promise<void> {
@@ -181,7 +191,7 @@ async function confirmDamage(rehearsal: Rehearsal, runs: readonly TrialRun[]): P
   // A value that was the same by chance looks like a constant.
   const isUnclear = runs.some((run) => compareRun(rehearsal, run)?.result === 'unknown');
   if (!isUnclear && groupDamagedRuns(rehearsal, runs).length === 0) return;
-  await learnFromCleanWrites(rehearsal);
+  if (!(await learnFromCleanWrites(rehearsal))) await learnAfterRestart(rehearsal);
 
   const groups = groupDamagedRuns(rehearsal, runs);
   const repetitions = await repeatGroups(rehearsal, groups);

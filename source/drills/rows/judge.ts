@@ -43,6 +43,9 @@ const isTarget = ({ statement, target }: Write, tableId: string): boolean =>
 const reaches = (write: Write, tableId: string): boolean =>
   listTables(write).includes(tableId) || isTarget(write, tableId);
 const isCall = ({ action, isCounted }: Write): boolean => action === 'opaque' && !isCounted;
+/** It may adjust nothing else. A version beside other columns never makes a write an `adjust`, and so excuses none. */
+const adjustsAttempts = ({ action, columns }: Write): boolean =>
+  action === 'adjust' && columns.some((column) => countsAttempts(column) && !/version/i.test(column));
 
 /** A request's net change, in the tables that both it and a clean request could read. */
 export class NetChange {
@@ -277,6 +280,8 @@ class Comparison {
     if (isReplaced) return false;
     if (write.columns.length > 0 && write.columns.every(countsAttempts)) return true;
     const columns = write.columns.filter((column) => !isActivityColumn(column));
+    // An ORM adds `updated_at` to any increment. A worker, however, rightly counts each delivery.
+    if (adjustsAttempts(write) && columns.every(countsAttempts) && !this.#hasWorker) return true;
     const { clocks } = this.#profile;
     if (difference.kind === 'repeated' && write.action === 'set') {
       const hasClock = (column: string): boolean =>
@@ -287,7 +292,7 @@ class Comparison {
     const ignored = columns.filter((column) =>
       listTables(write).some((tableId) => clocks.get(toClockId(tableId, { column, field: '' }))),
     );
-    const mayAdjustThem = difference.kind === 'repeated' && write.action === 'adjust' && !columns.some(countsAttempts);
+    const mayAdjustThem = difference.kind === 'repeated' && write.action === 'adjust' && !adjustsAttempts(write);
     return ignored.length > 0 && (mayAdjustThem || ignored.length === columns.length);
   }
 
@@ -302,7 +307,7 @@ class Comparison {
     if (difference.kind === 'changed') return true;
     if (difference.kind === 'repeated') {
       const isCompared = this.#leavesRows(expected) && !this.#setsFreshColumn(write);
-      if (write.action === 'adjust' && write.columns.some(countsAttempts)) return true;
+      if (adjustsAttempts(write)) return true;
       return write.action === 'adjust' ? isCompared : write.action === 'set' || !this.#setsFreshColumn(write);
     }
 

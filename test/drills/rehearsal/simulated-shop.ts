@@ -22,8 +22,10 @@ export type Shop = {
   readonly exitsAfterRetry?: boolean;
   /** After this many failures, its worker stores nothing until a restart. */
   readonly stallsAfterFailures?: number;
-  /** After a failure, it never updates the stock again, not even after a restart. */
+  /** After a failure, it stores a lock and never updates the stock again. A worker's lock is not in the database. */
   readonly leavesStockLocked?: boolean;
+  /** After a failure, it does not update the stock until a restart. */
+  readonly disablesStock?: boolean;
   readonly skipsStock?: (orderNumber: number) => boolean;
   readonly keepsReadOnlyConnections?: boolean;
   readonly hasNoQueryTimeout?: boolean;
@@ -62,7 +64,9 @@ function simulateShop(shop: Shop) {
     for (const query of listQueries(id)) if (answer === 'ok') answer = await server.send(connection, query);
     if (answer === 'silence') await (shop.hasNoQueryTimeout ? new Promise(() => {}) : pause(queryTimeoutMs));
 
-    if (answer !== 'ok' && shop.leavesStockLocked) isStockLocked = true;
+    if (answer !== 'ok' && (shop.leavesStockLocked || shop.disablesStock)) isStockLocked = true;
+    if (answer !== 'ok' && shop.leavesStockLocked && shop.workerMs === undefined)
+      await server.send(server.connect(), { text: `INSERT INTO locks VALUES ('${id}')`, rows: 1 });
     const isKept = answer === 'ok' || (answer === 'read-only' && shop.keepsReadOnlyConnections);
     if (isKept && !shop.connectsPerRequest) pool.push(connection);
     else server.close(connection);
@@ -102,6 +106,7 @@ function simulateShop(shop: Shop) {
   const launcher = {
     async start() {
       process.hasExited = true;
+      if (shop.disablesStock) isStockLocked = false;
       for (const connection of pool.splice(0)) server.close(connection);
       process = { hasExited: false, failures: 0 };
     },

@@ -49,6 +49,24 @@ test('a write that only most requests make is learned as optional', async () => 
   expect(trials.some(({ isRestarted }) => isRestarted)).toBe(true);
 });
 
+test.each([
+  ['cut-before', 10],
+  ['cut-before', 11],
+  ['cut-before', 12],
+  ['outage', 6],
+  ['outage', 8],
+])('a write that ends by itself is no damage (%s, after %i orders)', async (kind, last) => {
+  const shop = { updatesStock: true, usesTransaction: true, skipsStock: (order: number) => order > last };
+  const { verdict, why } = await rehearseSimulatedShop(shop, { only: [kind] });
+  expect(verdict, why).toBe('passed');
+});
+
+test.each(['cut-before', 'outage'])('a write that %s ends until a restart is dropped', async (kind) => {
+  const shop = { updatesStock: true, usesTransaction: true, disablesStock: true };
+  const { trials } = await rehearseSimulatedShop(shop, { only: [kind] });
+  expect(trials[0]?.outcome).toBe('dropped');
+});
+
 test('a longer timeout finds a later retry', async () => {
   const result = await rehearseSimulatedShop({ retryMs: 30_000 }, { only: ['answer-lost'], limitMs: 40_000 });
   expect(result.outcomes).toEqual(['insert:answer-lost repeated']);

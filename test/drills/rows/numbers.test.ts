@@ -13,8 +13,12 @@ const startMs = 1_800_000_000_000;
 
 /** Inserts an order, and then reads and writes a cell once for each value. Without `before`, the cell's row is new. */
 function rewrite(atMs: number, before: string | null, ...values: string[]): ObservedRequest {
-  const readAt = startMs + atMs;
   const updates = values.flatMap((value) => ['SELECT n FROM accounts', `UPDATE accounts SET n = '${value}'`]);
+  return observe(atMs, updates, before, values.at(-1) ?? before);
+}
+
+function observe(atMs: number, updates: string[], before: string | null, after: string | null): ObservedRequest {
+  const readAt = startMs + atMs;
   const statements = transaction(atMs, 'INSERT INTO orders DEFAULT VALUES', ...updates).map((statement) => ({
     ...statement,
     tables: statement.changes.map(({ target }) => `0 ${target}`),
@@ -25,7 +29,7 @@ function rewrite(atMs: number, before: string | null, ...values: string[]): Obse
     })),
   }));
   const place = { server: 0, system: 'postgres', readAt };
-  const account = { before: before === null ? null : { n: before }, after: { n: values.at(-1) ?? before } };
+  const account = { before: before === null ? null : { n: before }, after: { n: after } };
   const changes = [
     { ...place, table: 'orders', key: `order ${atMs}`, before: null, after: {} },
     { ...place, table: 'accounts', key: 'account', ...account },
@@ -131,6 +135,19 @@ test.each<[string, (ms: number) => string]>([
   const extending = learnProfile([extend(0, 1), extend(1, 1), extend(2, 1)]);
   expect(compareRequest(extending, extend(3, 1), true).result).toBe('all');
   expect(compareRequest(extending, extend(3, 1, 2), true).result).toBe('repeated');
+});
+
+test.each([
+  ['attempts = attempts + 1, updated_at = now()', 'repeated'],
+  ["n = n + interval '1 month', version = version + 1", 'repeated'],
+  ["state = 'sent', attempts = attempts + 1", 'all'],
+  ['version = version + 1, updated_at = now()', 'all'],
+])('where the rows show no difference, a second SET %s is judged as %s', (assignments, result) => {
+  const update = `UPDATE accounts SET ${assignments}`;
+  const send = (atMs: number, ...updates: string[]) =>
+    observe(atMs, updates, null, new Date(startMs + atMs).toISOString());
+  const profile = learnProfile([0, 150, 300].map((atMs) => send(atMs, update)));
+  expect(compareRequest(profile, send(450, update, update), true).result).toBe(result);
 });
 
 test('a date in a new row is not compared, and so refutes nothing', () => {
