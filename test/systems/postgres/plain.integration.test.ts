@@ -111,7 +111,10 @@ test('a standby whose WAL is gone is degraded, and the doctor names the cause', 
   const { verdict } = await stack.waitForReport((report) => report.postgres?.members[1]?.state === 'not streaming');
   expect(verdict).toMatchObject({
     level: 'degraded',
-    reasons: [{ code: 'postgres.not-streaming', member: 'replica' }],
+    reasons: [
+      { code: 'postgres.not-streaming', member: 'replica' },
+      { code: 'postgres.crash-recovery', level: 'ok', member: 'main' },
+    ],
   });
   const { findings } = await completeDiagnosis(() => paws('doctor', '--json'));
   expect(findings).toContainEqual(expect.objectContaining({ check: 'postgres.stream', subject: 'replica' }));
