@@ -98,8 +98,12 @@ function adviseOwner(entry: FoundFile, wanted: string, { uid }: UserIds, service
     );
 
   const { source } = mount;
-  const isSame = (other: Mount): boolean => (other.name ?? other.source) === (mount.name ?? source);
-  const isShared = peers.some(({ mounts = [], user }) => user !== details.user && mounts.some(isSame));
+  const overlaps = (other: Mount): boolean => {
+    const own = `${mount.name ?? source}/`;
+    const others = `${other.name ?? other.source}/`;
+    return own.startsWith(others) || others.startsWith(own);
+  };
+  const isShared = peers.some(({ mounts = [], user }) => user !== details.user && mounts.some(overlaps));
   const isOwn = source === undefined || source.startsWith(`${details.origin.folder}/`);
   if (entry.uid !== 0 || isShared || !isOwn || mount.isReadOnly)
     return thenApply(
@@ -108,7 +112,9 @@ function adviseOwner(entry: FoundFile, wanted: string, { uid }: UserIds, service
     );
 
   const { container } = details;
-  const chown = `docker run --rm -u 0 --volumes-from ${container.name} --entrypoint chown ${container.image} -R ${uid} ${quoteForShell(entry.path)}`;
+  // To create a file, only its folder must be writable. What else is in there may belong to another program.
+  const owner = entry.path === wanted ? `-R ${uid}` : uid;
+  const chown = `docker run --rm -u 0 --volumes-from ${container.name} --entrypoint chown ${container.image} ${owner} ${quoteForShell(entry.path)}`;
   return `Make user ${uid} its owner:\n${chown}\n${formatRestart(service)}`;
 }
 

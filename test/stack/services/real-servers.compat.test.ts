@@ -55,7 +55,7 @@ const servers = [
   },
 ];
 
-test.for(servers)('$name: twenty saves are no incident, and a crash and its repair show', async (subject) => {
+test.for(servers)('$name: twenty saves are no incident, and a crash and its repair show', { timeout: 360_000 }, async (subject) => {
   const port = await freePort();
   const volumes = [
     '.:/app',
@@ -85,7 +85,7 @@ test.for(servers)('$name: twenty saves are no incident, and a crash and its repa
     const saveAndAsk = async () => {
       save(text);
       if (subject.reload) await run(subject.reload);
-      await expect.poll(ask, { timeout: 5_000, interval: 100 }).toBe(text);
+      await expect.poll(ask, { timeout: 2_500, interval: 100 }).toBe(text);
     };
     await vi.waitFor(saveAndAsk, timeout);
   }
