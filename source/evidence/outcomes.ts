@@ -15,7 +15,7 @@ import type { ErrorGroup } from './classify/error-list.ts';
 import type { Inspections } from './inspect.ts';
 import { findFailingCommands, mayCommandFail, minCommandFailures } from './judge/commands.ts';
 import { isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts';
-import { findWait, judgeRequests, judgeWait, type Period } from './judge/symptoms.ts';
+import { findWait, judgeRefusals, judgeRequests, judgeWait, type Period } from './judge/symptoms.ts';
 import { findLeaderOf } from './leaders.ts';
 import { hasAddress } from './links/stack.ts';
 import type { ServiceObserver } from './observe/services.ts';
@@ -87,7 +87,11 @@ export class OutcomeWatch {
     const findings = running.map((log) => {
       const period = this.#findPeriod(log);
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
-      return judgeRequests(log, period, changedAt) ?? (isClosed ? judgeWait(log, running, period) : null);
+      return (
+        judgeRefusals(log, period, changedAt) ??
+        judgeRequests(log, period, changedAt) ??
+        (isClosed ? judgeWait(log, running, period) : null)
+      );
     });
     return findings.filter((finding) => finding !== null);
   }

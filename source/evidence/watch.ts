@@ -121,8 +121,7 @@ export class ClientWatch {
     const services = this.#services.observer.list();
     const evidence = { ...inspected, unchecked, ...(services.length > 0 && { services }) };
     const findInitError = (member: string | null) => this.#collector.findInitError(member);
-    const isLastResult = (error: ErrorRow) => this.#collector.isLastResult(error);
-    return judgeClients(errors, { ...this.#polled, evidence, findInitError, isLastResult }, symptoms);
+    return judgeClients(errors, { ...this.#polled, evidence, findInitError }, symptoms);
   };
 
   /** Returns the last inspection's evidence, with the current errors and their findings. */

@@ -60,6 +60,8 @@ export type ErrorRow = {
    * from before the servers last started or recovered do not count.
    */
   readonly isOngoing: boolean;
+  /** It is not ongoing, but its client has shown nothing since, and no server has started again. */
+  readonly isLastResult?: true;
   /** The container whose log has the last occurrence, and the line's time by the engine's clock; null for a counter. */
   readonly log: { readonly container: string; readonly at: number } | null;
 };

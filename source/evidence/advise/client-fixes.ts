@@ -15,8 +15,6 @@ import { findLeaderOf } from '../leaders.ts';
 export type ClientContext = StackState & {
   readonly evidence: Evidence;
   readonly findInitError: (member: string | null) => string | null;
-  /** Whether the client has shown nothing since this error. */
-  readonly isLastResult?: (error: ErrorRow) => boolean;
 };
 
 /** Allows for several of PgBouncer's pauses between failed logins. */

@@ -8,6 +8,7 @@ import { LogSource } from '../observe/log-source.ts';
 import { type Crash, CrashReader } from './crashes.ts';
 import { findClientErrors, findServerErrors, type Occurrence } from './occurrences.ts';
 import { maxPauseMs } from './recurrence.ts';
+import { findRefusal, type Refusal } from './refusals.ts';
 import { countResponses, findUnresolvedFailure, type ResponseSecond } from './responses.ts';
 
 type Options = Omit<ConstructorParameters<typeof LogSource>[0], 'onLines'> & {
@@ -46,6 +47,8 @@ export class ClassifiedLog {
   readonly waits: TimedLine[] = [];
   /** The last answer, if it was a 5xx. */
   lastFailure: TimedLine | null = null;
+  /** The last line that blames its set-up for a 4xx, unless it has served a request since. */
+  lastRefusal: (TimedLine & Refusal) | null = null;
   /** When a client last said that it reloads its code or its configuration, by our clock. */
   reloadedAt = 0;
   /** When the server last became ready, by our clock. */
@@ -75,7 +78,7 @@ export class ClassifiedLog {
 
   #classify(lines: readonly TimedLine[], isCutOff: boolean): void {
     const lastWait = this.waits.at(-1);
-    const { lastFailure } = this;
+    const { lastFailure, lastRefusal } = this;
     if (this.side === 'server') this.#noteServerEvents(lines);
     else this.#noteClientEvents(lines);
 
@@ -84,6 +87,7 @@ export class ClassifiedLog {
     const hasSymptom =
       this.waits.at(-1) !== lastWait ||
       this.lastFailure !== lastFailure ||
+      this.lastRefusal !== lastRefusal ||
       this.responses.slice(-2).some(({ failed }) => failed > 0);
     if (occurrences.length > 0 || hasSymptom) this.#onErrors(this, occurrences, isCutOff && coveredMs < shortReadMs);
   }
@@ -102,12 +106,16 @@ export class ClassifiedLog {
     if (this.lastFailure !== null || this.responses.at(-1)?.failed)
       this.lastFailure = findUnresolvedFailure(this.lastFailure, lines);
     for (const line of lines) {
+      const refusal = findRefusal(line.text);
+      if (refusal !== undefined) this.lastRefusal = { ...line, ...refusal };
       if (reloadPattern.test(line.text)) this.reloadedAt = line.at - this.source.skewMs;
       if (line.at - (this.waits.at(-1)?.at ?? 0) < 900) continue;
       // An indented line is a part of a stack trace, which may quote `await`.
       if (waitPattern.test(line.text) && !/^\s/.test(line.text) && !intendedWaitPattern.test(line.text))
         this.waits.push(line);
     }
+    const refusedAt = (this.lastRefusal?.at ?? Infinity) - this.source.skewMs;
+    if (this.responses.some(({ at, served }) => served > 0 && at > refusedAt)) this.lastRefusal = null;
     this.waits.splice(0, this.waits.length - keptWaits);
   }
 }

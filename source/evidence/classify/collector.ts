@@ -117,7 +117,8 @@ export class ErrorCollector {
 
   listRows(judge: Parameters<typeof toErrorRows>[3]): readonly ErrorRow[] {
     const isOngoing = (group: ErrorGroup): boolean => this.#isRecurring(group) || this.#isFatalNow(group);
-    return toErrorRows(this.#listGroups(), isOngoing, this.#now(), judge);
+    const rows = toErrorRows(this.#listGroups(), isOngoing, this.#now(), judge);
+    return rows.map((row) => (!row.isOngoing && this.#isLastResult(row) ? { ...row, isLastResult: true } : row));
   }
 
   /** Returns the time since which all servers have been ready, and none has recovered. */
@@ -133,17 +134,6 @@ export class ErrorCollector {
     if (this.#skippedCount > 0)
       messages.push(`the errors in ${plural(this.#skippedCount, 'more log')}: too many to read`);
     return messages;
-  }
-
-  /** Whether a client has shown nothing since this error, and neither it nor a server has started again. */
-  isLastResult({ log: place, lastAt }: ErrorRow): boolean {
-    const log = this.#logs.get(place?.container ?? '');
-    if (place === null || log?.side !== 'client') return false;
-
-    const { startedAt } = log.details.container;
-    if (startedAt === null || startedAt > place.at || this.findCalmSince(log.source.skewMs) > lastAt) return false;
-    const lastLine = log.responses.length > 0 ? log.lastFailure : log.source.lines.at(-1);
-    return lastLine != null && Math.abs(lastLine.at - place.at) < sameAttemptMs;
   }
 
   findInitError(member: string | null): string | null {
@@ -278,6 +268,16 @@ export class ErrorCollector {
     // A client that the user has restarted begins anew, unlike one that the engine keeps restarting.
     const startedAt = container?.restarts === 0 ? (container.startedAt ?? 0) - origin.skewMs : 0;
     return isRecurring(group, Math.max(startedAt, this.#findSettledAt(group)), this.#now());
+  }
+
+  #isLastResult({ log: place, lastAt }: ErrorRow): boolean {
+    const log = this.#logs.get(place?.container ?? '');
+    if (place === null || log?.side !== 'client') return false;
+
+    const { startedAt } = log.details.container;
+    if (startedAt === null || startedAt > place.at || this.findCalmSince(log.source.skewMs) > lastAt) return false;
+    const lastLine = log.responses.length > 0 ? log.lastFailure : log.source.lines.at(-1);
+    return lastLine != null && Math.abs(lastLine.at - place.at) < sameAttemptMs;
   }
 
   #isMigrating(): boolean {

@@ -6,7 +6,10 @@ import type { Complaint, FileSubject, NetworkSubject, Subject } from './types.ts
 /** The texts and names of errno(3), and what shells and runtimes say in their place. The first match wins. */
 const complaints: readonly (readonly [Complaint, RegExp])[] = [
   ['read-only', /read-only file system|EROFS/i],
-  ['denied', /permission denied(?! for | to )|not permitted|EACCES|EPERM|not writable|AccessDenied/i],
+  [
+    'denied',
+    /permission denied(?! for | to )|not permitted|EACCES|EPERM|not writable|AccessDenied|unable to open database file|readonly database/i,
+  ],
   ['directory', /(?:is|not) a directory|EISDIR|can't find '__main__'/i],
   ['format', /exec format|cannot execute binary|invalid ELF|\\r|\^M|(?:illegal|invalid) option|syntax error: /i],
   [
@@ -89,7 +92,10 @@ function listFiles(text: string): readonly FileSubject[] {
 }
 
 /** Lists the files that can cause an error without being its subject: the scripts that ran, and the mounted files. */
-export function listSuspects(error: string, { argv, mounts = [] }: ContainerDetails): readonly FileSubject[] {
+export function listSuspects(
+  error: string,
+  { argv, mounts = [], workingDirectory }: ContainerDetails,
+): readonly FileSubject[] {
   const complaint = findComplaint(error);
   if (complaint === undefined) return [];
   // Older versions of runc do not name the program.
@@ -97,6 +103,12 @@ export function listSuspects(error: string, { argv, mounts = [] }: ContainerDeta
   if (complaint === 'directory') {
     const files = mounts.filter(({ destination }) => /\.\w{2,}$/.test(posix.basename(destination)));
     return files.map(({ destination }) => ({ kind: 'path', name: destination, complaint }));
+  }
+
+  // SQLite does not name its file.
+  if (complaint === 'denied' && error.includes(' database')) {
+    const folders = mounts.filter(({ isReadOnly, destination }) => !isReadOnly && destination !== workingDirectory);
+    if (folders.length === 1) return folders.map(({ destination }) => ({ kind: 'path', name: destination, complaint }));
   }
 
   const words = [error, ...argv].flatMap((text) => text.split(/[\s:;&'"]+/));

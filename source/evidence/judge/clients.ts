@@ -205,11 +205,11 @@ function toNote(error: ErrorRow, context: ClientContext): Finding {
 
 /** Lists a client's faults that have stopped without any sign that its work succeeds, the latest first. */
 function listUnresolved(errors: readonly ErrorRow[], context: ClientContext): readonly ErrorRow[] {
-  const ended = errors.filter((error) => !error.isOngoing && !isRoutineError(error.kind) && !isFromMonitor(error));
+  const ended = errors.filter((error) => error.isLastResult && !isRoutineError(error.kind) && !isFromMonitor(error));
   return ended.filter((error) => {
     const hasConnected =
       isConnectionError(error.kind) && listLinks(error, context).some(({ state }) => state === 'connected');
-    return !hasConnected && context.isLastResult?.(error) === true;
+    return !hasConnected;
   });
 }
 

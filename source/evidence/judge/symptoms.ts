@@ -72,6 +72,27 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, change
   return report('containers.last-failure', 'ok', lastKnown);
 }
 
+/** One client's wrong request causes the same error, so it counts only if no request has been served. */
+export function judgeRefusals(log: ClassifiedLog, { now }: Period, changedAt: number): Finding | null {
+  const { lastRefusal: refusal, name, source } = log;
+  const startedAt = findStartedAt(log);
+  if (refusal === null || refusal.at - source.skewMs < Math.max(startedAt, changedAt, now - logWindowMs)) return null;
+  if (log.responses.some(({ at, served }) => at > startedAt && served > 0)) return null;
+
+  const text = `${name} has refused all its requests: ${refusal.cause}`;
+  const hasAccessLog = sumResponses(log.responses, 'rejected') > 0;
+  const finding = hasAccessLog
+    ? createReason('containers.requests-failing', 'degraded', name, text, refusal.fix)
+    : createReason(
+        'containers.last-failure',
+        'ok',
+        name,
+        `${name} has refused requests: ${refusal.cause}`,
+        refusal.fix,
+      );
+  return { ...finding, evidence: [quote(log, refusal.text)], isLastKnown: true };
+}
+
 function withLastError(finding: Finding, log: ClassifiedLog, failedAt: number): Finding {
   const { lines, skewMs } = log.source;
   const around = lines.filter(({ at }) => Math.abs(at - skewMs - failedAt) < 1_000).slice(-100);

@@ -106,7 +106,12 @@ export async function judgeApplication(
     const own = errors.filter(
       (error) => concerns(error, target, stack) && !hasLikelierTarget(error, target, targets, stack),
     );
-    judged.push(await judgeTarget(application, target, own, check, stack.snapshot.at));
+    const rejections = logged.filter(
+      (error) => error.kind === 'login' && error.isLastResult && concerns(error, target, stack),
+    );
+    const judge = (candidates: readonly ErrorRow[]) =>
+      judgeTarget(application, target, candidates, check, stack.snapshot.at);
+    judged.push(await judgeWithRejections(judge, own, rejections));
   }
 
   // An error that may have come over a correct setting does not show that a wrong one is in use.
@@ -143,6 +148,18 @@ export async function judgeApplication(
     if (count > 0 && !isListed) links.push({ link: createObservedLink(label, 'application', server, count) });
   }
   return links;
+}
+
+/** A client logs in only for a request, or after ever longer pauses. Its last rejection counts while the cause remains. */
+async function judgeWithRejections(
+  judge: (errors: readonly ErrorRow[]) => Promise<JudgedLink>,
+  ongoing: readonly ErrorRow[],
+  rejections: readonly ErrorRow[],
+): Promise<JudgedLink> {
+  const current = await judge(ongoing);
+  if (rejections.length === 0 || current.link.state === 'failing' || current.link.connections) return current;
+  const rejected = await judge(rejections);
+  return rejected.link.problem === null ? current : rejected;
 }
 
 /** Of several links that lead to a replica, the writes take one that is not named for reads, and then one that is in use. */

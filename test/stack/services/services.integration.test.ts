@@ -3,6 +3,7 @@ import { createProject, server } from '../../actions/project/own-project.ts';
 import { database } from '../../actions/project/shop.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
+import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { expectMixedServices, listen, listProblems, mixedServices, node, published } from './project.ts';
 
@@ -89,6 +90,28 @@ if (runsLongScenarios()) {
       .toEqual(['web containers.requests-failing']);
     await fetch(`http://127.0.0.1:${port}/200`);
     expect((await project.status()).verdict.reasons).toEqual([]);
+  });
+
+  test('a fault that shows only once counts: a refused host name, a missing script and a rejected login', async () => {
+    const logging = (...lines: string[]) =>
+      node(`process.on('SIGUSR2', () => console.log(${JSON.stringify(lines.join('\n'))})); ${listen('::')}`, published);
+    const project = create({
+      django: logging("Invalid HTTP_HOST header: 'web:8000'.", '"GET / HTTP/1.0" 400 55'),
+      nginx: logging('[error] FastCGI sent in stderr: "Primary script unknown"', '"GET / HTTP/1.1" 404 27'),
+      scanned: logging('"GET / HTTP/1.0" 200 55', "Invalid HTTP_HOST header: 'x'.", '"GET / HTTP/1.0" 400 55'),
+      celery: {
+        ...logging('consumer: Cannot connect to redis://cache:6379/0: Authentication required..'),
+        environment: { BROKER_URL: 'redis://cache:6379/0' },
+      },
+      cache: { image: await resolveImage('redis:7.4'), command: '--requirepass k3Jq8vTz1m' },
+    });
+    expect((await project.paws('up .')).code).toBe(0);
+    await project.compose('kill -s USR2 django nginx scanned celery');
+    expect(listProblems(await project.status())).toEqual([
+      'celery containers.link-failed',
+      'django containers.requests-failing',
+      'nginx containers.requests-failing',
+    ]);
   });
 
   test("a row's link follows its connections, before the next inspection", async () => {

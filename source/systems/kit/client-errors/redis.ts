@@ -14,7 +14,7 @@ function adviseCommand({ name, member, client }: FixContext): string {
 export const redisErrors: readonly KnownClientError[] = [
   { kind: 'login', pattern: /\b(?:NOAUTH|WRONGPASS)\b|invalid username-password pair|ERR invalid password/ },
   { kind: 'login', pattern: /(?<=redis\.exceptions\.)AuthenticationError/ },
-  { kind: 'login', pattern: /Authentication required\.$/, isAmbiguous: true },
+  { kind: 'login', pattern: /Authentication required\.+$/, isAmbiguous: true },
   { kind: 'login', pattern: /(?:AUTH <password> called without any password|Client sent AUTH, but no password)/ },
   {
     kind: 'hba',
