@@ -11,10 +11,10 @@ export const serviceColours = {
   // The normal blue is too dark on black.
   blue: '94',
   orange: '38;5;172',
-  slate: '38;5;66',
   pink: '38;5;205',
   violet: '38;5;99',
   tan: '38;5;137',
+  steel: '38;5;67',
 } as const;
 export type ServiceColour = keyof typeof serviceColours;
 
