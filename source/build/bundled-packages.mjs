@@ -5,6 +5,7 @@
  * them, and a global installation from git would fail: npm moves the package's folder while it unpacks them.
  */
 export const bundledPackages = [
+  '@alcalzone/ansi-tokenize',
   '@grpc/grpc-js',
   'cockatiel',
   'dockerode',

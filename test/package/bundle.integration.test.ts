@@ -39,9 +39,15 @@ test('the lock file names no registry', () => {
 });
 
 // Every end-to-end test runs dockerode without ssh2 and BuildKit. This fails if an update bypasses a replacement.
-test('the bundle replaces exactly four modules', () => {
+test('the bundle replaces exactly five modules', () => {
   expect(new Set(inputs.filter((input) => input.startsWith('replaced:')))).toEqual(
-    new Set(['replaced:node:http', 'replaced:ssh2', 'replaced:./session', 'replaced:string-width']),
+    new Set([
+      'replaced:node:http',
+      'replaced:ssh2',
+      'replaced:./session',
+      'replaced:string-width',
+      'replaced:@alcalzone/ansi-tokenize',
+    ]),
   );
   expect(inputs.filter((input) => /\/ssh2\/|dockerode\/lib\/session/.test(input))).toEqual([]);
 });
