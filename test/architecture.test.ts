@@ -257,5 +257,16 @@ test('test/ has the folders of source/, and a few that support the tests', () =>
   const folders = readdirSync(import.meta.dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
   const mirrored = readdirSync(source);
   const others = folders.map(({ name }) => name).filter((name) => !mirrored.includes(name) && name !== 'node_modules');
-  expect(others).toEqual(['advice', 'bench', 'demo', 'fixtures', 'golden', 'helpers', 'package', 'scenes', 'setup']);
+  expect(others).toEqual([
+    'advice',
+    'bench',
+    'demo',
+    'fixtures',
+    'golden',
+    'helpers',
+    'package',
+    'scenes',
+    'setup',
+    'witness',
+  ]);
 });

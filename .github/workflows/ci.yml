@@ -41,6 +41,7 @@ jobs:
           - swarm
           - systems
           - versions
+          - witness
     steps:
       - uses: actions/checkout@v6
         with:

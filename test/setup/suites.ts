@@ -84,6 +84,10 @@ const suites: Readonly<Record<string, Suite>> = {
     tests: ['systems/versions/'],
     sources: [...systemSources, 'doctor/', 'sessions/'],
   },
+  witness: {
+    tests: ['witness/'],
+    sources: ['systems/postgres/', 'systems/redis/'],
+  },
 };
 
 export const suiteNames = Object.keys(suites);
@@ -175,6 +179,8 @@ export const filesOutsideGate = [
   'ui/terminal/drill.e2e.test.ts',
   'ui/terminal/idle.e2e.test.ts',
   'ui/terminal/log-flood.e2e.test.ts',
+  'witness/busybox.integration.test.ts',
+  'witness/perl.integration.test.ts',
 ];
 
 export const listLiveFiles = (): string[] =>
