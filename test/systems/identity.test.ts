@@ -49,12 +49,20 @@ test.each([
   ['127.0.0.1:26379', false, 'host', false],
   ['192.0.2.1:26379', true, 'shop', true],
   ['192.0.2.1:26379', false, 'shop', false],
+  ['192.0.2.1:26380', true, 'shop', false],
+  ['192.0.2.1:26381', true, 'shop', true],
+  ['127.0.0.1:26380', false, 'shop', true],
   ['sentinel2:26379', true, 'shop', false],
 ])(
   'a Sentinel at %s (down: %s) in the network %s announces a wrong address: %s',
   (address, sdown, network, isWrong) => {
+    const ports = [
+      { hostIp: null, hostPort: 26380, port: 26379 },
+      { hostIp: '127.0.0.1', hostPort: 26381, port: 26379 },
+    ];
     const { verdict } = assess(
       ...sentinels.map((name) => h.withContainerFields(name, { network })),
+      h.withContainerFields('sentinel2', { ports }),
       h.withMemberStatus('sentinel', 'sentinel2', () => ({ myId: 'b' })),
       h.withMemberStatus('sentinel', 'sentinel1', ({ masters }) => ({
         masters: masters.map((master) => ({

@@ -149,6 +149,10 @@ function leadsElsewhere({ address, sdown }: SentinelPeer, node: Node, nodes: rea
   const host = hostOfAddress(address);
   if (isLoopback(host)) return nodes.every(hasOwnNetwork);
 
+  // Behind a published port, it rightly announces the host's address (redis.io, "Sentinel, Docker, NAT, and possible issues").
+  const published = node.containerInfo?.ports?.filter(({ hostIp }) => hostIp === null || !isLoopback(hostIp));
+  if (published?.some(({ hostPort }) => address.endsWith(`:${hostPort}`))) return false;
+
   // A Sentinel that is cut off from the master cannot announce a new address.
   const isHeard = node.status?.masters.every((master) => !master.sdown) === true;
   return sdown && isHeard && findMemberByAddress([node], address) === null;
