@@ -131,7 +131,7 @@ function defineSentinelTests(shell: Shell): void {
   }, 300_000);
 }
 
-const toPostgresFiles = (image: string): Files => ({
+const toPostgresFiles = (image: string, otherServices = ''): Files => ({
   'hba.conf': 'local all all trust\nhost all,replication all all trust',
   'compose.yaml': `
 services:
@@ -142,7 +142,7 @@ services:
     command: postgres -c hba_file=/hba.conf
     volumes: ["./hba.conf:/hba.conf:ro"]
     healthcheck: { test: pg_isready -h 127.0.0.1 -U postgres, interval: 2s, retries: 60 }
-  standby:
+  standby: &standby
     image: ${image}
     user: postgres
     depends_on: { db: { condition: service_healthy } }
@@ -154,7 +154,8 @@ services:
     labels: { paws-top.system: none }
     depends_on: { db: { condition: service_healthy } }
     environment: { DATABASE_URL: "postgres://postgres@db/postgres", PGAPPNAME: api }
-    entrypoint: [sh, -c, 'psql $$DATABASE_URL -c "select pg_sleep(3600)"']`,
+    entrypoint: [sh, -c, 'psql $$DATABASE_URL -c "select pg_sleep(3600)"']
+  ${otherServices}`,
 });
 
 function definePostgresTests(shell: Shell): void {
@@ -178,10 +179,9 @@ function definePostgresTests(shell: Shell): void {
   }, 400_000);
 
   test('a standby is promoted by accident', async () => {
-    const { sh, waitForLines, waitForOk } = await startProject(
-      shell,
-      toPostgresFiles(await resolveImage('postgres:17')),
-    );
+    // Without a standby that stays with the primary, the promotion could be deliberate.
+    const files = toPostgresFiles(await resolveImage('postgres:17'), 'other: *standby');
+    const { sh, waitForLines, waitForOk } = await startProject(shell, files);
     await waitForOk();
     await sh('docker compose exec -T standby pg_ctl promote </dev/null');
     await waitForLines(/split brain.* Stop standby,/);

@@ -87,3 +87,14 @@ test.each([
   expect(reasons[0]?.code).toBe('postgres.split-brain');
   expect(reasons.find(({ risk }) => risk !== undefined)?.member).toBe(expected);
 });
+
+test.each([
+  [1, 0, undefined],
+  [0, 1, 'a'],
+])('without standbys, only the older timeline is stopped (%i and %i clients)', (clientsOfA, clientsOfB, expected) => {
+  const former = primary('a', { applicationConnections: clientsOfA });
+  const promoted = primary('b', { applicationConnections: clientsOfB, timeline: 2 });
+  const { reasons } = assessSnapshot(snapshotOf(former, promoted)).verdict;
+  expect(reasons[0]?.code).toBe('postgres.split-brain');
+  expect(reasons.find(({ risk }) => risk !== undefined)?.member).toBe(expected);
+});

@@ -502,6 +502,7 @@ function splitBrainReasons(nodes: readonly PostgresNode[], intervalMs: number): 
 
 const findUse = ({ name, status }: PostgresNode): PrimaryUse => ({
   name,
+  timeline: status?.timeline ?? null,
   clients: status?.applicationConnections ?? null,
   standbys: status === null || status.refused?.standbys !== undefined ? null : status.replication.length,
 });

@@ -28,8 +28,13 @@ type PreparedTransaction = { readonly gid: string; readonly database: string; re
 /** A transaction manager that works finishes a prepared transaction within moments. */
 const stalePreparedMs = 8_000;
 
-/** What is connected to a primary. A count is null if it cannot be read. */
-export type PrimaryUse = { readonly name: string; readonly clients: number | null; readonly standbys: number | null };
+/** What is connected to a primary. A number is null if it cannot be read. */
+export type PrimaryUse = {
+  readonly name: string;
+  readonly timeline: number | null;
+  readonly clients: number | null;
+  readonly standbys: number | null;
+};
 
 export const postgresRiskyFixes = {
   resumeReplay: defineRiskyFix<{ member: string; wasRequested: boolean; hasPrimarySettings: boolean }>({
@@ -86,9 +91,16 @@ export const postgresRiskyFixes = {
     otherwise: () => 'Keep its data, because no primary answers. Compare the servers with pg_controldata.',
   }),
 
-  /** Standbys alone prove nothing, because they stay with a former primary until they are told otherwise. */
+  /**
+   * Standbys alone prove nothing, because they stay with a former primary until they are told otherwise. Nor do clients
+   * alone outweigh a promotion: an exporter stays too, and an application that connects per request is rarely seen.
+   */
   stopUnusedPrimary: defineRiskyFix<{ spare: PrimaryUse; kept: PrimaryUse }>({
-    precondition: ({ spare, kept }) => spare.clients === 0 && spare.standbys === 0 && Boolean(kept.clients),
+    precondition({ spare, kept }) {
+      const isUnused = spare.clients === 0 && spare.standbys === 0;
+      const mayBeNewer = spare.timeline === null || kept.timeline === null || spare.timeline > kept.timeline;
+      return isUnused && Boolean(kept.clients) && (!mayBeNewer || Boolean(kept.standbys));
+    },
     advice: ({ spare, kept }) => `Stop ${spare.name}, and replace it with a new standby of ${kept.name}.`,
     cost: 'the writes that only it has stay behind, so keep its data directory',
     otherwise: () =>
