@@ -43,9 +43,11 @@ const isTarget = ({ statement, target }: Write, tableId: string): boolean =>
 const reaches = (write: Write, tableId: string): boolean =>
   listTables(write).includes(tableId) || isTarget(write, tableId);
 const isCall = ({ action, isCounted }: Write): boolean => action === 'opaque' && !isCounted;
-/** It may adjust nothing else. A version beside other columns never makes a write an `adjust`, and so excuses none. */
-const adjustsAttempts = ({ action, columns }: Write): boolean =>
-  action === 'adjust' && columns.some((column) => countsAttempts(column) && !/version/i.test(column));
+/** It adjusts nothing else. A version beside other columns never makes a write an `adjust`, and so excuses none. */
+const adjustsAttempts = ({ action, columns, adjusted = [] }: Write): boolean =>
+  action === 'adjust' &&
+  adjusted.every(countsAttempts) &&
+  columns.some((column) => countsAttempts(column) && !/version/i.test(column));
 
 /** A request's net change, in the tables that both it and a clean request could read. */
 export class NetChange {

@@ -140,6 +140,9 @@ test.each<[string, (ms: number) => string]>([
 test.each([
   ['attempts = attempts + 1, updated_at = now()', 'repeated'],
   ["n = n + interval '1 month', version = version + 1", 'repeated'],
+  ["n = n + interval '1 month', attempts = attempts + 1", 'repeated'],
+  ["n = n + interval '1 month', attempts = 0", 'repeated'],
+  ["state = 'sent', n = now(), attempts = attempts + 1", 'all'],
   ["state = 'sent', attempts = attempts + 1", 'all'],
   ['version = version + 1, updated_at = now()', 'all'],
 ])('where the rows show no difference, a second SET %s is judged as %s', (assignments, result) => {

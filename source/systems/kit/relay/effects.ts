@@ -22,6 +22,8 @@ export type Change = {
   readonly exactKey?: string;
   /** The columns that an UPDATE assigns. */
   readonly columns: readonly string[];
+  /** Those of them that a second run changes again. */
+  readonly adjusted?: readonly string[];
   /** The values that choose the rows or the key. */
   readonly selector: readonly string[];
   /** The values that are stored. That of an adjustment by a number is the number, with its sign. */

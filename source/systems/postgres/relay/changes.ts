@@ -106,11 +106,15 @@ function isGiven(expression: Terms): boolean {
   });
 }
 
-function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'action' | 'columns' | 'values'> {
+function readAssignments(
+  terms: Terms,
+  context: SqlContext,
+): Pick<Change, 'action' | 'columns' | 'adjusted' | 'values'> {
   const all = splitAt(readClause(terms, 'set', ['from', 'where', 'returning']), ',');
   const withoutLock = all.filter(([column]) => !lockColumn.test(column?.text ?? ''));
   const columns = all.flatMap(listAssignedColumns);
   const actions = new Set<ChangeAction>();
+  const adjusted: string[] = [];
   const values: string[] = [];
   for (const assignment of withoutLock.length > 0 ? withoutLock : all) {
     const names = listAssignedColumns(assignment);
@@ -118,11 +122,13 @@ function readAssignments(terms: Terms, context: SqlContext): Pick<Change, 'actio
     const expression = readClause(assignment, '=');
     const constants = listValues(expression, context);
     const mayWrite = listCalls(expression, context).length > 0;
-    actions.add(mayWrite ? 'opaque' : classifyAssignment(names, expression, otherColumns, constants));
+    const effect = mayWrite ? 'opaque' : classifyAssignment(names, expression, otherColumns, constants);
+    actions.add(effect);
+    if (effect === 'adjust') adjusted.push(...names);
     values.push(...constants);
   }
   const action = (['adjust', 'opaque'] as const).find((candidate) => actions.has(candidate)) ?? 'set';
-  return { action, columns, values };
+  return { action, columns, adjusted, values };
 }
 
 /**
@@ -172,5 +178,5 @@ function readInsert(terms: Terms, context: SqlContext): Change {
   const assignments = readAssignments(conflict, context);
   const isPlain = assignments.action === 'adjust' || (hasKey && rows.length > 0 && isGiven(rows));
   const values = [...insert.values, ...assignments.values];
-  return { ...insert, action: isPlain ? assignments.action : 'opaque', columns: assignments.columns, values };
+  return { ...insert, ...assignments, action: isPlain ? assignments.action : 'opaque', values };
 }
