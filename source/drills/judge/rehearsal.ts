@@ -28,6 +28,8 @@ export type RehearsedFault = {
   /** Statements that were not cut, because they differ between requests, or come long after the response. */
   readonly uncutWrites: readonly string[];
   readonly lateWrites: readonly string[];
+  /** Statements that no request has sent since some trial, although the database shows no cause. */
+  readonly endedWrites: readonly string[];
   /** What the idle application writes to. */
   readonly backgroundTargets: readonly string[];
   /** The tables whose rows could not be read in some trial, each with the reason. */
@@ -71,11 +73,13 @@ function findGeneralDoubts(fault: RehearsedFault): readonly DrillReason[] {
   const unmatchedText = `No trial is named ${formatList(unmatched)}; its statement may have changed, so omit --only`;
   const uncutText = `Not cut, because it differs from one request to the next: ${uncutWrites.join('; ')}. Give it a constant text, or accept its table`;
   const lateText = `Not cut, because it comes long after the response: ${lateWrites.join('; ')}. Give the delay with --worker-delay`;
+  const endedText = `A write ended at a trial, and a restart did not bring it back: ${fault.endedWrites.join('; ')}. Either the trial left damage outside the database, such as a lock file, or only the first requests make this write. Look for such damage; if there is none, accept the write's table`;
   return [
     ...reasonIf(expectsAllServers && unusedServers.length > 0, 'drill.relay-bypassed', unusedText),
     ...reasonIf(fault.hasUnseenId, 'drill.relay-bypassed', unseenIdText),
     ...reasonIf(fault.hasUnseenWorker, 'drill.relay-bypassed', unseenWorkerText),
     ...reasonIf(fault.hasUnseenWrite, 'drill.app-loss-unknown', noWriteText),
+    ...reasonIf(fault.endedWrites.length > 0, 'drill.app-loss-unknown', endedText),
     ...reasonIf(uncutWrites.length > 0, 'drill.write-not-cut', uncutText),
     ...reasonIf(lateWrites.length > 0, 'drill.write-not-cut', lateText),
     ...reasonIf(fault.hasTwoPhaseCommit, 'drill.write-not-cut', twoPhaseText),

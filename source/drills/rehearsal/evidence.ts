@@ -206,6 +206,7 @@ export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): Rehea
     hasTwoPhaseCommit: path?.hasTwoPhaseCommit ?? false,
     uncutWrites: listUncutWrites(rehearsal),
     lateWrites: listLateWrites(rehearsal),
+    endedWrites: summarize(rehearsal.endedWrites),
     backgroundTargets: writes?.log.background.listTargets().slice(0, maxListedStatements) ?? [],
     unreadTables: listUnreadTables(rehearsal),
     unfedQueues: listUnfedQueues(rehearsal),

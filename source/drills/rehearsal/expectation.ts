@@ -10,6 +10,7 @@ import type { RowWatch } from '../rows/watch.ts';
 import { compareTotals } from '../trace/compare.ts';
 import { type ExpectedWrite, recordsActivity } from '../trace/expected.ts';
 import { listStoredWrites } from '../trace/stored.ts';
+import type { TracedStatement } from '../trace/types.ts';
 import type { TracedRequest } from './request-log.ts';
 
 export const quietMs = 120;
@@ -128,23 +129,23 @@ export class Expectation {
 
   /** Whether it has no run at all of a write that every clean request has made. */
   lacksWrite(request: TracedRequest): boolean {
-    return this.#listAbsentTexts(request).length > 0 && !this.isComplete(request);
+    return this.listAbsentWrites(request).length > 0 && !this.isComplete(request);
   }
 
-  #listAbsentTexts(request: TracedRequest): string[] {
+  listAbsentWrites(request: TracedRequest): TracedStatement[] {
     const stored = new Set(listStoredWrites(request).map(({ key }) => key));
     const isAbsent = ({ isRequired, isJudged, purpose, example }: ExpectedWrite): boolean =>
       isRequired && (isJudged || purpose === 'transient') && !stored.has(example.key);
-    return this.writes.filter(isAbsent).map(({ example }) => example.statement.text);
+    return this.writes.filter(isAbsent).map(({ example }) => example.statement);
   }
 
   /**
-   * Whether the write that the `latest` of `all` requests lack has ended by itself, as a gift for the first customers
-   * does. To outlast a restart, damage needs a request that left something unusual, or a worker that was not restarted.
+   * Whether the write that the `latest` of `all` requests lack may have ended by itself, as a gift for the first customers
+   * does. A request that left something unusual, or a worker that was not restarted, points to damage instead.
    */
-  hasWriteEnded(latest: readonly TracedRequest[], all: readonly TracedRequest[]): boolean {
+  mayHaveEnded(latest: readonly TracedRequest[], all: readonly TracedRequest[]): boolean {
     if (latest.some((request) => this.isUnprocessed(request))) return false;
-    const absent = new Set(latest.flatMap((request) => this.#listAbsentTexts(request)));
+    const absent = new Set(latest.flatMap((request) => this.listAbsentWrites(request)).map(({ text }) => text));
     const logged = all.filter(({ isAcknowledged }) => isAcknowledged).flatMap((request) => [...request.logged]);
     const followsResponse = logged.some(
       ({ statement, isAfterResponse }) => isAfterResponse && absent.has(statement.text),

@@ -9,6 +9,7 @@ import type { HeldRelayFault, Relay } from '../relay/relay.ts';
 import { type Application, toHealth } from './application.ts';
 import type { WritePath } from './learn.ts';
 import { startRecoveryChecks } from './recovery.ts';
+import type { TestWrites } from './writes.ts';
 
 const outageMs = 2_000;
 /** Lets an application close the connection of its last request. */
@@ -17,6 +18,7 @@ const closingMs = 150;
 type FaultContext = {
   readonly application: Application;
   readonly path: WritePath | null;
+  readonly writes: TestWrites | null;
   readonly limitMs: number;
   readonly signal: AbortSignal;
 };
@@ -35,6 +37,8 @@ export async function runFaultTrial(context: FaultContext, relay: Relay, fault: 
     for (const probe of probes) probe.setPaused(true);
     await waitForAnswers();
     await pause(closingMs, signal);
+    const lastClean = context.writes?.log.requests.at(-1);
+    if (lastClean !== undefined) lastClean.precedesFault = true;
     held = relay.hold(fault);
     for (const probe of probes) probe.setPaused(false);
 

@@ -40,6 +40,7 @@ function createRehearsal(options: RehearsalOptions, onProgress?: OnProgress): Re
     runs: [],
     fruitlessWaits: new Set(),
     lostWrites: new Set(),
+    endedWrites: [],
     onTrialEnded: () => onProgress?.(collectEvidence(rehearsal, true), rehearsal.plannedCount),
     path: null,
     verifyData: null,

@@ -63,6 +63,8 @@ export class TracedRequest implements RequestTrace {
   twin: { readonly isAcknowledged: boolean } | null = null;
   respondedAt: number | null = null;
   isAcknowledged = false;
+  /** It is the last of the clean requests with which the trial of a fault begins. */
+  precedesFault = false;
   lastActivityAt = performance.now();
 
   constructor(id: string, cutAt: string | null) {

@@ -4,6 +4,7 @@ import type { HealthCheckedApp } from '../../base/app.ts';
 import type { TrialCheck, TrialObservation, TrialSubject } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { Relay } from '../relay/relay.ts';
 import type { RowSource } from '../rows/watch.ts';
+import type { TracedStatement } from '../trace/types.ts';
 import type { AppClient } from './app-client.ts';
 import type { Application } from './application.ts';
 import type { AppLauncher } from './launcher.ts';
@@ -73,6 +74,8 @@ export type Rehearsal = RehearsalOptions & {
   readonly fruitlessWaits: Set<string>;
   /** The statements that were still missing after such a wait, which has failed the rehearsal. */
   readonly lostWrites: Set<string>;
+  /** The writes that ended for good at a trial, which may or may not be its doing. */
+  readonly endedWrites: TracedStatement[];
   readonly onTrialEnded: () => void;
   path: WritePath | null;
   verifyData: Verify | null;

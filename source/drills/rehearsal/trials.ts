@@ -88,12 +88,10 @@ async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
 
 /**
  * Damage can outlast a restart, as a lock in a table does. A request that lacks a write therefore counts as clean only
- * between two that have it, or if that write has ended by itself. Returns whether any request was clean.
+ * between two that have it, or if that write may have ended by itself. Returns whether any request was clean.
  */
-async function learnFromCleanWrites(
-  { path, writes, limitMs, signal }: Rehearsal,
-  isRestarted = false,
-): Promise<boolean> {
+async function learnFromCleanWrites(rehearsal: Rehearsal, isRestarted = false): Promise<boolean> {
+  const { path, writes, limitMs, signal } = rehearsal;
   if (path === null || writes === null) return false;
   const { expectation } = path;
   let incomplete: TracedRequest[] = [];
@@ -110,10 +108,24 @@ async function learnFromCleanWrites(
     learned += samples.length;
     incomplete = [];
   }
-  const mayHaveEnded = incomplete.length > 0 && (isRestarted || learned > 0);
-  if (!mayHaveEnded || !expectation.hasWriteEnded(incomplete, writes.log.requests)) return learned > 0;
+  const isGone = incomplete.length > 0 && (isRestarted || learned > 0);
+  const { requests } = writes.log;
+  if (!isGone || !expectation.mayHaveEnded(incomplete, requests)) return learned > 0;
+
+  // A lock file would look the same. The trials go on, since they may still prove other damage.
+  for (const write of new Set(incomplete.flatMap((request) => expectation.listAbsentWrites(request)))) {
+    const last = requests.findLastIndex((request) => !expectation.listAbsentWrites(request).includes(write));
+    const isAtTrial = requests.slice(last, last + 2).some((request) => isDisturbed(rehearsal, request));
+    if (isAtTrial) rehearsal.endedWrites.push(write);
+  }
   for (const sample of incomplete) expectation.addSample(sample);
   return true;
+}
+
+/** Whether the request met a trial's cut or fault, or checked the recovery from it. */
+function isDisturbed({ runs }: Rehearsal, request: TracedRequest): boolean {
+  const all = runs.flatMap((run) => [run.requests, run.repetition?.requests ?? []]);
+  return all.some((requests) => requests.indexOf(request) > requests.findIndex(({ precedesFault }) => precedesFault));
 }
 
 async function learnAfterRestart(rehearsal: Rehearsal): Promise<boolean> {

@@ -38,6 +38,7 @@ const fault: RehearsedFault = {
   hasTwoPhaseCommit: false,
   uncutWrites: [],
   lateWrites: [],
+  endedWrites: [],
   backgroundTargets: [],
   unreadTables: [],
   unfedQueues: [],
@@ -95,6 +96,7 @@ test.each<[Partial<RehearsedFault>, string]>([
   [{ hasUnseenWrite: true }, 'drill.app-loss-unknown'],
   [{ uncutWrites: ['INSERT'] }, 'drill.write-not-cut'],
   [{ lateWrites: ['INSERT'] }, 'drill.write-not-cut'],
+  [{ endedWrites: ['INSERT'] }, 'drill.app-loss-unknown'],
   [{ hasTwoPhaseCommit: true }, 'drill.write-not-cut'],
   [{ unmatched: ['writes'] }, 'drill.not-reached'],
 ])('trials that pass prove nothing with %j', (changes, code) => {

@@ -22,8 +22,10 @@ export type Shop = {
   readonly exitsAfterRetry?: boolean;
   /** After this many failures, its worker stores nothing until a restart. */
   readonly stallsAfterFailures?: number;
-  /** After a failure, it stores a lock and never updates the stock again. A worker's lock is not in the database. */
+  /** After a failure, it never updates the stock again, not even after a restart. */
   readonly leavesStockLocked?: boolean;
+  /** Otherwise, that lock is outside the database. */
+  readonly storesLock?: boolean;
   /** After a failure, it does not update the stock until a restart. */
   readonly disablesStock?: boolean;
   readonly skipsStock?: (orderNumber: number) => boolean;
@@ -65,7 +67,7 @@ function simulateShop(shop: Shop) {
     if (answer === 'silence') await (shop.hasNoQueryTimeout ? new Promise(() => {}) : pause(queryTimeoutMs));
 
     if (answer !== 'ok' && (shop.leavesStockLocked || shop.disablesStock)) isStockLocked = true;
-    if (answer !== 'ok' && shop.leavesStockLocked && shop.workerMs === undefined)
+    if (answer !== 'ok' && shop.storesLock)
       await server.send(server.connect(), { text: `INSERT INTO locks VALUES ('${id}')`, rows: 1 });
     const isKept = answer === 'ok' || (answer === 'read-only' && shop.keepsReadOnlyConnections);
     if (isKept && !shop.connectsPerRequest) pool.push(connection);

@@ -31,11 +31,22 @@ test('a stall that needs an earlier cut is repeated with all cuts', async () => 
   ]);
 });
 
-test.each([undefined, 50])('damage that outlasts a restart is not learned as usual (worker: %s)', async (workerMs) => {
-  const shop = { workerMs, updatesStock: true, leavesStockLocked: true };
+test.each([{ storesLock: true }, { workerMs: 50 }])('damage that outlasts a restart fails: %o', async (traits) => {
+  const shop = { ...traits, updatesStock: true, leavesStockLocked: true };
   const { verdict, trials } = await rehearseSimulatedShop(shop, { only: ['cut-before'] });
   expect(verdict).toBe('failed');
   expect(trials).toMatchObject([{ outcome: 'stalled' }]);
+});
+
+test.each([
+  ['cut-before', false],
+  ['cut-before', true],
+  ['outage', true],
+])('a lock outside the database is inconclusive (%s, transaction: %s)', async (kind, usesTransaction) => {
+  const shop = { updatesStock: true, usesTransaction, leavesStockLocked: true };
+  const { verdict, why } = await rehearseSimulatedShop(shop, { only: [kind] });
+  expect(verdict, why).toBe('inconclusive');
+  expect(why).toMatch(/UPDATE stock.*lock file.*first requests/);
 });
 
 test('a write that only most requests make is learned as optional', async () => {
@@ -50,16 +61,19 @@ test('a write that only most requests make is learned as optional', async () => 
 });
 
 test.each([
-  ['cut-before', 10],
-  ['cut-before', 11],
-  ['cut-before', 12],
-  ['outage', 6],
-  ['outage', 8],
-])('a write that ends by itself is no damage (%s, after %i orders)', async (kind, last) => {
-  const shop = { updatesStock: true, usesTransaction: true, skipsStock: (order: number) => order > last };
-  const { verdict, why } = await rehearseSimulatedShop(shop, { only: [kind] });
-  expect(verdict, why).toBe('passed');
-});
+  ['cut-before', 10, 'inconclusive'],
+  ['cut-before', 11, 'inconclusive'],
+  ['cut-before', 12, 'inconclusive'],
+  ['outage', 6, 'passed'],
+  ['outage', 8, 'inconclusive'],
+])(
+  'a write that ends by itself passes only between clean requests (%s, after %i orders)',
+  async (kind, last, expected) => {
+    const shop = { updatesStock: true, usesTransaction: true, skipsStock: (order: number) => order > last };
+    const { verdict, why } = await rehearseSimulatedShop(shop, { only: [kind] });
+    expect(verdict, why).toBe(expected);
+  },
+);
 
 test.each(['cut-before', 'outage'])('a write that %s ends until a restart is dropped', async (kind) => {
   const shop = { updatesStock: true, usesTransaction: true, disablesStock: true };
