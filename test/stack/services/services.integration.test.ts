@@ -61,7 +61,7 @@ if (runsLongScenarios()) {
       verdict: { level: 'ok' },
       containers: [{ serviceState: 'starting' }],
     });
-    expect(listProblems(await project.json('status --wait --timeout 5s'))).toEqual(['web containers.starting']);
+    expect(listProblems(await project.json('status --wait --timeout 15s'))).toEqual(['web containers.starting']);
     await project.compose('kill -s USR2 web');
     expect((await project.json('status --wait')).containers).toMatchObject([{ serviceState: 'serving' }]);
   });
