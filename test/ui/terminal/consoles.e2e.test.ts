@@ -66,7 +66,7 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
     await terminal.waitFor(new RegExp(`answer *\n-+\n +${time * 1001}\n[^$]*postgres=#$`));
     if (time === 1) {
       const running = commandLines().join('\n');
-      expect(running).toMatch(/exec -it .* -e PGPASSWORD .*patroni1.* psql/);
+      expect(running).toMatch(/exec -it .* -e PGPASSWORD .*patroni1[\s\S]* psql/);
       for (const secret of secrets) expect(running).not.toContain(secret);
     }
     terminal.press('\\q\r');
