@@ -55,77 +55,81 @@ const servers = [
   },
 ];
 
-test.for(servers)('$name: twenty saves are no incident, and a crash and its repair show', { timeout: 360_000 }, async (subject) => {
-  const port = await freePort();
-  const volumes = [
-    '.:/app',
-    '/usr:/usr:ro',
-    `${process.execPath}:/opt/node:ro`,
-    `${packages}/node_modules:/node_modules:ro`,
-  ];
-  const web = {
-    image: server.image,
-    command: ['sh', '-c', subject.command],
-    environment: { PATH: '/opt:/usr/bin:/usr/sbin' },
-    working_dir: '/app',
-    volumes,
-    ports: [`127.0.0.1:${port}:3000`],
-  };
-  const project = createProject({ 'compose.yaml': { services: { web } } });
-  onTestFinished(project.remove);
-  const run = (script = 'true') => project.exec('web', 'sh', '-c', script);
-  const ask = async () => (await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } })).text();
-  const expectAnswer = (text: string) => expect.poll(ask, { timeout, interval: 100 }).toBe(text);
-  function save(text: string) {
-    project.write('text', text);
-    project.write(subject.file, subject.source(text));
-  }
-  /** A watcher that has just started misses a change from before its first scan. */
-  async function saveUntilServed(text: string) {
-    const saveAndAsk = async () => {
-      save(text);
-      if (subject.reload) await run(subject.reload);
-      await expect.poll(ask, { timeout: 2_500, interval: 100 }).toBe(text);
+test.for(servers)(
+  '$name: twenty saves are no incident, and a crash and its repair show',
+  { timeout: 360_000 },
+  async (subject) => {
+    const port = await freePort();
+    const volumes = [
+      '.:/app',
+      '/usr:/usr:ro',
+      `${process.execPath}:/opt/node:ro`,
+      `${packages}/node_modules:/node_modules:ro`,
+    ];
+    const web = {
+      image: server.image,
+      command: ['sh', '-c', subject.command],
+      environment: { PATH: '/opt:/usr/bin:/usr/sbin' },
+      working_dir: '/app',
+      volumes,
+      ports: [`127.0.0.1:${port}:3000`],
     };
-    await vi.waitFor(saveAndAsk, timeout);
-  }
+    const project = createProject({ 'compose.yaml': { services: { web } } });
+    onTestFinished(project.remove);
+    const run = (script = 'true') => project.exec('web', 'sh', '-c', script);
+    const ask = async () => (await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } })).text();
+    const expectAnswer = (text: string) => expect.poll(ask, { timeout, interval: 100 }).toBe(text);
+    function save(text: string) {
+      project.write('text', text);
+      project.write(subject.file, subject.source(text));
+    }
+    /** A watcher that has just started misses a change from before its first scan. */
+    async function saveUntilServed(text: string) {
+      const saveAndAsk = async () => {
+        save(text);
+        if (subject.reload) await run(subject.reload);
+        await expect.poll(ask, { timeout: 2_500, interval: 100 }).toBe(text);
+      };
+      await vi.waitFor(saveAndAsk, timeout);
+    }
 
-  save('first');
-  const up = await project.paws('up .');
-  expect(up.code, up.stderr).toBe(0);
-  expect(await ask()).toBe('first');
+    save('first');
+    const up = await project.paws('up .');
+    expect(up.code, up.stderr).toBe(0);
+    expect(await ask()).toBe('first');
 
-  // With another host name, the engine counts as another machine's, so sockets are read in the container.
-  const args = ['--project', project.name];
-  const asRemote = ['--uts', 'sh', '-c', 'hostname laptop; exec "$@"', 'sh', process.execPath, cli, ...args];
-  const screens = [openTerminal({ args }), openTerminal({ command: 'unshare', args: asRemote })];
-  const waitForAll = (pattern: RegExp) => Promise.all(screens.map((screen) => screen.waitFor(pattern, timeout)));
-  const alarms = new Set();
-  for (const screen of screens) onTestFinished(screen.quit);
-  await waitForAll(/ OK [\s\S]*web +running/);
-  for (const screen of screens)
-    screen.onDrawn(() => /DEGRADED|failing/.test(screen.screen()) && alarms.add(screen.screen()));
+    // With another host name, the engine counts as another machine's, so sockets are read in the container.
+    const args = ['--project', project.name];
+    const asRemote = ['--uts', 'sh', '-c', 'hostname laptop; exec "$@"', 'sh', process.execPath, cli, ...args];
+    const screens = [openTerminal({ args }), openTerminal({ command: 'unshare', args: asRemote })];
+    const waitForAll = (pattern: RegExp) => Promise.all(screens.map((screen) => screen.waitFor(pattern, timeout)));
+    const alarms = new Set();
+    for (const screen of screens) onTestFinished(screen.quit);
+    await waitForAll(/ OK [\s\S]*web +running/);
+    for (const screen of screens)
+      screen.onDrawn(() => /DEGRADED|failing/.test(screen.screen()) && alarms.add(screen.screen()));
 
-  for (let count = 1; count <= 20; count++) await saveUntilServed(`save ${count}`);
-  await waitForAll(/ OK [\s\S]*web +running/);
-  expect([...alarms].slice(0, 1)).toEqual([]);
+    for (let count = 1; count <= 20; count++) await saveUntilServed(`save ${count}`);
+    await waitForAll(/ OK [\s\S]*web +running/);
+    expect([...alarms].slice(0, 1)).toEqual([]);
 
-  for (const screen of screens) screen.press('1');
-  await vi.waitFor(async () => {
-    project.write(subject.file, '((');
-    await run(subject.crash);
-    await vi.waitFor(() => expect(ask()).rejects.toThrow(), 10_000);
-  }, timeout);
-  const crashedAt = Date.now();
-  const crashMs = (await waitForAll(/DEGRADED[\s\S]*web +failing/)).map((at) => at - crashedAt);
+    for (const screen of screens) screen.press('1');
+    await vi.waitFor(async () => {
+      project.write(subject.file, '((');
+      await run(subject.crash);
+      await vi.waitFor(() => expect(ask()).rejects.toThrow(), 10_000);
+    }, timeout);
+    const crashedAt = Date.now();
+    const crashMs = (await waitForAll(/DEGRADED[\s\S]*web +failing/)).map((at) => at - crashedAt);
 
-  save('repaired');
-  project.write('again', '');
-  await expectAnswer('repaired');
-  const repairedAt = Date.now();
-  const repairMs = (await waitForAll(/ OK [\s\S]*web +running/)).map((at) => at - repairedAt);
-  for (const [index, place] of ['local', 'remote'].entries()) {
-    checkSpeedGoal(`${subject.name}, ${place}: the crash shows`, crashMs[index], 5_000);
-    checkSpeedGoal(`${subject.name}, ${place}: the repair shows`, repairMs[index], 5_000);
-  }
-});
+    save('repaired');
+    project.write('again', '');
+    await expectAnswer('repaired');
+    const repairedAt = Date.now();
+    const repairMs = (await waitForAll(/ OK [\s\S]*web +running/)).map((at) => at - repairedAt);
+    for (const [index, place] of ['local', 'remote'].entries()) {
+      checkSpeedGoal(`${subject.name}, ${place}: the crash shows`, crashMs[index], 5_000);
+      checkSpeedGoal(`${subject.name}, ${place}: the repair shows`, repairMs[index], 5_000);
+    }
+  },
+);
