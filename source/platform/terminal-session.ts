@@ -20,7 +20,8 @@ export const adoptOrphansCommand: readonly string[] = ['env', 'PERL_BADLANG=0', 
 /**
  * Defines `end_below PID ADOPTS`, which fails if a descendant remains. The fields are those of proc_pid_stat(5).
  *
- * - Like a closing terminal, it spares what was started with nohup, and daemons.
+ * - Like a closing terminal, it spares what was started with nohup, and daemons. Node.js stops ignoring SIGHUP, so such
+ *   a job is also recognised by its streams, which nohup takes off the terminal.
  * - psql first gets SIGINT, which cancels its statement. The server would keep the locks until that ends.
  * - A script's step is never ended alone, because the script would go on with the next. Below PostgreSQL, a script
  *   therefore finishes unless orphans are adopted. An interactive shell's job differs by having a process group of its own.
@@ -35,6 +36,7 @@ list_pairs() {
   pairs=
   for path in /proc/[0-9]*; do
     read_stat "\${path#/proc/}" && [ $nohup = 0 ] || continue
+    [ $path = /proc/$group ] && [ $path/fd/0 -ef /dev/null ] && [ ! $path/fd/2 -ef /proc/$top/fd/2 ] && continue
     [ $parent = $top ] && [ $session != $own ] || pairs="$pairs\${path#/proc/}:$parent "
   done
 }

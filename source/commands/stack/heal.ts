@@ -73,8 +73,8 @@ export async function healCommand(options: HealInvocation): Promise<number> {
 }
 
 /**
- * Decides which running work may be undone, and names the rest. Outside any project, `heal` is still the way to stop a
- * drill, but it interrupts no action, such as a restore.
+ * Decides which running work may be undone, and names the rest. Outside any project, `heal` is still the way to stop the
+ * only drill, but it interrupts no action, such as a restore.
  */
 async function limitInterruptions(
   { env, project, findOwnProject, stderr }: HealInvocation,
@@ -87,8 +87,9 @@ async function limitInterruptions(
   if (work.length === 0) return () => false;
 
   const own = await findOwnProject();
+  const isOneProject = new Set(work.map((entry) => entry.project)).size === 1;
   const mayInterrupt = (entry: JournalEntry): boolean =>
-    own === null ? entry.drill !== 'action' : entry.project === own;
+    own === null ? isOneProject && entry.drill !== 'action' : entry.project === own;
   for (const entry of work.filter((candidate) => !mayInterrupt(candidate))) {
     const fact = `"${entry.what}" is left alone, because process ${entry.owner.pid} is still running it`;
     stderr.write(`${sanitizeLine(`${fact}; to undo it, run: paws-top heal --project ${entry.project}`)}\n`);

@@ -9,10 +9,11 @@ const timeoutMs = 5_000;
 
 /**
  * Removes one writer's values from each leader, and returns whether there were any.
- * @throws StackError if a member fails, and no other member of its system is a leader
+ * @throws StackError if no leader of a system could be asked
  */
 export async function removeHeartbeat(writer: string, members: readonly MemberAccess[]): Promise<boolean> {
   const sweptSystems = new Set<string>();
+  const writtenSystems = new Set<string>();
   let wasFound = false;
 
   async function sweep(system: string, connection: HeartbeatConnection): Promise<void> {
@@ -28,6 +29,7 @@ export async function removeHeartbeat(writer: string, members: readonly MemberAc
     const { system, name } = access.member;
     const open = await systemByName(system)?.writes?.heartbeat?.();
     if (open === undefined) return;
+    writtenSystems.add(system);
     const connection = open(access, 'cleanup');
     await withMemberTimeout(sweep(system, connection), timeoutMs, name).finally(() => connection.close());
   });
@@ -37,5 +39,7 @@ export async function removeHeartbeat(writer: string, members: readonly MemberAc
     if (result?.status === 'rejected' && !sweptSystems.has(member.system))
       throw new StackError('rejected.cleanup', errorMessageOf(result.reason));
   }
+  const leaderless = [...writtenSystems].find((system) => !sweptSystems.has(system));
+  if (leaderless !== undefined) throw new StackError('rejected.cleanup', `${leaderless} has no leader`);
   return wasFound;
 }
