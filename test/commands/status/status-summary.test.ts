@@ -58,7 +58,7 @@ test('a healthy stack with proxies fits in 24 lines of 80 columns, with room for
 test('only the affected system, its containers and its fuller limits are shown in detail', async () => {
   const text = await format(80, h.stopped('patroni3'));
   expect(text).toMatch(/^ {2}patroni1 +sync standby /m);
-  expect(text).toMatch(/^ {2}patroni3 +exited /m);
+  expect(text).toMatch(/^ {2}patroni3 +failing .*exited /m);
   expect(text).toMatch(/^ {2}patroni2 +connections +90 /m);
   expect(text).toMatch(/^redis {2}ok /m);
   expect(text).not.toMatch(/^ {2}(redis|etcd|sentinel)\d|^ {2}patroni1 +running|memory/m);
