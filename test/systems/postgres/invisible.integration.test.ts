@@ -1,4 +1,5 @@
 /** What a server and its other clients notice of the monitoring connections. */
+import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { openPostgresProbe } from '../../../source/systems/postgres/probes/probe.ts';
@@ -69,4 +70,36 @@ test.each([
 
   for (const statement of statements) await server.query(statement, 'template1');
   await expect(poll()).resolves.toBeUndefined();
+});
+
+test.each([
+  ['app', 'shop_to_copy'],
+  ['postgres', 'postgres'],
+])('the probe of %s answers during a long copy of %s, and returns afterwards', async (role, watched) => {
+  await server.query(`create database spare_${role}`);
+  if (watched !== 'postgres') await server.query(`create database ${watched}`);
+  const probe = openPostgresProbe(accessAs(role, watched), 5_000);
+  onTestFinished(probe.close);
+  await probe.query();
+  const listSessions = () =>
+    server.query("select datname from pg_stat_activity where application_name = 'paws-top'", 'template1');
+
+  // The copy keeps its lock while it waits for the transaction that has taken its name.
+  const rival = new pg.Client({
+    host: '127.0.0.1',
+    port: server.port,
+    user: 'postgres',
+    password: postgresPassword,
+    database: 'template1',
+  });
+  await rival.connect();
+  onTestFinished(() => rival.end());
+  await rival.query(`begin; alter database spare_${role} rename to copy_${role}`);
+  const copying = server.query(`create database copy_${role} template ${watched}`, 'template1');
+  await expect.poll(listSessions, { timeout: 20_000 }).toEqual([]);
+  await expect(probe.query()).resolves.toMatchObject({ inRecovery: false });
+
+  await rival.query('rollback');
+  await copying;
+  await expect.poll(() => probe.query().then(listSessions), { timeout: 20_000 }).toEqual([{ datname: watched }]);
 });

@@ -5,7 +5,11 @@ import { openPostgresClient, type PostgresClient } from '../client.ts';
 
 type Login = Parameters<typeof openPostgresClient>[1];
 /** A caller that names a database must set a safe search_path for its queries. */
-export type PeerAccess = Pick<MemberAccess, 'peerEndpoint'> & { readonly peerDatabase?: string };
+export type PeerAccess = Pick<MemberAccess, 'peerEndpoint'> & {
+  readonly peerDatabase?: string;
+  /** A built-in database to try first, because the usual one is locked. */
+  readonly detour?: string | undefined;
+};
 
 /** A session with the ordinary login is replaced after this long, because the peer login's failure may have been temporary. */
 const retryPeerAfterMs = 30_000;
@@ -14,16 +18,18 @@ const retryPeerAfterMs = 30_000;
 export function openMonitoringClient(
   endpoint: Endpoint,
   login: Login,
-  { peerEndpoint, peerDatabase = 'postgres' }: PeerAccess,
+  { peerEndpoint, peerDatabase = 'postgres', detour }: PeerAccess,
   onShutdown?: () => void,
 ): PostgresClient {
-  if (peerEndpoint === undefined) return openPostgresClient(endpoint, login, onShutdown);
+  if (peerEndpoint === undefined && detour === undefined) return openPostgresClient(endpoint, login, onShutdown);
 
   // In an application's database, its owner could shadow a function and have it run by the superuser (CVE-2018-1058).
   const peerLogin = { credentials: { username: 'postgres', password: null }, database: peerDatabase };
+  const preferred: Login =
+    peerEndpoint === undefined ? login : { ...peerLogin, server: endpoint, ...(login.isLogged && { isLogged: true }) };
   let client = openPostgresClient(
-    peerEndpoint,
-    { ...peerLogin, server: endpoint, ...(login.isLogged && { isLogged: true }) },
+    peerEndpoint ?? endpoint,
+    { ...preferred, database: detour ?? preferred.database },
     onShutdown,
   );
   let chosen: Promise<PostgresClient> | null = null;

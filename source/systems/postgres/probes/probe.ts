@@ -5,7 +5,7 @@ import { createProbeError, errorMessageOf } from '../../kit/failures.ts';
 import type { UnknownRecord } from '../../kit/fields.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import { classifyPostgresError, type PostgresClient } from '../client.ts';
-import { openMonitoringClient } from '../login/monitoring-client.ts';
+import { openMonitoringClient, type PeerAccess } from '../login/monitoring-client.ts';
 import { takeOwnTransactions } from '../own-transactions.ts';
 import { shuttingDownError, watchForShutdown } from '../shutdown/watch.ts';
 import type { PostgresProbeResult, PostgresServerStatus } from '../types.ts';
@@ -46,6 +46,7 @@ export function openPostgresProbe(
   const sections = { ...statusSections, ...extension?.sections };
   let size: number | null = null;
   let nextSizeAt = 0;
+  let latest: ProbeSession | undefined;
 
   async function refreshSize(session: ProbeSession, sizeTimeoutMs: number): Promise<void> {
     const answer = await nullOnFailureOrTimeout(
@@ -63,7 +64,10 @@ export function openPostgresProbe(
     subject,
     endpoint,
     timeoutMs,
-    open: (to) => openSession(to, login, access, extension !== undefined),
+    open(to) {
+      latest = openSession(to, login, { ...access, detour: latest?.nextDetour }, extension !== undefined);
+      return latest;
+    },
     async query(session, hints) {
       const startedAt = performance.now();
       session.isPolling = true;
@@ -123,6 +127,7 @@ type ProbeSession = PostgresClient & {
   isUnusable: boolean;
   isPolling: boolean;
   isPrimary: boolean;
+  nextDetour?: string;
 };
 
 /** Finds what blocks sessions. Queries that the server refuses are added to the `refusals` of the status query. */
@@ -156,10 +161,11 @@ function countOwnQuery(session: ProbeSession, count = 1): void {
 function openSession(
   endpoint: Endpoint,
   login: NonNullable<MemberAccess['postgres']>,
-  access: MemberAccess,
+  access: PeerAccess,
   handlesShutdown: boolean,
 ): ProbeSession {
-  const shutdownWatch = handlesShutdown ? watchForShutdown(endpoint, login, () => countOwnQuery(session)) : null;
+  const trialLogin = { ...login, database: access.detour ?? login.database };
+  const shutdownWatch = handlesShutdown ? watchForShutdown(endpoint, trialLogin, () => countOwnQuery(session)) : null;
   const client = openMonitoringClient(endpoint, login, access, shutdownWatch?.suspect);
   const session: ProbeSession = {
     ...client,
@@ -180,10 +186,12 @@ function openSession(
     },
   };
   const stopMakingWay = makeWayForDatabaseChanges(client, {
+    isOnDetour: access.detour !== undefined,
     isPolling: () => session.isPolling,
     isPrimary: () => session.isPrimary,
     onQuery: () => countOwnQuery(session),
-    onInTheWay() {
+    onLeave(detour) {
+      if (detour !== null) session.nextDetour = detour;
       session.isUnusable = true;
       if (!session.isPolling) session.close();
     },
