@@ -52,6 +52,10 @@ beforeAll(async () => {
     create table wares (id serial primary key, name text check (is_named(name)));
     insert into wares (name) select 'ä' || md5(n::text) from generate_series(1, 5000) as n;
     create table parts (id int) partition by range (id); create view named as select * from wares group by id;
+    create table tagged (tags int[] check (tags @> '{1}'), ware int references wares on delete cascade, name text);
+    create index on tagged (ware) where tags @> tags; create index on tagged (plain(name));
+    create view matching as select tags @> tags from tagged; insert into tagged values ('{1,null}', 1, 'x');
+    create table derived (name text, ok bool generated always as (is_named(name)) stored); create extension intarray;
     grant select on wares to b; create policy seen on wares for select to a, b using (true);
     alter default privileges grant select on tables to b; select lo_create(0);
     create function noop() returns event_trigger language plpgsql as 'begin end';
@@ -76,8 +80,11 @@ test.each(
   const listOthers = async () => (await listDatabases()).replace(/\n\d+\|shop/, '');
   const before = await listOthers();
 
-  const { code, stderr } = await paws('restore', file, '--database', 'shop');
+  const { code, stdout, stderr } = await paws('restore', file, '--database', 'shop');
   expect(code, stderr).toBe(0);
+  expect(stdout).not.toMatch(/without rows|denied/);
+  // intarray's operator would refuse the null in the array.
+  expect(await sql('shop', 'table matching')).toBe('f');
   expect(await listOthers()).toBe(before);
   const state = await sql(
     'dbname=shop user=app',
@@ -94,10 +101,10 @@ test.each(
   selectRows([
     ['a truncated archive', [], async () => (await dump('-Fc')).subarray(0, -9_000), /truncated/],
     ['a truncated archive, in place', ['--in-place'], async () => (await dump('-Fc')).subarray(0, -9_000), /truncated/],
-    ['an archive without tables', [], () => dump('-Fc', '--data-only'), /"public.wares" does not exist/],
+    ['an archive without tables', [], () => dump('-Fc', '--data-only'), /rows but no tables/],
     [
-      'an unknown extension',
-      [],
+      'an unknown extension, in place',
+      ['--in-place'],
       async () => String(await dump()).replaceAll('unaccent', 'rare'),
       /"rare".*use an image/,
     ],
@@ -140,6 +147,23 @@ test('a backup brings back unqualified functions and the settings of postgres, a
 });
 
 if (runsLongScenarios()) {
+  test('the plan warns of an archive without rows, and of objects that stay with another owner', async () => {
+    await resetShop();
+    await execa('docker', [...exec, 'pg_dump', '-Fc', '--schema-only', 'shop'], {
+      stdout: { file },
+      encoding: 'buffer',
+    });
+    const { stdout } = await paws('restore', file, '--database', 'shop');
+    expect(stdout).toMatch(/1 table, without rows.*app owns .* objects of clerk.*pg_restore --no-owner/s);
+  });
+
+  test('a missing owner of --use-set-session-authorization is replaced', async () => {
+    await resetShop();
+    writeFileSync(file, await dump('--use-set-session-authorization', '--table=parts'));
+    expect(await paws('restore', file, '--database', 'shop')).toMatchObject({ code: 0 });
+    expect(await sql('shop', "select tableowner from pg_tables where tablename = 'parts'")).toBe('app');
+  });
+
   test('--verify changes nothing, and --database takes one database from a backup', async () => {
     await resetShop();
     expect(await paws('backup', file)).toMatchObject({ code: 0 });

@@ -58,16 +58,26 @@ export function describeRestore(restore: Restore, member: string, project: strin
 }
 
 /** A file of pg_dump may have only some tables, or only their definitions. */
-function describeSingleDatabase({ selection: { databases, format, heir } }: Restore): readonly string[] {
+function describeSingleDatabase({ selection: { databases, format, heir }, info }: Restore): readonly string[] {
   const [database] = databases;
   if (heir === null || database === undefined) return [];
 
   const { tables, hasRows, owners } = database.contents;
-  const rows = format === 'plain' && !hasRows ? ', without rows' : '';
+  const rows = hasRows ? '' : ', without rows';
   const newOwner = `will belong to ${sanitizeLine(heir.role)}`;
+  const otherOwners = without(owners, [heir.role, 'pg_database_owner', ...heir.missingOwners]);
+  const remedy =
+    format === 'archive'
+      ? 'convert the file with pg_restore --no-owner --file=FILE'
+      : 'create the file again with pg_dump --no-owner';
   return [
     `The database will have only what is in the file: ${plural(tables, 'table')}${rows}.`,
     ...sentenceIfAny('Owners that do not exist here: ', heir.missingOwners, `. Their objects ${newOwner}`),
+    ...sentenceIfAny(
+      `${sanitizeLine(heir.role)} owns the database, but may be denied access to the objects of `,
+      info.ownRoles.includes(heir.role) ? [] : otherOwners,
+      `. To make it their owner, ${remedy}`,
+    ),
     ...(owners.length === 0 ? [`The file names no owners, so its objects ${newOwner}.`] : []),
   ];
 }

@@ -110,6 +110,10 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   ],
   [/catalog version mismatch/, 'use an image with the version of TimescaleDB that the file is from'],
   [/(role|tablespace) ".*" does not exist/, 'create it on this server first'],
+  [
+    /permission denied|must be superuser/,
+    'if the file was created with --use-set-session-authorization, create it without',
+  ],
   [/invalid byte sequence/, 'convert the file back to the encoding that its SET client_encoding names'],
   [
     /function [^.(]+\(.*\) does not exist|(relation|type) "[^.]+" does not exist/,

@@ -13,7 +13,12 @@ import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } f
 import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../kit/types.ts';
 import { restoreVersionProblem, type ScannedDump, scanArchive, scanDumpFile } from '../backup/restore-file.ts';
 import { type PsqlTarget, restorePsqlArgv } from '../backup/restore-psql.ts';
-import { findSelectionProblem, type RestoreSelection, selectFromDump } from '../backup/restore-selection.ts';
+import {
+  findExtensionProblem,
+  findSelectionProblem,
+  type RestoreSelection,
+  selectFromDump,
+} from '../backup/restore-selection.ts';
 import {
   estimateRestoreBytes,
   type RestoreServerInfo,
@@ -58,6 +63,7 @@ async function inspectServer(
   const obstacle =
     describeFileProblem(dump, database) ??
     restoreVersionProblem(dump.path, dump, info.version) ??
+    findExtensionProblem(selection, info) ??
     (prepared.length > 0 ? blocked : null);
   return { server, info, dump, selection, obstacle };
 }

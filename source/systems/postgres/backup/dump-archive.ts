@@ -54,6 +54,36 @@ export async function* convertArchive(
   throw new StackError('precondition.invalid-dump', `${subject} cannot read the file: ${reason}${advise(reason)}`);
 }
 
+/** An entry's type in the table of contents, after its length. That part is never compressed (pg_backup_archiver.c, WriteToc). */
+const tableDataEntry = Buffer.from('\n\0\0\0TABLE DATA');
+
+/** Yields the SQL of an archive without its rows, for which one empty COPY stands. @throws StackError */
+export async function* convertArchiveSchema(
+  server: PsqlTarget,
+  archive: AsyncIterable<Buffer>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Buffer> {
+  let hasOutput = false;
+  let hasRows = false;
+
+  // pg_restore reads the whole table of contents before it writes anything, and needs no more than that.
+  async function* readTableOfContents(): AsyncGenerator<Buffer> {
+    let tail: Buffer = Buffer.alloc(0);
+    for await (const chunk of archive) {
+      if (hasOutput) return;
+      hasRows ||= Buffer.concat([tail, chunk]).includes(tableDataEntry);
+      tail = chunk.subarray(-tableDataEntry.length);
+      yield chunk;
+    }
+  }
+
+  for await (const chunk of convertArchive(server, readTableOfContents(), { isSchemaOnly: true, signal })) {
+    hasOutput = true;
+    yield chunk;
+  }
+  if (hasRows) yield Buffer.from('COPY omitted FROM stdin;\n\\.\n');
+}
+
 function advise(reason: string): string {
   if (/end of file/.test(reason)) return '; it is truncated, so copy it again';
   return /unsupported version|not support/.test(reason) ? '; create it again with pg_dump --format=plain' : '';

@@ -1,9 +1,11 @@
 /** What a restore must know about the objects of one database before it loads them. */
-import { identifier, parseOwner, replaceRoles } from './dump-statements.ts';
+import { identifier, parseOwner, qualifiedName, replaceRoles } from './dump-statements.ts';
 
 export type DatabaseContents = {
-  /** The schemas in which an unqualified name can be looked up, as SQL text. */
+  /** The schemas in which an unqualified name can be looked up, as SQL text. Empty without functions and extensions. */
   readonly searchSchemas: readonly string[];
+  /** The first lines of the definitions that may run a function while they are loaded. */
+  readonly callers: ReadonlySet<string>;
   /** The schema of each extension, as SQL text. */
   readonly extensions: ReadonlyMap<string, string>;
   readonly owners: readonly string[];
@@ -17,12 +19,20 @@ export const extensionPattern = new RegExp(
   `^CREATE EXTENSION IF NOT EXISTS "?([\\w-]+)"? WITH SCHEMA (${identifier});`,
 );
 const functionPattern = new RegExp(String.raw`^CREATE FUNCTION (${identifier})\.(${identifier})\(`);
+/** These begin an expression that is planned at once. With CASE, it has several lines. */
+const plannedExpression = /^CREATE (UNIQUE )?INDEX |^PARTITION BY | GENERATED ALWAYS AS \(| ADD CONSTRAINT /;
+const functionCall = new RegExp(String.raw`[ (]${qualifiedName}\(`);
+/** These plan the expressions of a table's indexes and partition key. */
+const validation = /^ALTER .* ATTACH PARTITION |^ +ADD CONSTRAINT .* FOREIGN KEY /;
 
 export class ContentsCollector {
   readonly #schemasByFunction = new Map<string, Set<string>>();
   readonly #extensions = new Map<string, string>();
   readonly #owners = new Set<string>();
   readonly #roles = new Set<string>();
+  readonly #callers = new Set<string>();
+  #firstLine = '';
+  #isInPlannedExpression = false;
   #tables = 0;
   #hasRows = false;
 
@@ -32,6 +42,7 @@ export class ContentsCollector {
       return;
     }
     if (/^CREATE (UNLOGGED )?TABLE /.test(text)) this.#tables += 1;
+    this.#trackCallers(text);
 
     const [, extension, extensionSchema] = extensionPattern.exec(text) ?? [];
     if (extension && extensionSchema) this.#extensions.set(extension, extensionSchema);
@@ -43,13 +54,22 @@ export class ContentsCollector {
     replaceRoles(text, (role) => void this.#roles.add(role));
   }
 
+  #trackCallers(text: string): void {
+    if (/^(CREATE|ALTER) /.test(text)) this.#firstLine = text;
+    const isPlanned = this.#isInPlannedExpression || plannedExpression.test(text);
+    if (validation.test(text) || (isPlanned && functionCall.test(text))) this.#callers.add(this.#firstLine);
+    this.#isInPlannedExpression = isPlanned && !/(STORED.*,|;)$/.test(text);
+  }
+
   result(): DatabaseContents {
     // Among schemas that have functions of the same name, as tenants do, a search could find the wrong one.
     const groups = [...this.#schemasByFunction.values()].map((schemas) => [...schemas]);
     const ambiguous = new Set(groups.filter((schemas) => schemas.length > 1).flat());
     const unambiguous = groups.flat().filter((schema) => !ambiguous.has(schema));
+    const hasFunctions = groups.length > 0 || this.#extensions.size > 0;
     return {
-      searchSchemas: [...new Set(['public', ...this.#extensions.values(), ...unambiguous])],
+      searchSchemas: hasFunctions ? [...new Set(['public', ...this.#extensions.values(), ...unambiguous])] : [],
+      callers: this.#callers,
       extensions: this.#extensions,
       owners: [...this.#owners],
       roles: [...this.#roles],

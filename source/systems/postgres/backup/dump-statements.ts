@@ -92,13 +92,23 @@ const rolePatterns = [
 const everyIdentifier = new RegExp(identifier, 'g');
 const roleKeyword = /^("?public"?|default|current_user|session_user)$/i;
 
+/** With --use-set-session-authorization, an owner is named by a string (pg_backup_archiver.c, _doSetSessionAuth). */
+function parseSessionOwner(text: string): string | null {
+  const literal = /^SET SESSION AUTHORIZATION '((?:[^']|''){1,200})';$/.exec(text)?.[1];
+  return literal === undefined ? null : Buffer.from(literal.replaceAll("''", "'"), 'latin1').toString();
+}
+
 export function parseOwner(text: string): string | null {
   const rawName = ownerPattern.exec(text)?.[2];
-  return rawName === undefined ? null : unquoteIdentifier(rawName);
+  return rawName === undefined ? parseSessionOwner(text) : unquoteIdentifier(rawName);
 }
 
 /** Calls `replace` for each role that a line of a database names. It returns the SQL to write instead, if any. */
 export function replaceRoles(text: string, replace: (role: string) => string | undefined): string {
+  const sessionOwner = parseSessionOwner(text);
+  const newOwner = sessionOwner === null ? undefined : replace(sessionOwner);
+  if (newOwner !== undefined) return `SET SESSION AUTHORIZATION ${newOwner};`;
+
   const replaceName = (rawName: string): string =>
     roleKeyword.test(rawName) ? rawName : (replace(unquoteIdentifier(rawName)) ?? rawName);
   const replaceList = (_: string, before: string, list: string): string =>

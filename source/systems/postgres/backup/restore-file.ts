@@ -3,12 +3,13 @@ import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
-import { type ConversionOptions, convertArchive } from './dump-archive.ts';
+import { type ConversionOptions, convertArchive, convertArchiveSchema } from './dump-archive.ts';
 import { DumpScanner, type DumpSummary } from './dump-summary.ts';
 import type { PsqlTarget } from './restore-psql.ts';
 
 const gzipMagicNumber = 0x1f8b;
-const chunkBytes = 256 * 1024;
+/** With larger chunks, V8 collects the used ones too rarely: at 256 KB, a large file took 30 MB more memory. */
+const chunkBytes = 64 * 1024;
 /** About how much larger the SQL is than a compressed archive. */
 const archiveExpansion = 5;
 
@@ -80,7 +81,8 @@ export const scanDumpFile = (path: string, signal?: AbortSignal): Promise<Scanne
 /** With `isSchemaOnly`, the size is an estimate, and damaged rows go unnoticed. @throws StackError */
 export async function scanArchive(server: PsqlTarget, path: string, options: ConversionOptions): Promise<ScannedDump> {
   const { isSchemaOnly, signal } = options;
-  const chunks = convertArchive(server, readDumpChunks(path), options);
+  const file = readDumpChunks(path);
+  const chunks = isSchemaOnly ? convertArchiveSchema(server, file, signal) : convertArchive(server, file, options);
   const dump = await scanOnce(isSchemaOnly ? 'schema' : 'archive', path, chunks, signal);
   const bytes = isSchemaOnly ? archiveExpansion * (await stat(path)).size : dump.bytes;
   return { ...dump, format: 'archive', bytes };

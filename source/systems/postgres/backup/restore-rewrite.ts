@@ -7,10 +7,10 @@ import {
   formatConnectCommand,
   parseConnectCommand,
   parseDatabaseStatement,
-  quoteSqlLiteral,
   replaceRoles,
 } from './dump-statements.ts';
 import { incompleteRestoreSetting } from './restore-names.ts';
+import { createPathSwitch } from './restore-search-path.ts';
 import type { RestoreSelection, SelectedDatabase } from './restore-selection.ts';
 import { finishLoadSql, loadedName, type RestorePlan } from './restore-sql.ts';
 
@@ -32,6 +32,7 @@ export class DumpRewriter {
   readonly #plan: RestorePlan;
   readonly #splitter = createDumpSplitter();
   readonly #confine = createConfiner();
+  readonly #switchPath = createPathSwitch();
   /** After `\restrict`, psql refuses every command but this one. Empty while there is no restriction. */
   #unrestrict = '';
   /** Undefined before a cluster's first `\connect`, and inside a database that is not restored. */
@@ -110,7 +111,7 @@ export class DumpRewriter {
 
     // Keep a SET that follows an omitted object, because it applies to the objects after it.
     if (this.#database === undefined || (this.#isPawsTopObject && !text.startsWith('SET '))) return null;
-    return adaptStatement(text, this.#database, this.#plan.server.version);
+    return this.#switchPath(text, this.#database.contents) + adaptStatement(text, this.#plan.server.version);
   }
 
   #rewriteCommand(text: string): string | null {
@@ -134,14 +135,8 @@ function replaceMissingOwners(text: string, { heir }: RestoreSelection): string 
 }
 
 /** Changes the statements with which a sound dump would fail to load. */
-function adaptStatement(text: string, { contents }: SelectedDatabase, version: number): string {
+function adaptStatement(text: string, version: number): string {
   switch (text) {
-    // pg_dump qualifies every name, except within functions, which constraints and indexes call during the load.
-    case "SELECT pg_catalog.set_config('search_path', '', false);": {
-      const schemas = quoteSqlLiteral(contents.searchSchemas.join());
-      const path = `pg_catalog.concat_ws(',', 'pg_catalog', NULLIF(pg_catalog.current_setting('search_path'), ''), ${schemas})`;
-      return `SELECT pg_catalog.set_config('search_path', ${path}, false);`;
-    }
     // pg_dump 17 writes this for an older server too.
     case 'SET transaction_timeout = 0;':
       return version < 170_000 ? '' : text;

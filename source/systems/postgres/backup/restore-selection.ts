@@ -41,6 +41,23 @@ export function findSelectionProblem(dump: DumpSummary, database: string | undef
   return `has no database "${shown}"; it has ${formatList(names.map(sanitizeLine)) || 'only roles'}`;
 }
 
+/** Returns why the server cannot create the extensions of the selected databases, or null. */
+export function findExtensionProblem({ databases }: RestoreSelection, server: RestoreServerInfo): string | null {
+  const needed = new Set(databases.flatMap(({ contents }) => [...contents.extensions.keys()]));
+  const missing = [...needed].filter((name) => !server.availableExtensions.includes(name)).map((name) => `"${name}"`);
+  if (missing.length > 0)
+    return `the file needs extensions that the server lacks: ${formatList(missing)}; use an image of PostgreSQL that has them`;
+
+  const misplaced = databases.find(
+    ({ name, contents }) => contents.extensions.has('pg_cron') && name !== server.cronDatabase,
+  );
+  if (misplaced === undefined) return null;
+
+  const name = sanitizeLine(misplaced.name);
+  const preload = server.cronDatabase === null ? 'add pg_cron to shared_preload_libraries, ' : '';
+  return `the file needs pg_cron, which the server does not run in ${name}; ${preload}set cron.database_name to ${name}, and restart the server`;
+}
+
 const findProperties = ({ properties }: Server, name: string) => properties.find((database) => database.name === name);
 
 /** Returns the options of the server's database of that name, or else those that CREATE DATABASE would use. */

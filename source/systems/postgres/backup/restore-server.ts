@@ -26,6 +26,9 @@ export type RestoreServerInfo = {
   /** The roles that replication and Patroni depend on. A restore never changes them. */
   readonly ownRoles: readonly string[];
   readonly tablespaces: readonly string[];
+  readonly availableExtensions: readonly string[];
+  /** The only database in which pg_cron can be created; null unless pg_cron is preloaded. */
+  readonly cronDatabase: string | null;
   readonly subscriptions: readonly DatabaseObject[];
   readonly logicalSlots: readonly DatabaseObject[];
   readonly preparedTransactions: readonly DatabaseObject[];
@@ -70,6 +73,8 @@ const serverInfoQuery = `select json_build_object(
   'roles', ${jsonArraySql('rolname', 'pg_roles')},
   'ownRoles', ${jsonArraySql('rolname', 'pg_roles where rolsuper or rolreplication')},
   'tablespaces', ${jsonArraySql('spcname', 'pg_tablespace')},
+  'availableExtensions', ${jsonArraySql('name', 'pg_available_extensions')},
+  'cronDatabase', (select setting from pg_settings where name = 'cron.database_name'),
   'subscriptions', ${jsonArraySql(databaseObjectSql('subname', 'datname'), 'pg_subscription join pg_database as db on db.oid = subdbid')},
   'logicalSlots', ${jsonArraySql(databaseObjectSql('slot_name', 'database'), 'pg_replication_slots where database is not null')},
   'preparedTransactions', ${jsonArraySql(databaseObjectSql('gid', 'database'), 'pg_prepared_xacts')},

@@ -206,17 +206,21 @@ const facts = {
   preparedTransactions: [],
   maxWalBytes: 2 ** 30,
   leftoverBytes: 0,
+  availableExtensions: ['pg_cron'],
+  cronDatabase: 'postgres',
 };
 /** Simulates a server with `free` kilobytes of disk space. Fails the test if it receives any SQL other than a SELECT. */
-const server = (free: number) => async (process: FakeProcess) => {
-  const sql = await process.stdin;
-  if (sql === '') process.writeStdout(`/dev/vda 9000000 1 ${free} 1% /data\n`);
-  else {
-    expect(sql).toMatch(/^select/);
-    process.writeStdout(`${JSON.stringify(facts)}\n${/\\echo (.*)/.exec(sql)?.[1]}\n`);
-  }
-  process.exit(0);
-};
+const server =
+  (free: number, changes: object = {}) =>
+  async (process: FakeProcess) => {
+    const sql = await process.stdin;
+    if (sql === '') process.writeStdout(`/dev/vda 9000000 1 ${free} 1% /data\n`);
+    else {
+      expect(sql).toMatch(/^select/);
+      process.writeStdout(`${JSON.stringify({ ...facts, ...changes })}\n${/\\echo (.*)/.exec(sql)?.[1]}\n`);
+    }
+    process.exit(0);
+  };
 
 test('the restore preview lists what is replaced, added and left unchanged', async () => {
   writeFileSync(join(folder, 'x.sql'), sampleDump());
@@ -239,6 +243,20 @@ test.each([
   const { choices } = await restoreAction.preview(running('x.sql'));
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'in-place']);
   expect(await restoreAction.run(running('x.sql', 'leave'))).toBe(cancelledMessage);
+});
+
+test.each([
+  [{ availableExtensions: [] }, /"pg_cron".*use an image/],
+  [{ cronDatabase: null }, /shared_preload_libraries/],
+  [{ cronDatabase: 'other' }, /; set cron.database_name to postgres/],
+])('a server with %j refuses pg_cron before anything is dropped', async (changes, remedy) => {
+  const extension = 'CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA public';
+  writeFileSync(join(folder, 'x.sql'), sampleDump().replace('CREATE SCHEMA mine', extension));
+  const { running } = setUp(server(8_000_000, changes));
+  expect((await restoreAction.preview(running('x.sql'))).refused).toMatch(remedy);
+  await expect(restoreAction.run(running('x.sql', 'in-place'))).rejects.toMatchObject({
+    code: 'precondition.cannot-restore',
+  });
 });
 
 test('rejects a truncated or missing dump before sending anything to the server', async () => {

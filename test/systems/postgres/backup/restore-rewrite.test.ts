@@ -260,6 +260,27 @@ test('the search path has no schema whose function could be mistaken for that of
   expect(facts(databaseDump(functions.join('\n'))).databases[0]?.contents.searchSchemas).toEqual(['public', 'util']);
 });
 
+test.each([
+  ['COPY public.t (id) FROM stdin;\n\\.', true],
+  ['CREATE INDEX i ON public.t USING btree ((\nCASE\n    WHEN a THEN public.f(id)\nEND));', true],
+  ['CREATE TABLE public.u (\n    a text GENERATED ALWAYS AS (public.f(b)) STORED\n);', true],
+  ['CREATE TABLE public.u (\n    CONSTRAINT c CHECK (public.f(a) @> b)\n);', false],
+  ['CREATE INDEX i ON public.t USING btree (id) WHERE (a @> b);', false],
+  ['CREATE VIEW public.v AS\n SELECT public.f(a) @> b;', false],
+  ['SET search_path = mine;\nINSERT INTO t VALUES (1);', false],
+])('the search path is widened for %j: %s', (sql, isWidened) => {
+  const start = `SELECT pg_catalog.set_config('search_path', '', false);\n${table}`;
+  expect(editSingle(`${start}\nCREATE FUNCTION public.f() AS '';\n${sql}`).includes('concat_ws')).toBe(isWidened);
+  expect(editSingle(`${start}\n${sql}`)).not.toContain('concat_ws');
+});
+
+test('a missing owner is replaced in SET SESSION AUTHORIZATION too', () => {
+  const text = editSingle(
+    ["'o''bä'", "'replicator'", 'DEFAULT'].map((role) => `SET SESSION AUTHORIZATION ${role};`).join('\n'),
+  );
+  expect(text.match(/(?<=AUTHORIZATION ).*(?=;)/g)).toEqual(['"paws"', "'replicator'", 'DEFAULT']);
+});
+
 test.each([undefined, '', 'template0', 'x'.repeat(64), 'a\nb', 'paws_top_restore_0123abcd'])(
   'a file of pg_dump is not restored as %j',
   (name) => expect(findSelectionProblem(facts(databaseDump(table)), name)).not.toBeNull(),
