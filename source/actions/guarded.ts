@@ -106,7 +106,7 @@ function addAnswers(preview: ActionPreview, choices: readonly ActionChoice[], an
 
   const warnings = answers.flatMap((answer) => answer.warnings);
   const effects = [...new Set([...dangers.map(toSentence), ...preview.effects, ...warnings.map(toSentence)])];
-  const losses = [...(preview.losses ?? []), ...[...dangers, ...warnings].map(toSentence)];
+  const losses = [...dangers.map(toSentence), ...(preview.losses ?? []), ...warnings.map(toSentence)];
   const warned = losses.length === 0 ? { ...preview, effects } : { ...preview, effects, losses };
   if (harmful.length === 0) return warned;
   // Enter selects the first choice.

@@ -33,7 +33,7 @@ export type KeyIntent =
   | { readonly ui: 'topology' }
   | { readonly ui: 'node-step'; readonly by: 1 | -1 }
   /** Opens or closes one of the `namedDialogs` of ui/OpenLayer.tsx. */
-  | { readonly ui: 'dialog'; readonly name: string }
+  | { readonly ui: 'dialog'; readonly name: DialogName }
   /** Opens the details of a row. */
   | { readonly ui: 'show'; readonly pane: PaneId; readonly key: string }
   | { readonly ui: 'accept' | 'erase' | 'erase-all' }
@@ -128,3 +128,6 @@ type TraceIntent =
   | { readonly ui: 'trace'; readonly request?: AttachRequest }
   | { readonly ui: 'trace-open' | 'trace-explain' | 'trace-copy' | 'trace-menu' | 'trace-comparison' | 'trace-detach' }
   | { readonly ui: 'trace-cut'; readonly kind: CutKind; readonly statement: LiveStatement };
+
+/** The dialogs that only show something. */
+export type DialogName = 'legend';

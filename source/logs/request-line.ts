@@ -13,7 +13,9 @@ const patterns = {
   path: [/^(http[._]|request_)?(url|uri|path)$/, /^(\/|https?:)/],
   // django-structlog has both in one field.
   methodAndPath: [/^request$/, /^[A-Z]{3,7} \//],
-  status: [/^(http[._])?(status(_?code)?|code)$/i, /^[1-5]\d\d$/],
+  status: [/^(http[._])?status(_?code)?$/i, /^[1-5]\d\d$/],
+  // This may also be an application's own error code.
+  code: [/^(http[._])?code$/i, /^[1-5]\d\d$/],
   duration: [/^(response_?time|duration|latency|elapsed|took)(_?ms|_s|_seconds)?$/i, /^\d[\w.µ+-]*$/],
 } as const satisfies Record<string, FieldPattern>;
 
@@ -27,10 +29,13 @@ export function parseForDisplay(text: string): ParsedLogLine {
   const find = ([name, value]: FieldPattern) => all.find((field) => name.test(field[0]) && value.test(field[1]));
   const combined = find(patterns.methodAndPath);
   const request = combined ? [combined] : [find(patterns.method), find(patterns.path)];
-  if (request.includes(undefined)) return line;
-
+  const status = find(patterns.status) ?? find(patterns.code);
   const duration = find(patterns.duration);
-  const leading = [...request, find(patterns.status), duration].filter((field) => field !== undefined);
+  // Fastify logs the response on a line of its own, with `res.statusCode` and `responseTime`.
+  const isResponse = status !== undefined && !line.fields.includes(status) && duration !== undefined;
+  if (request.includes(undefined) && !isResponse) return line;
+
+  const leading = [...request, status, duration].filter((field) => field !== undefined);
   const summary = leading.map((field) => (field === duration ? formatDuration(field, text) : field[1])).join(' ');
   const rest = line.fields.filter((field) => !leading.includes(field) && !nested.includes(field));
   return { ...line, message: `${summary}  ${line.message}`.trimEnd(), fields: [...rest, ...nested] };
@@ -50,7 +55,9 @@ function formatDuration([name, value]: Field, line: string): string {
   if (Number.isNaN(Number(value))) return value;
   // pino-http's responseTime is in ms. zap's production encoder, which Caddy uses, writes durations and `ts` in seconds.
   const isMs = /ms$|^responseTime$/i.test(name);
-  const isSeconds = /_s(econds)?$/.test(name) || /"ts": ?\d{10}\./.test(line);
+  // A measured time is hardly ever whole seconds, so an integer is in a unit that the application chose.
+  const isZapDuration = !/^\d+$/.test(value) && /"ts": ?\d{10}\./.test(line);
+  const isSeconds = /_s(econds)?$/.test(name) || isZapDuration;
   if (!isMs && !isSeconds) return `${name}=${value}`;
   const ms = Number(value) * (isMs ? 1 : 1_000);
   return `${ms < 10 ? Number(ms.toPrecision(2)) : Math.round(ms)} ms`;

@@ -20,9 +20,19 @@ export type ServiceColour = keyof typeof serviceColours;
 
 const hues = Object.keys(serviceColours) as ServiceColour[];
 
-/** Gives each of a stack's names its own colour while there are enough. Any other name has none. */
-export function assignServiceColours(names: readonly string[]): (name: string) => ServiceColour | 'plain' {
-  const colours = new Map([...new Set(names)].map((name, index) => [name, hues[index % hues.length]]));
+/**
+ * Gives each of a stack's names its own colour while there are enough. Any other name has none. A name that is already
+ * in `colours` keeps its colour, and the others are added.
+ */
+export function assignServiceColours(
+  names: readonly string[],
+  colours = new Map<string, ServiceColour>(),
+): (name: string) => ServiceColour | 'plain' {
+  const distinct = [...new Set(names)];
+  for (const name of distinct.filter((name) => !colours.has(name))) {
+    const uses = hues.map((hue) => distinct.filter((other) => colours.get(other) === hue).length);
+    colours.set(name, hues[uses.indexOf(Math.min(...uses))] ?? 'cyan');
+  }
   return (name) => colours.get(name) ?? 'plain';
 }
 

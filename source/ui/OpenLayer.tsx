@@ -1,6 +1,7 @@
 /** The component of each kind of layer. This file is loaded when the first layer opens. */
 
 import type { ReactNode } from 'react';
+import type { DialogName } from '../keys/types.ts';
 import { ActionInputDialog, ActionProgressDialog, ConfirmActionDialog } from './actions/ActionDialogs.tsx';
 import { ActionMenu } from './actions/ActionMenu.tsx';
 import { ConnectionStringsMenu, PasswordDialog } from './connections/ConnectionDialogs.tsx';
@@ -51,12 +52,12 @@ function OpenPage({ layer, model }: LayerProps<PageLayer | undefined>) {
     case 'log':
       return logs && <logs.Page layer={layer} logs={logs.logs} model={model} />;
     default:
-      return trace?.renderPage(layer, state.isPaused);
+      return trace?.renderPage(layer, state.isPaused, view);
   }
 }
 
 /** The dialogs that only show something. A key opens one with the intent `{ ui: 'dialog', name }`. */
-const namedDialogs: Readonly<Record<string, (top: number, model: ScreenModel) => ReactNode>> = {
+const namedDialogs: Readonly<Record<DialogName, (top: number, model: ScreenModel) => ReactNode>> = {
   legend: (top) => <LegendDialog top={top} />,
 };
 
@@ -65,7 +66,7 @@ function OpenDialog({ layer, model }: LayerProps<DialogLayer>) {
   const { now, state, drills, actions, logs, trace } = model;
   switch (layer.kind) {
     case 'dialog':
-      return namedDialogs[layer.name]?.(layer.top, model);
+      return namedDialogs[layer.name](layer.top, model);
     case 'actions':
       return <ActionMenu layer={layer} model={model} />;
     case 'action':

@@ -1,5 +1,5 @@
 import type { ProjectCommand } from '../base/project-command.ts';
-import type { KeyIntent } from '../keys/types.ts';
+import type { DialogName, KeyIntent } from '../keys/types.ts';
 import type { GraphSpan } from '../model/view.ts';
 import type { StackChoice } from '../platform/platform.ts';
 import type { PasswordQuestion } from '../systems/kit/console-types.ts';
@@ -20,7 +20,7 @@ export type Layer =
   /** With `stacks`, it lists the stacks to switch to instead of the commands. A string is a message to show instead. */
   | Readonly<{ kind: 'palette'; index: number; filter: string; stacks?: readonly StackChoice[] | string }>
   | { readonly kind: 'sort'; readonly index: number; readonly columns: readonly SortableColumn[] }
-  | { readonly kind: 'dialog'; readonly name: string; readonly top: number }
+  | { readonly kind: 'dialog'; readonly name: DialogName; readonly top: number }
   | Readonly<{ kind: 'password'; question: PasswordQuestion; typed: string; error: null }>
   /** A root cause and its fix. `step` counts the moves through the causes, which wrap around. */
   | { readonly kind: 'finding'; readonly step: number; readonly top: number }
@@ -75,15 +75,10 @@ export type DrillLayer =
       readonly isChosen?: boolean;
     }
   /** Asks for confirmation of a drill, or explains why it cannot run. `plan` is the plan that the user was shown. */
-  | {
-      readonly kind: 'confirm';
-      readonly plan: DrillPlan;
-      readonly typed: string;
-      readonly error: DrillConfirmationError | null;
-    }
+  | Readonly<{ kind: 'confirm'; plan: DrillPlan; top: number; typed: string; error: DrillConfirmationError | null }>
   /** A drill's progress. `top` is the first visible line, or null to show the summary and the newest events. */
   | { readonly kind: 'drill'; readonly top: number | null }
-  | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly message: readonly string[] }
+  | Readonly<{ kind: 'heal'; stage: 'confirming' | 'healing' | 'done'; message: readonly string[]; top: number }>
   /** Shown when the user quits while a drill or action is running. */
   | { readonly kind: 'leave' };
 
@@ -273,10 +268,13 @@ export const replaceTopLayer = (state: UiState, layer: Layer): UiState => ({
   layers: [...state.layers.slice(0, -1), layer],
 });
 
-/** Pushes a layer, removing any lower layer of the same kind. If that kind is already on top, closes it instead. */
+const identifyLayer = (layer: Layer): string => (layer.kind === 'dialog' ? `dialog ${layer.name}` : layer.kind);
+
+/** Pushes a layer, removing any lower one of the same kind and name. If that one is on top, closes it instead. */
 export function toggleLayer(state: UiState, layer: Layer): UiState {
-  if (state.layers.at(-1)?.kind === layer.kind) return closeTopLayer(state);
-  return { ...state, typing: false, layers: [...state.layers.filter(({ kind }) => kind !== layer.kind), layer] };
+  const others = state.layers.filter((other) => identifyLayer(other) !== identifyLayer(layer));
+  const isOnTop = others.at(-1) !== state.layers.at(-1);
+  return isOnTop ? closeTopLayer(state) : { ...state, typing: false, layers: [...others, layer] };
 }
 
 export const clampIndex = (value: number, last: number): number => Math.max(0, Math.min(value, last));

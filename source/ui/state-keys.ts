@@ -110,8 +110,6 @@ function canAccept(top: Layer | undefined): boolean {
 
 /** Dialogs with nothing to select or scroll. */
 const staticDialogs: ReadonlySet<Layer['kind']> = new Set([
-  'confirm',
-  'heal',
   'leave',
   'log-time',
   'log-save',

@@ -75,6 +75,11 @@ test('taking the stack down warns of data loss without a volume and defaults to 
   expect(effects).toMatchSnapshot();
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'go+allow-data-loss']);
   expect(await down.run(fake.runContext([stack], { choice: 'leave' }))).toBe(cancelledMessage);
+
+  const own = { ...(await findAction('stack.down').preview(fake.runContext([stack]))), losses: ['TOKEN is lost.'] };
+  const lossy = guardAction({ ...findAction('stack.down'), preview: async () => own });
+  const { losses } = await lossy.preview(fake.runContext([stack]));
+  expect(losses?.slice(0, 2)).toEqual([effects[0], 'TOKEN is lost.']);
 });
 
 test('taking the stack down needs the lock of drills', async () => {

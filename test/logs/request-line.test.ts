@@ -17,6 +17,9 @@ test.each([
     'GET / 200 12 ms  done',
   ],
   ['django-structlog', { event: 'request_finished', request: 'GET /a', code: 302 }, 'GET /a 302  request_finished'],
+  ['an error code', { code: 101, method: 'GET', path: '/', status: 500 }, 'GET / 500'],
+  ['zap with an integer', { ts, method: 'GET', path: '/', status: 200, latency: 12 }, 'GET / 200 latency=12'],
+  ['Fastify', { res: { statusCode: 200 }, responseTime: 3.21, msg: 'done' }, '200 3.2 ms  done'],
   ['an unknown unit', { method: 'GET', path: '/', status: 200, duration: 3 }, 'GET / 200 duration=3'],
 ])('a request begins with its method, path, status and duration: %s', (_, record, expected) => {
   expect(parseForDisplay(JSON.stringify(record)).message).toBe(expected);

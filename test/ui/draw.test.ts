@@ -108,17 +108,17 @@ const drillStates: Record<string, UiState> = {
   none: { ...initialUiState, drills: true, typing: true, layers: [{ kind: 'drills', drill: null, filter: '数' }] },
   confirm: {
     ...initialUiState,
-    layers: [{ kind: 'confirm', plan: plan(), typed: longWideText, error: { kind: 'wrong' } }],
+    layers: [{ kind: 'confirm', top: 0, plan: plan(), typed: longWideText, error: { kind: 'wrong' } }],
   },
   moved: {
     ...initialUiState,
-    layers: [{ kind: 'confirm', plan: cascade, typed: '', error: { kind: 'moved', from: longWideText } }],
+    layers: [{ kind: 'confirm', top: 0, plan: cascade, typed: '', error: { kind: 'moved', from: longWideText } }],
   },
-  missing: { ...initialUiState, layers: [{ kind: 'confirm', plan: odd, typed: '', error: null }] },
+  missing: { ...initialUiState, layers: [{ kind: 'confirm', top: 0, plan: odd, typed: '', error: null }] },
   drill: { ...initialUiState, layers: [{ kind: 'drill', top: null }] },
   scrolled: { ...initialUiState, layers: [{ kind: 'drill', top: 7 }] },
-  isPolling: { ...initialUiState, layers: [{ kind: 'heal', stage: 'confirming', message: [] }] },
-  healed: { ...initialUiState, layers: [{ kind: 'heal', stage: 'done', message: [longWideText] }] },
+  isPolling: { ...initialUiState, layers: [{ kind: 'heal', top: 0, stage: 'confirming', message: [] }] },
+  healed: { ...initialUiState, layers: [{ kind: 'heal', top: 0, stage: 'done', message: [longWideText] }] },
   leave: { ...initialUiState, layers: [{ kind: 'leave' }] },
 };
 const drillProgress: Record<string, DrillProgress | null> = {

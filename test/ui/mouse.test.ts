@@ -149,12 +149,12 @@ test('scrolling a log up pauses following, and scrolling down to the newest line
   expect(state).toEqual(following);
 });
 
-test('the mouse has no effect in a confirmation dialog', () => {
-  const confirm = over({ kind: 'confirm', plan: plan(), typed: 'patroni', error: null });
+test('the mouse has no effect in a confirmation dialog that fits', () => {
+  const confirm = over({ kind: 'confirm', top: 0, plan: plan(), typed: 'patroni', error: null });
   const { layout } = frame(confirm, [80, 24]);
   for (let row = 0; row < 24; row += 1) {
     const spot = layout.mouseTargetAt(row, 10);
     if (spot !== null) expect(reduceClick(confirm, spot, layout)).toBe(confirm);
   }
-  expect(reduceWheel(confirm, 1, layout)).toBe(confirm);
+  expect(reduceWheel(confirm, 1, layout)).toEqual(confirm);
 });

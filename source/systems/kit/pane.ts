@@ -12,7 +12,7 @@ import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, type SortOrder, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { assignServiceColours, type Style } from '../../text/theme.ts';
+import { assignServiceColours, type ServiceColour, type Style } from '../../text/theme.ts';
 import type { HasNumericField } from './metrics.ts';
 import type { SessionsState } from './sessions.ts';
 
@@ -129,15 +129,13 @@ function listProblemTexts(row: MemberRowBase, view: StackView, now: number): rea
   return [span(age === null ? 'polling' : `stale ${formatDuration(age)}`, 'faint')];
 }
 
-const coloursBySnapshot = new WeakMap<Snapshot, (name: string) => Style>();
+const assignedColours = new Map<string, ServiceColour>();
 
-/** Returns a service's colour, which is the same in every pane and log. */
+/** Returns a service's colour, which is the same in every pane and log, and stays when other services come or go. */
 export function chooseServiceColour(name: string, view: Pick<StackView, 'snapshot'> | null): Style {
   if (view === null) return 'plain';
-  const { snapshot } = view;
-  const colourOf = coloursBySnapshot.get(snapshot) ?? assignServiceColours(snapshot.containers.map(displayName).sort());
-  coloursBySnapshot.set(snapshot, colourOf);
-  return colourOf(name);
+  const assigned = assignedColours.get(name);
+  return assigned ?? assignServiceColours(view.snapshot.containers.map(displayName).sort(), assignedColours)(name);
 }
 
 /** Colours the first column, which has the member's name. With several clusters, its heading is the cluster's name. */

@@ -49,20 +49,25 @@ function compose(root: DOMElement, inkText: string, { columns, lines }: AreaSize
   const inkLines = inkText.split('\n');
   const rows = Array.from({ length: lines }, (_, row) => ({ ink: inkLines[row] ?? '', text: '', end: 0 }));
 
-  function place(box: DOMElement, bottom: number): void {
+  /** Only the rows from `top` up to `bottom` are visible. `measureElement` ignores how far the parents are scrolled. */
+  function place(box: DOMElement, top: number, bottom: number, scrolled: number): void {
     const texts = rowsByBox.get(box);
     if (texts === undefined) {
-      const clip = box.style.overflowY === 'hidden' ? measureElement(box) : null;
-      for (const child of listChildren(box)) place(child, clip ? Math.min(bottom, clip.y + clip.height) : bottom);
+      const clip = box.style.overflowY === 'hidden' ? measureElement(box) : { y: 0, height: Infinity };
+      const from = Math.max(top, clip.y - scrolled);
+      const to = Math.min(bottom, clip.y - scrolled + clip.height);
+      for (const child of listChildren(box)) place(child, from, to, scrolled + (box.style.contentOffsetY ?? 0));
       return;
     }
     const { x, y, width } = measureElement(box);
-    for (const [index, row] of rows.slice(y, Math.min(bottom, y + texts.length)).entries()) {
-      row.text += sliceStyledLine(row.ink, row.end, x) + texts[index];
+    const first = y - scrolled;
+    for (const [line, row] of rows.entries()) {
+      if (line < Math.max(top, first) || line >= Math.min(bottom, first + texts.length)) continue;
+      row.text += sliceStyledLine(row.ink, row.end, x) + texts[line - first];
       row.end = x + width;
     }
   }
 
-  place(root, lines);
+  place(root, 0, lines, 0);
   return rows.map(({ ink, text, end }) => text + sliceStyledLine(ink, end, columns));
 }

@@ -1,7 +1,7 @@
 import { Box, type DOMElement, measureElement } from 'ink';
 import { type PropsWithChildren, type ReactNode, use, useLayoutEffect, useRef, useState } from 'react';
 import { plural } from '../../base/format.ts';
-import { type Spans, spansWidth } from '../../text/spans.ts';
+import { alignLeftAndRight, fitSpans, type Spans, span } from '../../text/spans.ts';
 import { AreaContext, type AreaSize, useArea } from './Area.tsx';
 import { WriterContext } from './Canvas.tsx';
 import { useKeyLayout } from './key-layout.ts';
@@ -32,10 +32,7 @@ export function Panel({
       <Rule />
       <Box flexDirection="column" paddingX={padding}>
         <AreaContext value={inside}>
-          <Box justifyContent="space-between">
-            <Line>{title}</Line>
-            {spansWidth(title) + corner.length < inside.columns && <Line style="faint">{corner}</Line>}
-          </Box>
+          <Line>{alignLeftAndRight(title, [span(corner, 'faint')], inside.columns)}</Line>
           <Box flexDirection="column" justifyContent="flex-end" maxHeight={inside.lines} overflowY="hidden">
             <Box flexDirection="column" flexShrink={0}>
               {children}
@@ -57,12 +54,12 @@ type DialogProps = PropsWithChildren<{
   readonly maxLines?: number;
 }>;
 
-/** A panel whose children scroll above its footer. */
+/** A panel whose children scroll above its footer. A long title is cut, so that hidden lines are always announced. */
 export function Dialog({ title, top = 0, footer, maxLines = Infinity, children }: DialogProps) {
-  const room = Math.min(maxLines, useDialogInside().lines);
+  const { columns, lines } = useDialogInside();
   const [bodyRef, bodyLines] = useHeight();
   const [footerRef, footerLines] = useHeight();
-  const page = Math.max(1, room - footerLines);
+  const page = Math.max(1, Math.min(maxLines, lines) - footerLines);
   useKeyLayout({ lines: bodyLines, page });
 
   const maxTop = Math.max(0, bodyLines - page);
@@ -70,7 +67,7 @@ export function Dialog({ title, top = 0, footer, maxLines = Infinity, children }
   const hint = from === maxTop ? `${plural(from, 'line')} above` : `${plural(maxTop - from, 'more line')}: PgDn`;
   const gap = footerLines > 0 && bodyLines > 0 && bodyLines < page ? 1 : 0;
   return (
-    <Panel title={title} corner={maxTop > 0 ? hint : ''}>
+    <Panel title={maxTop > 0 ? fitSpans(title, columns - hint.length - 1) : title} corner={maxTop > 0 ? hint : ''}>
       <Box flexDirection="column" flexShrink={0} maxHeight={page} overflowY="hidden" contentOffsetY={from}>
         <Box ref={bodyRef} flexDirection="column" flexShrink={0}>
           {children}

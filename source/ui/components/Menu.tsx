@@ -1,11 +1,13 @@
-import type { PropsWithChildren } from 'react';
-import { fitSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { type PropsWithChildren, use } from 'react';
+import { fitSpans, paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import type { Theme } from '../../text/theme.ts';
 import { clampIndex } from '../layers.ts';
-import { type AreaSize, useArea } from './Area.tsx';
+import { type AreaSize, ThemeContext } from './Area.tsx';
 import { Panel, useDialogInside } from './Dialog.tsx';
 import { useKeyLayout } from './key-layout.ts';
 import { Line } from './Line.tsx';
 import { MouseArea, toLayerTarget } from './MouseArea.tsx';
+import { Rows } from './Rows.tsx';
 
 /** The label is cut if the note on its right needs the room. */
 export type MenuItem = readonly [label: Spans, note: Spans];
@@ -27,26 +29,33 @@ export function useMenuInside(): AreaSize {
 
 /** Shows the items around the selected one, which is at `index`, and its children below them. */
 export function Menu({ title, items, index, maxItems = Infinity, empty = '', children }: MenuProps) {
-  const height = Math.max(1, Math.min(items.length, maxItems, useMenuInside().lines));
+  const theme = use(ThemeContext);
+  const { columns, lines } = useMenuInside();
+  const height = Math.max(1, Math.min(items.length, maxItems, lines));
   const selected = Math.min(index, items.length - 1);
   const top = clampIndex(selected - Math.floor(height / 2), items.length - height);
+  const rows = items
+    .slice(top, top + height)
+    .map((item, row) => paintItem(item, top + row === selected, columns, theme));
   useKeyLayout({ lines: items.length });
   return (
     <Panel title={title} corner={items.length > height ? `${top + 1}–${top + height} of ${items.length}` : ''}>
       {items.length === 0 && <Line style="faint">{empty}</Line>}
-      {items.slice(top, top + height).map((item, row) => (
-        <MouseArea key={top + row} targetAt={() => toLayerTarget(top + row)}>
-          <Item item={item} isSelected={top + row === selected} />
-        </MouseArea>
-      ))}
+      <MouseArea targetAt={(row) => toLayerTarget(top + row)}>
+        <Rows lines={rows} />
+      </MouseArea>
       {children}
     </Panel>
   );
 }
 
-function Item({ item: [label, note], isSelected }: { readonly item: MenuItem; readonly isSelected: boolean }) {
+function paintItem([label, note]: MenuItem, isSelected: boolean, columns: number, theme: Theme): string {
   const noteWidth = spansWidth(note);
   const gap = noteWidth > 0 || isSelected ? ' ' : '';
-  const labelWidth = Math.max(0, useArea().columns - noteWidth - gap.length);
-  return <Line isSelected={isSelected}>{[...fitSpans(label, labelWidth), span(gap), ...note]}</Line>;
+  const labelWidth = Math.max(0, columns - noteWidth - gap.length);
+  return (isSelected ? paintSelectedLine : paintLine)(
+    [...fitSpans(label, labelWidth), span(gap), ...note],
+    columns,
+    theme,
+  );
 }

@@ -1,4 +1,3 @@
-import { Box } from 'ink';
 import { formatDuration, formatList } from '../../base/format.ts';
 import { listUndoCommands } from '../../drills/journal/journal-entry.ts';
 import { formatPredictedRange } from '../../drills/report/format-durations.ts';
@@ -6,8 +5,7 @@ import { explainPredictions } from '../../drills/report/prediction-view.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { titleSpans } from '../../text/spans.ts';
-import { wrapText } from '../../text/text.ts';
-import { Panel, useDialogInside } from '../components/Dialog.tsx';
+import { Dialog, Panel } from '../components/Dialog.tsx';
 import { bullets, Line, Paragraphs, TypedConfirmation } from '../components/Line.tsx';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
@@ -17,14 +15,13 @@ import { drillRunStatus, formatDrillTargets } from './state-drills.ts';
 type ConfirmProps = LayerOfKind<'confirm'> & { readonly apps: readonly string[] };
 
 /** Shows a drill's faults and their targets, its predicted downtime, its healing, and the text to type. */
-export function ConfirmDrillDialog({ plan, typed, error, apps }: ConfirmProps) {
-  const { columns, lines } = useDialogInside();
+export function ConfirmDrillDialog({ plan, typed, error, top, apps }: ConfirmProps) {
   if (plan.missing.length > 0) {
     return (
-      <Panel title={drillHeading(plan)}>
+      <Dialog title={drillHeading(plan)} top={top}>
         <Line>This drill cannot run now:</Line>
         <Paragraphs bullet={bullets.error}>{plan.missing}</Paragraphs>
-      </Panel>
+      </Dialog>
     );
   }
 
@@ -34,44 +31,36 @@ export function ConfirmDrillDialog({ plan, typed, error, apps }: ConfirmProps) {
     faults.unshift(
       `The target changed from ${error.from} to ${formatDrillTargets(plan)}, so the drill was not started.`,
     );
-  const excess = drill.beyondTolerance && !drill.isHeldByUser ? [beyondToleranceText] : [];
+  if (drill.beyondTolerance && !drill.isHeldByUser) faults.push(beyondToleranceText);
   const notes = drill.isHeldByUser ? describeToleranceDuringDrill(plan).map((text) => `${text}.`) : [];
   notes.push(describeHealing(plan));
   if (apps.length > 0 && !drill.isHeldByUser)
     notes.push(`Health-checks ${formatList(apps)} ten times per second during the drill.`);
 
-  // The reasons for the predictions give way, so that the faults stay visible above the prompt.
-  const bulleted = [...faults, ...commands, ...excess].flatMap((text) => wrapText(text, columns - 2));
-  const plain = [...describePredictions(plan, true), ...notes].flatMap((text) => wrapText(text, columns));
-  const hasRoom = bulleted.length + plain.length + 3 <= lines;
   const refusal = error?.kind === 'refused' ? error.text : null;
+  const problem = error?.kind === 'wrong' ? `does not match "${confirm}"` : refusal;
+  const purpose = drill.isHeldByUser ? 'hold the fault' : 'start the drill';
+  const prompt = <TypedConfirmation expected={confirm} purpose={purpose} typed={typed} error={problem} />;
   return (
-    <Panel title={drillHeading(plan)}>
+    <Dialog title={drillHeading(plan)} top={top} footer={prompt}>
       <Paragraphs bullet={bullets.warning}>{faults}</Paragraphs>
       <Paragraphs bullet={bullets.note}>{commands}</Paragraphs>
-      <Paragraphs>{describePredictions(plan, hasRoom)}</Paragraphs>
-      <Paragraphs bullet={bullets.warning}>{excess}</Paragraphs>
-      <Paragraphs>{notes}</Paragraphs>
-      {hasRoom && <Box height={1} />}
-      <TypedConfirmation
-        expected={confirm}
-        purpose={drill.isHeldByUser ? 'hold the fault' : 'start the drill'}
-        typed={typed}
-        error={error?.kind === 'wrong' ? `does not match "${confirm}"` : refusal}
-      />
-    </Panel>
+      <Paragraphs>{[...describePredictions(plan), ...notes]}</Paragraphs>
+    </Dialog>
   );
 }
 
 const beyondToleranceText = 'This drill deliberately exceeds the fault tolerance of the stack.';
 
-const describePredictions = ({ predictions }: DrillPlan, withReasons: boolean): readonly string[] =>
+const describePredictions = ({ predictions }: DrillPlan): readonly string[] =>
   explainPredictions(predictions).map(({ system, prediction, why }) => {
     const downtime = prediction.maxMs === 0 ? 'none' : formatPredictedRange(prediction);
-    return `Predicted ${systemTitle(system)} downtime: ${downtime}${withReasons ? ` (${why})` : ''}.`;
+    return `Predicted ${systemTitle(system)} downtime: ${downtime} (${why}).`;
   });
 
-export function HealDialog({ stage, message, drills, now }: LayerOfKind<'heal'> & Pick<ScreenModel, 'drills' | 'now'>) {
+type HealProps = LayerOfKind<'heal'> & Pick<ScreenModel, 'drills' | 'now'>;
+
+export function HealDialog({ stage, message, top, drills, now }: HealProps) {
   const progress = drills?.progress ?? null;
   const running = progress !== null && progress.stage !== 'done' ? [`the running drill ${progress.plan.drill.id}`] : [];
   const unhealed = (drills?.journal ?? []).map((entry) => {
@@ -81,12 +70,12 @@ export function HealDialog({ stage, message, drills, now }: LayerOfKind<'heal'> 
   const faults = stage === 'confirming' ? [...running, ...unhealed] : [];
   const results = message.length === 0 ? 'No faults to heal.' : message;
   return (
-    <Panel title={faults.length === 0 ? titleSpans('Heal now') : titleSpans('Heal now', 'press Enter to undo:')}>
+    <Dialog title={titleSpans('Heal now', ...(faults.length === 0 ? [] : ['press Enter to undo:']))} top={top}>
       <Paragraphs bullet={bullets.warning}>{faults}</Paragraphs>
       {stage === 'confirming' && faults.length === 0 && <Line>No faults to heal. Press Enter to check again.</Line>}
       {stage === 'healing' && <Line>healing …</Line>}
       {stage === 'done' && <Paragraphs bullet={bullets.note}>{results}</Paragraphs>}
-    </Panel>
+    </Dialog>
   );
 }
 

@@ -42,8 +42,9 @@ export const drillsFeature: Feature = {
   scopes: {
     drills: (_, { typing }) => (typing ? ['text', 'drill', 'list', 'global'] : ['drill', 'list', 'global']),
     drill: (_, { typing }) => (typing ? ['text', 'drill', 'list', 'global'] : ['drill', 'list', 'global']),
-    confirm: ({ plan }) => (plan.missing.length === 0 ? ['text', 'dialog', 'global'] : ['dialog', 'global']),
-    heal: () => ['dialog', 'global'],
+    confirm: ({ plan }) =>
+      plan.missing.length === 0 ? ['text', 'dialog', 'list', 'global'] : ['dialog', 'list', 'global'],
+    heal: () => ['dialog', 'list', 'global'],
     leave: () => ['dialog', 'global'],
   },
   createEffects: (context) => {

@@ -79,7 +79,7 @@ export function confirmChosenDrill(state: UiState, layout: ScreenLayout): UiStat
 }
 
 export const toggleHealDialog = (state: UiState): UiState =>
-  toggleLayer(state, { kind: 'heal', stage: 'confirming', message: [] });
+  toggleLayer(state, { kind: 'heal', stage: 'confirming', message: [], top: 0 });
 
 /** Closes the drill screen. If the drill has finished, the drill menu replaces it. */
 export const closeDrillScreen = (state: UiState, layout: ScreenLayout): UiState =>
@@ -92,10 +92,10 @@ export const selectedDrillPlan = (drill: string | null, plans: readonly DrillPla
 export function openDrillConfirmation(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   const plan = top?.kind === 'drills' ? selectedDrillPlan(top.drill, layout.plans) : undefined;
-  return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, typed: '', error: null });
+  return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, top: 0, typed: '', error: null });
 }
 
-/** Moves the selection or scrolls in a drill layer. Returns null if the top layer is not a drill layer. */
+/** Moves the selection or scrolls in a drill layer. Returns null if the top layer is neither the menu nor a drill. */
 export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayout): UiState | null {
   const layer = state.layers.at(-1);
   if (layer?.kind === 'drills') {
@@ -104,7 +104,6 @@ export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayou
     const next = layout.plans[clampIndex(index + by, layout.plans.length - 1)];
     return replaceTopLayer(state, { ...layer, drill: next?.drill.id ?? layer.drill });
   }
-  if (layer?.kind === 'confirm' || layer?.kind === 'heal' || layer?.kind === 'leave') return state;
   if (layer?.kind !== 'drill') return null;
 
   const maxTop = Math.max(0, layout.lines - layout.page);
@@ -126,9 +125,10 @@ export function submitDrillConfirmation(
   if (plan === undefined) return { state: showDrillRefusal(state, 'the stack state is not known yet'), start: null };
   if (targetIds(plan) !== targetIds(top.plan)) {
     const error = { kind: 'moved', from: formatDrillTargets(top.plan) } as const;
-    return { state: withConfirmError(state, { ...top, plan, typed: '' }, error), start: null };
+    return { state: withConfirmError(state, { ...top, plan, top: 0, typed: '' }, error), start: null };
   }
-  if (plan.missing.length > 0) return { state: replaceTopLayer(state, { ...top, plan, error: null }), start: null };
+  if (plan.missing.length > 0)
+    return { state: replaceTopLayer(state, { ...top, plan, top: 0, error: null }), start: null };
   if (top.typed.trim() !== plan.confirm) {
     return { state: withConfirmError(state, { ...top, plan }, { kind: 'wrong' }), start: null };
   }
@@ -155,6 +155,6 @@ export const formatDrillTargets = ({ breaks }: DrillPlan): string =>
 
 /** Advances the heal dialog to `stage`. Has no effect if the dialog has been closed. */
 export function setHealDialogStage(state: UiState, stage: 'healing' | 'done', message: readonly string[]): UiState {
-  const layers = state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, message } : layer));
+  const layers = state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, message, top: 0 } : layer));
   return { ...state, layers };
 }

@@ -178,7 +178,7 @@ const tablesHint = { priority: 93, label: 'tables' };
 /** Whether a layer has items to choose from, in which case the footer shows the hint for the arrow keys. */
 function hasChoices(top: Layer | undefined): boolean {
   if (top?.kind === 'action') return (top.preview?.choices.length ?? 0) > 1;
-  return !['action-progress', 'attach', 'project-command', 'dialog'].includes(top?.kind ?? '');
+  return !['action-progress', 'attach', 'project-command', 'dialog', 'confirm', 'heal'].includes(top?.kind ?? '');
 }
 
 /** Returns the number of matches so far, or the search error. Null if there is no result for this pattern yet. */

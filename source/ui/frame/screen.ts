@@ -106,7 +106,7 @@ export type LogsModel = {
 /** The trace or rehearsal of a client, and its components. It is loaded when the user first asks for one. */
 export type TraceModel = {
   readonly attachedClient: string | null;
-  renderPage(layer: TraceLayer, isPaused: boolean): ReactNode;
+  renderPage(layer: TraceLayer, isPaused: boolean, view: StackView | null): ReactNode;
   readonly Dialog: ComponentType<AttachDialog>;
   describeBanner(model: ScreenModel): string | null;
   withExactFigures(polled: SessionsState | null, view: StackView | null, state: UiState): SessionsState | null;

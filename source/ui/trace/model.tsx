@@ -39,11 +39,12 @@ export class Attachments implements TraceModel {
     return this.activeRehearsal?.client ?? this.activeSession?.plan.client ?? null;
   }
 
-  renderPage(layer: TraceLayer, isPaused: boolean): ReactNode {
+  renderPage(layer: TraceLayer, isPaused: boolean, view: StackView | null): ReactNode {
     const { session, rehearsal } = this;
     if (layer.kind === 'trace-row') return <TraceDetails {...layer} />;
     if (layer.kind === 'rehearsal') return rehearsal && <RehearsalPage run={rehearsal} top={layer.top} />;
-    if (layer.kind === 'trace') return session && <TraceList layer={layer} session={session} isPaused={isPaused} />;
+    if (layer.kind === 'trace')
+      return session && <TraceList layer={layer} session={session} isPaused={isPaused} view={view} />;
     if (!session?.experiment) return null;
     return <ComparisonPage experiment={session.experiment} client={session.plan.client} top={layer.top} />;
   }

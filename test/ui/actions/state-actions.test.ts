@@ -45,7 +45,7 @@ const layers: readonly Layer[] = [
   { kind: 'palette', index: 0, filter: '' },
   { kind: 'sort', index: 0, columns: [] },
   { kind: 'drills', drill: null, filter: '' },
-  { kind: 'confirm', plan: plan(), typed: '', error: null },
+  { kind: 'confirm', top: 0, plan: plan(), typed: '', error: null },
   { kind: 'leave' },
   { kind: 'actions', of: 'selection', subjects, index: 0, filter: '', note: null },
   { kind: 'action-input', action: setting, targets: subjects, typed: '', error: null },

@@ -1,10 +1,19 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { resolveChord } from '../../../source/keys/resolve.ts';
+import type { DialogName } from '../../../source/keys/types.ts';
 import { span } from '../../../source/text/spans.ts';
 import { ConfirmActionDialog } from '../../../source/ui/actions/ActionDialogs.tsx';
+import { Canvas, WriterContext } from '../../../source/ui/components/Canvas.tsx';
 import { Dialog, Panel } from '../../../source/ui/components/Dialog.tsx';
 import { bullets, Line, Paragraphs, TextInput } from '../../../source/ui/components/Line.tsx';
 import { Menu, type MenuItem } from '../../../source/ui/components/Menu.tsx';
+import { Rows } from '../../../source/ui/components/Rows.tsx';
+import { ConfirmDrillDialog, HealDialog } from '../../../source/ui/drills/DrillDialogs.tsx';
+import { initialUiState, toggleLayer } from '../../../source/ui/layers.ts';
+import { reduceUiState } from '../../../source/ui/state.ts';
+import { activeKeyScopes, isIntentEnabled } from '../../../source/ui/state-keys.ts';
 import { leaderPreview, preview, restart, target } from '../screens/fake-actions.ts';
+import { plan } from '../screens/fake-drills.ts';
 import { show } from './show.tsx';
 
 const title = [span('Title')];
@@ -78,4 +87,44 @@ test('a plan begins with its losses, which alone are warnings, and has a row for
     '',
     '  · Uses compose.yaml.',
   ]);
+});
+
+const confirm = { kind: 'confirm', plan: plan({ warnings: texts }), top: 0, typed: '', error: null } as const;
+const heal = { kind: 'heal', stage: 'done', message: texts, top: 0 } as const;
+
+test.each([
+  [confirm, (top: number) => <ConfirmDrillDialog {...confirm} top={top} apps={[]} />],
+  [heal, (top: number) => <HealDialog {...heal} top={top} drills={null} now={0} />],
+])('a tall $kind dialog begins with its first lines, and scrolls', (open, draw) => {
+  const { lines, layout, update } = show(draw(0), 11);
+  expect(lines().join()).toMatch(/PgDn.*line 0/);
+  const state = { ...initialUiState, layers: [open] };
+  const key = resolveChord('pagedown', activeKeyScopes(state), ({ intent }) => isIntentEnabled(state, intent));
+  expect(key).toMatchObject({ binding: { id: 'list.page-down' } });
+  expect(reduceUiState(state, { ui: 'move', by: 1 }, layout()).layers).toMatchObject([{ top: 1 }]);
+  update(draw(7));
+  expect(lines().join()).toContain('line 9');
+});
+
+test('rows scroll within a dialog', () => {
+  const writer = { setComposer: vi.fn(), awaitRender() {}, invalidate() {} };
+  show(
+    <WriterContext value={writer}>
+      <Canvas columns={60} lines={5} isDraft={false}>
+        <Dialog title={title} top={3} footer={<Line>ok</Line>}>
+          <Rows lines={texts} />
+        </Dialog>
+      </Canvas>
+    </WriterContext>,
+  );
+  const rows: string[] = writer.setComposer.mock.lastCall?.[0]('');
+  expect(rows.map((row) => row.trim())).toEqual(['', '', 'line 3', 'line 4', '']);
+});
+
+test("a dialog's key closes only the dialog of that name", () => {
+  const legend = { kind: 'dialog', name: 'legend', top: 0 } as const;
+  const other = { ...legend, name: 'other' as DialogName };
+  const both = toggleLayer(toggleLayer(initialUiState, legend), other);
+  expect(both.layers).toEqual([legend, other]);
+  expect(toggleLayer(both, other).layers).toEqual([legend]);
 });

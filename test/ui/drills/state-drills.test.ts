@@ -52,10 +52,10 @@ test('key scopes follow the top layer, and text input is active only where text 
   const menu = press(start, shown, 'break');
   expect(activeKeyScopes(menu)).toEqual(['drill', 'list', 'global']);
   expect(activeKeyScopes(press(menu, shown, 'filter'))).toEqual(['text', 'drill', 'list', 'global']);
-  expect(activeKeyScopes(press(menu, shown, 'choose'))).toEqual(['text', 'dialog', 'global']);
+  expect(activeKeyScopes(press(menu, shown, 'choose'))).toEqual(['text', 'dialog', 'list', 'global']);
   const second = reduceUiState(menu, { ui: 'move', by: 1 }, shown);
-  expect(activeKeyScopes(press(second, shown, 'choose'))).toEqual(['dialog', 'global']);
-  expect(activeKeyScopes(press(start, shown, 'heal'))).toEqual(['dialog', 'global']);
+  expect(activeKeyScopes(press(second, shown, 'choose'))).toEqual(['dialog', 'list', 'global']);
+  expect(activeKeyScopes(press(start, shown, 'heal'))).toEqual(['dialog', 'list', 'global']);
   expect(activeKeyScopes(press(start, running, 'quit'))).toEqual(['dialog', 'global']);
 });
 
@@ -77,7 +77,7 @@ describe('Enter in the confirmation dialog', () => {
     ...start,
     layers: [
       { kind: 'drills', drill: null, filter: '' },
-      { kind: 'confirm', plan: plan(), typed, error: null },
+      { kind: 'confirm', top: 0, plan: plan(), typed, error: null },
     ],
   });
 
@@ -125,7 +125,7 @@ test('q on the overview asks for confirmation during a drill; q again quits and 
 test('a heal result is ignored if its dialog was already closed', () => {
   expect(setHealDialogStage(start, 'done', ['x'])).toEqual(start);
   expect(setHealDialogStage(press(start, shown, 'heal'), 'done', ['x']).layers).toEqual([
-    { kind: 'heal', stage: 'done', message: ['x'] },
+    { kind: 'heal', top: 0, stage: 'done', message: ['x'] },
   ]);
 });
 

@@ -225,3 +225,11 @@ test('a service always gets the same colour, and members of one system get diffe
   const { paint } = createTheme({ LANG: 'C.UTF-8', NO_COLOR: '1' });
   expect(stackServices.map((name) => paint[colourOf(name)](name))).toEqual(stackServices);
 });
+
+test('services keep their colours when another is added, which gets a free one', () => {
+  const colours = new Map();
+  const before = ['db', 'web'].map(assignServiceColours(['db', 'web'], colours));
+  const colourOf = assignServiceColours(['api', 'db', 'web'], colours);
+  expect(['db', 'web'].map(colourOf)).toEqual(before);
+  expect([...before, 'plain']).not.toContain(colourOf('api'));
+});

@@ -41,13 +41,13 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
   const selection = await findSelection(query);
   if (!selection?.files) return null;
 
-  const advice = isShippedFile(selection.files.path) ? {} : await readAdvice(selection, query);
   const load = loadDefinition(selection.files, query.name, process.env);
   if (!query.skipSlowCompose || query.containers.length === 0) await load.result;
   else if (!load.isDone)
     await Promise.race([load.result, sleep(Math.max(0, load.startedAt + quickLoadMs - performance.now()))]);
 
   const { latest, isDone } = load;
+  const advice = isShippedFile(selection.files.path) ? {} : await readAdvice(selection, query, load.startedAt);
   const project = latest === null ? null : applyDefinition(latest, query, selection, advice);
   const comparing = query.watch?.comparing;
   const isOutdated = (): boolean => latest !== null && haveFilesChanged(latest.times);
@@ -73,9 +73,19 @@ async function findSelection({ name: project, containers, watch }: Query): Promi
 type Advice = Pick<ProjectFacts, 'upCommand' | 'notice'>;
 
 /** A running project gets no notice, because nothing is about to be started from its files. */
-async function readAdvice(selection: Selection, { name, containers, all }: Query): Promise<Advice> {
+async function readAdvice(
+  selection: Selection,
+  { name, containers, all, watch }: Query,
+  loadedAt: number,
+): Promise<Advice> {
   const query = { project: name, containers: all, env: process.env };
-  if (containers.length > 0) return { upCommand: await formatUpCommand(name, query) };
+  if (containers.length > 0) {
+    const projects = [...new Set(all.map(({ container }) => container.project))].sort();
+    const key = JSON.stringify([name, loadedAt, selection.composeFiles, selection.otherFolder, projects]);
+    const text = watch?.upCommand?.key === key ? watch.upCommand.text : await formatUpCommand(name, query);
+    if (watch) watch.upCommand = { key, text };
+    return { upCommand: text };
+  }
 
   const notices = await listNotices(selection, query);
   return notices.length === 0 ? {} : { notice: notices.join(' ') };

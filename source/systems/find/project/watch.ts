@@ -30,6 +30,8 @@ const unchanged: Comparison = { changedIds: new Set(), problem: null };
 export class ProjectWatch {
   /** The last one that had files, which Compose forgets at `down`. */
   lastSelection: Selection | null = null;
+  /** Finding it reads the state of every project, so it is kept until `key` changes. */
+  upCommand: { readonly key: string; readonly text: string } | null = null;
   comparison = unchanged;
   /** Resolves when the comparison in progress has ended; null if there is none. */
   comparing: Promise<void> | null = null;

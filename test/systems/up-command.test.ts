@@ -1,0 +1,36 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { formatUpCommand } from '../../source/platform/compose/project/advice.ts';
+import type { Platform } from '../../source/platform/platform.ts';
+import { discoverProject } from '../../source/systems/find/project/project.ts';
+import { ProjectWatch } from '../../source/systems/find/project/watch.ts';
+import { containerWith } from '../platform/containers.ts';
+
+vi.mock('../../source/platform/compose/project/advice.ts', { spy: true });
+
+test('the up command is kept between discoveries, until another project appears', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-up-command-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'compose.yaml');
+  writeFileSync(file, 'services: { web: { image: web } }');
+  const labels = { 'com.docker.compose.project.config_files': file, 'com.docker.compose.project.working_dir': folder };
+  const containers = [containerWith({ labels, container: { project: 'shop', service: 'web' } })];
+  const watch = new ProjectWatch({ remembersStart: false });
+  vi.spyOn(watch, 'compare').mockReturnValue();
+  const query = {
+    platform: {} as Platform,
+    name: 'shop',
+    containers,
+    projectFile: null,
+    watch,
+    skipSlowCompose: false,
+  };
+
+  await discoverProject({ ...query, all: containers });
+  await discoverProject({ ...query, all: containers });
+  expect(formatUpCommand).toHaveBeenCalledTimes(1);
+  await discoverProject({ ...query, all: [...containers, containerWith({ container: { project: 'rival' } })] });
+  expect(formatUpCommand).toHaveBeenCalledTimes(2);
+});
