@@ -97,7 +97,7 @@ function OpenDialog({ layer, model }: LayerProps<DialogLayer>) {
     case 'log-save':
     case 'log-levels':
     case 'log-services':
-      return logs && <logs.Dialog layer={layer} logs={logs.logs} model={model} />;
+      return logs && <logs.Dialog layer={layer} logs={logs.logs} state={state} />;
     default:
       return layer satisfies never;
   }

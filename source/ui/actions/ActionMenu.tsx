@@ -84,11 +84,9 @@ export function ActionMenu({ layer, model }: LayerProps<MenuLayer>) {
   const all = listEntries(layer, model);
   useKeyLayout({ menuEntries: all });
   const { columns: innerWidth, lines } = useMenuInside();
-  const room = Math.min(lines, maxLines);
-  const hasRoomForDetails = model.rows >= 20 || layer.of === 'commands' || all.length + detailLineCount <= room;
+  const hasRoomForDetails = model.rows >= 20 || layer.of === 'commands' || all.length + detailLineCount <= lines;
   const selected = all[layer.index];
   const selectedText = selected && 'action' in selected ? describeItem(selected) : (selected?.description ?? '');
-  const detailLines = hasRoomForDetails ? detailLineCount : 0;
   const names = all.map((entry) => ('action' in entry ? shortenLabel(entry.action) : entry.name));
   const nameWidth = Math.min(24, Math.max(12, ...names.map((name) => name.length)));
 
@@ -106,17 +104,11 @@ export function ActionMenu({ layer, model }: LayerProps<MenuLayer>) {
     return [[...label, span(truncateEnd(description, descriptionWidth), 'faint')], badge];
   });
 
-  const maxItems = room - detailLines - (layer.note === null ? 0 : 1);
+  const title = drawTitle(layer, model);
   return (
-    <Menu
-      title={drawTitle(layer, model)}
-      items={rows}
-      index={layer.index}
-      maxItems={maxItems}
-      empty="no action matches"
-    >
+    <Menu title={title} items={rows} index={layer.index} maxLines={maxLines} empty="no action matches">
       {layer.note !== null && <Line style="faint">{layer.note}</Line>}
-      <Box height={detailLines} overflowY="hidden">
+      <Box height={hasRoomForDetails ? detailLineCount : 0} overflowY="hidden">
         <Paragraphs style="faint">{selectedText.trim()}</Paragraphs>
       </Box>
     </Menu>

@@ -81,7 +81,7 @@ export function Dialog({ title, top = 0, footer, maxLines = Infinity, children }
 }
 
 /** Measures a box. Unlike with `useBoxMetrics`, the frame that was rendered with its old height is never shown. */
-function useHeight() {
+export function useHeight() {
   const writer = use(WriterContext);
   const ref = useRef<DOMElement>(null);
   const [height, setHeight] = useState(0);

@@ -49,7 +49,7 @@ function List({ title, table, selectedKey, filter, empty }: ListProps) {
     <Frame
       title={title}
       corner={[...filterSpans(filter), ...position]}
-      rows={keys.length === 0 ? [[span(empty, 'faint')]] : rows.map(({ spans }) => spans)}
+      rows={keys.length === 0 ? [[span(empty, 'faint')]] : rows.map(({ draw }) => draw())}
       isSelected={(row) => selectedKey !== undefined && rows[row]?.key === selectedKey}
       targetAt={(row) => toLayerTarget(keys.indexOf(rows[row]?.key ?? ''))}
     />

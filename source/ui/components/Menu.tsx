@@ -1,9 +1,10 @@
+import { Box } from 'ink';
 import { type PropsWithChildren, use } from 'react';
 import { fitSpans, paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import type { Theme } from '../../text/theme.ts';
 import { clampIndex } from '../layers.ts';
 import { type AreaSize, ThemeContext } from './Area.tsx';
-import { Panel, useDialogInside } from './Dialog.tsx';
+import { Panel, useDialogInside, useHeight } from './Dialog.tsx';
 import { useKeyLayout } from './key-layout.ts';
 import { Line } from './Line.tsx';
 import { MouseArea, toLayerTarget } from './MouseArea.tsx';
@@ -16,7 +17,8 @@ type MenuProps = PropsWithChildren<{
   readonly title: Spans;
   readonly items: readonly MenuItem[];
   readonly index: number;
-  readonly maxItems?: number;
+  /** Limits the items and the children together. */
+  readonly maxLines?: number;
   /** Text shown when there are no items. */
   readonly empty?: string;
 }>;
@@ -28,10 +30,11 @@ export function useMenuInside(): AreaSize {
 }
 
 /** Shows the items around the selected one, which is at `index`, and its children below them. */
-export function Menu({ title, items, index, maxItems = Infinity, empty = '', children }: MenuProps) {
+export function Menu({ title, items, index, maxLines = Infinity, empty = '', children }: MenuProps) {
   const theme = use(ThemeContext);
   const { columns, lines } = useMenuInside();
-  const height = Math.max(1, Math.min(items.length, maxItems, lines));
+  const [detailsRef, detailLines] = useHeight();
+  const height = Math.max(1, Math.min(items.length, Math.min(maxLines, lines) - detailLines));
   const selected = Math.min(index, items.length - 1);
   const top = clampIndex(selected - Math.floor(height / 2), items.length - height);
   const rows = items
@@ -44,7 +47,9 @@ export function Menu({ title, items, index, maxItems = Infinity, empty = '', chi
       <MouseArea targetAt={(row) => toLayerTarget(top + row)}>
         <Rows lines={rows} />
       </MouseArea>
-      {children}
+      <Box ref={detailsRef} flexDirection="column">
+        {children}
+      </Box>
     </Panel>
   );
 }

@@ -1,6 +1,6 @@
 import type { ConnectionString } from '../../systems/kit/console-types.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, truncateEnd } from '../../text/text.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { Panel, Rule } from '../components/Dialog.tsx';
 import { Line, Paragraphs, TextInput } from '../components/Line.tsx';
 import { Menu, type MenuItem, useMenuInside } from '../components/Menu.tsx';
@@ -25,43 +25,25 @@ export function ConnectionStringsMenu({ layer, connections }: MenuProps) {
     details.push([span(layer.message, 'strong')]);
   } else if (chosen !== undefined) {
     details.push(...hangingIndentSpans([], `Works with ${chosen.clients.join(', ')}:`, innerWidth, 'faint'));
-    details.push(...hardWrap(chosen.redacted, innerWidth));
+    details.push(...chosen.redacted.split('\n').flatMap((line) => hangingIndentSpans([], line, innerWidth)));
     if (chosen.note !== null) details.push(...hangingIndentSpans([], chosen.note, innerWidth, 'faint'));
   }
 
   // Keep three lines for the list. The details may be truncated, because copying always takes the whole string.
   const maxDetailLines = Math.max(1, room - Math.min(3, rows.length) - 1);
-  const shownDetails =
-    details.length <= maxDetailLines
-      ? details
-      : [...details.slice(0, maxDetailLines - 1), withEllipsis(details[maxDetailLines - 1] ?? [], innerWidth)];
+  const shownDetails = details.slice(0, maxDetailLines);
+  if (details.length > maxDetailLines) shownDetails.push([...(shownDetails.pop() ?? []), span(' …')]);
 
   const title = [span('Connection strings', 'strong'), span(' ── Enter copies, password included', 'faint')];
   const empty = layer.isLoading ? 'loading …' : 'this stack has no database to connect to';
-  const detailsHeight = shownDetails.length > 0 ? shownDetails.length + 1 : 0; // with the rule above them
   return (
-    <Menu title={title} items={rows} index={layer.index} maxItems={room - detailsHeight} empty={empty}>
+    <Menu title={title} items={rows} index={layer.index} empty={empty}>
       {shownDetails.length > 0 && <Rule />}
       {shownDetails.map((line, index) => (
         <Line key={index}>{line}</Line>
       ))}
     </Menu>
   );
-}
-
-/** Appends an ellipsis to show that further lines were cut off. */
-const withEllipsis = (line: Spans, columns: number): Spans =>
-  line.map(({ text, style }) => span(truncateEnd(`${text} …`, columns), style));
-
-/** Hard-wraps a connection string at the line width, because it has no spaces to break at. */
-function hardWrap(text: string, columns: number): readonly Spans[] {
-  return text.split('\n').flatMap((line) => {
-    const letters = [...sanitizeText(line, 2_000)];
-    const count = Math.max(1, Math.ceil(letters.length / columns));
-    return Array.from({ length: count }, (_, index) => [
-      span(letters.slice(index * columns, (index + 1) * columns).join('')),
-    ]);
-  });
 }
 
 export const PasswordDialog = ({ question, typed }: LayerOfKind<'password'>) => (

@@ -1,4 +1,4 @@
-import { useEffect, useReducer, useRef } from 'react';
+import { useEffect, useReducer } from 'react';
 import { ignoreError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
 import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
@@ -184,45 +184,17 @@ const backgroundRedrawMs = 1000;
  */
 function useProgress(drills: DrillController | null, clock: Clock, isVisible: boolean): DrillProgress | null {
   const [, draw] = useReducer((count: number) => count + 1, 0);
-  const drawnAt = useRef(0);
-  drawnAt.current = clock.now();
+  const intervalMs = isVisible ? foregroundRedrawMs : backgroundRedrawMs;
+  // Each frame restarts the timer, whatever caused that frame.
+  useEffect(() => (isDrillRunning(drills) ? clock.after(intervalMs, draw) : undefined));
   useEffect(() => {
-    if (drills === null) return;
-
-    const intervalMs = isVisible ? foregroundRedrawMs : backgroundRedrawMs;
-    let cancel: (() => void) | null = null;
-    let current = drills.progress.get();
-
-    const wait = (ms: number): void => {
-      cancel = clock.after(ms, () => {
-        const remainingMs = intervalMs - (clock.now() - drawnAt.current);
-        // Skip this tick if something else caused a redraw in the meantime.
-        if (remainingMs <= 0) draw();
-        wait(remainingMs <= 0 ? intervalMs : remainingMs);
-      });
-    };
-
-    const stop = (): void => {
-      cancel?.();
-      cancel = null;
-    };
-
-    const onProgress = (): void => {
+    let current = drills?.progress.get();
+    return drills?.progress.subscribe(() => {
       const next = drills.progress.get();
       if ((['stage', 'injectedAt', 'comparisons'] as const).some((key) => next?.[key] !== current?.[key])) draw();
       current = next;
-      const isRunning = next !== null && next.stage !== 'done';
-      if (isRunning && cancel === null) wait(intervalMs);
-      if (!isRunning) stop();
-    };
-
-    onProgress();
-    const unsubscribe = drills.progress.subscribe(onProgress);
-    return () => {
-      unsubscribe();
-      stop();
-    };
-  }, [drills, clock, isVisible]);
+    });
+  }, [drills]);
   return drills?.progress.get() ?? null;
 }
 

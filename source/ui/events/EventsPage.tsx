@@ -22,81 +22,44 @@ export function EventsPage({ layer, model }: LayerProps<LayerOfKind<'help' | 'ev
   const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventSearchText);
   const incidents = applyFilter(filter, view?.incidents ?? [], formatIncident);
 
-  const emptyMessage = view?.events.length ? 'no event matches' : 'no events since paws-top started';
-  const emptyLines = events.length === 0 ? [[span(emptyMessage, 'faint')]] : [];
-  const heading = incidents.length === 0 ? [] : [[], [span('Incidents', 'strong')]];
-  const divider: Spans[] = [...emptyLines, ...heading];
   const { columns } = useFrameInside();
-  const reasons = reasonLines(filter, model, columns);
-  // The lines are the events, the divider, the incidents and the reasons, in that order. Only events and incidents are
-  // selectable rows, so an incident's line index is its row index plus the length of the divider.
-  const firstIncident = events.length + divider.length;
-  const firstReason = firstIncident + incidents.length;
-
-  // There can be thousands of events, so only the visible ones are formatted.
-  const sliceSection = <T,>(rows: readonly T[], first: number, from: number, to: number): readonly T[] =>
-    rows.slice(Math.max(0, from - first), Math.max(0, to - first));
-  const lines: LazyLines = {
-    length: firstReason + reasons.length,
-    slice: (from, to) => [
-      ...events.slice(from, to).map((event) => eventSpans(event, columns, view?.incidents)),
-      ...sliceSection(divider, events.length, from, to),
-      ...sliceSection(incidents, firstIncident, from, to).map((incident) =>
-        linkToIncidentGraphs(incidentSpans(incident, columns), view, incident),
-      ),
-      ...sliceSection(reasons, firstReason, from, to),
-    ],
-  };
-
-  const legend = (view === null ? [] : explainEventMarks(view)).map((text) => span(` · ${text}`, 'faint'));
-  const title = [...titleSpans('Events', `${view?.events.length ?? 0}, newest last`), ...legend];
   const keys = [...events.map(({ id }) => String(id)), ...incidents.map(({ id }) => incidentRowKey(id))];
+  const selectedIndex = keys.indexOf(selectedEventKey(state, keys) ?? '');
 
-  const drawExpandedRow = (index: number): readonly Spans[] => {
+  function drawRow(index: number, isExpanded: boolean): readonly Spans[] {
     const event = events[index];
+    if (event !== undefined)
+      return isExpanded ? eventLines(event, columns, view?.incidents) : [eventSpans(event, columns, view?.incidents)];
     const incident = incidents[index - events.length];
-    if (event !== undefined) return eventLines(event, columns, view?.incidents);
-    return incident === undefined
-      ? []
-      : incidentLines(incident, columns).map((line) => linkToIncidentGraphs(line, view, incident));
-  };
+    if (incident === undefined) return [];
+    const drawn = isExpanded ? incidentLines(incident, columns) : [incidentSpans(incident, columns)];
+    return drawn.map((line) => linkToIncidentGraphs(line, view, incident));
+  }
 
+  const emptyMessage = view?.events.length ? 'no event matches' : 'no events since paws-top started';
+  const divider: Spans[] = events.length === 0 ? [[span(emptyMessage, 'faint')]] : [];
+  if (incidents.length > 0) divider.push([], [span('Incidents', 'strong')]);
   const linesOf = (index: number): LineRange => {
     const from = index < events.length ? index : index + divider.length;
-    return { from, to: from + drawExpandedRow(index).length };
+    return { from, to: from + drawRow(index, true).length };
   };
-
-  const selectedIndex = keys.indexOf(selectedEventKey(state, keys) ?? '');
-  const expanded = selectedIndex < 0 ? { from: 0, to: 0 } : linesOf(selectedIndex);
-  const content = selectedIndex < 0 ? lines : withExpandedLine(lines, expanded.from, drawExpandedRow(selectedIndex));
   useKeyLayout({ keys, linesOf });
 
-  const rowAt = (shownLine: number): number => {
-    const line = toCollapsedLine(shownLine, expanded);
-    if (line < events.length) return line;
-    return line >= firstIncident && line < firstReason ? line - divider.length : -1;
-  };
-  return <ScrollView title={title} lines={content} position={layer} selected={expanded} rowAt={rowAt} />;
-}
+  // There can be thousands of events, so a row is only its index until it is visible.
+  const entries: (number | Spans)[] = [...keys.keys(), ...reasonLines(filter, model, columns)];
+  entries.splice(events.length, 0, ...divider);
+  const selected = linesOf(selectedIndex);
+  if (selectedIndex >= 0) entries.splice(selected.from, 1, ...drawRow(selectedIndex, true));
+  const drawEntry = (entry: number | Spans) => (typeof entry === 'number' ? drawRow(entry, false) : [entry]);
+  const lines: LazyLines = { length: entries.length, slice: (from, to) => entries.slice(from, to).flatMap(drawEntry) };
 
-/** Returns the index that a line would have if the expanded row took only one line. */
-function toCollapsedLine(line: number, expanded: LineRange): number {
-  if (line < expanded.to) return Math.min(line, expanded.from);
-  const addedLines = Math.max(0, expanded.to - expanded.from - 1);
-  return line - addedLines;
-}
-
-/** Replaces the line at index `at` with its multi-line expanded form. */
-function withExpandedLine(lines: LazyLines, at: number, expanded: readonly Spans[]): LazyLines {
-  const addedLines = expanded.length - 1;
-  return {
-    length: lines.length + addedLines,
-    slice: (from, to) => [
-      ...lines.slice(Math.min(from, at), Math.min(to, at)),
-      ...expanded.slice(Math.max(0, from - at), Math.max(0, to - at)),
-      ...lines.slice(Math.max(at + 1, from - addedLines), Math.max(at + 1, to - addedLines)),
-    ],
+  const rowAt = (line: number): number => {
+    if (line >= selected.from && line < selected.to) return selectedIndex;
+    return typeof entries[line] === 'number' ? entries[line] : -1;
   };
+  const legend = (view === null ? [] : explainEventMarks(view)).map((text) => span(` · ${text}`, 'faint'));
+  const title = [...titleSpans('Events', `${view?.events.length ?? 0}, newest last`), ...legend];
+  return <ScrollView title={title} lines={lines} position={layer} selected={selected} rowAt={rowAt} />;
 }
 
 /** Lists the reasons for the verdict at the displayed time, with hints for fixing them. */

@@ -79,20 +79,10 @@ export function pendingQuitMessage({ drills, trace }: Pick<ScreenModel, 'drills'
     : 'stopping the action safely (up to 15 s); Ctrl+C quits now';
 }
 
-const waitsByState = new WeakMap<StackState, readonly FailoverWait[]>();
-
-/** Computed once per poll. */
 export function listFailoverWaits(state: StackState | null): readonly FailoverWait[] {
   if (state === null || state.report.verdict.level === 'ok') return [];
 
-  let waits = waitsByState.get(state);
-  if (waits === undefined) {
-    waits = Object.values<System>(systems)
-      .map(({ failoverWait }) => failoverWait?.(state))
-      .filter((wait) => wait != null);
-    waitsByState.set(state, waits);
-  }
-  return waits;
+  return Object.values<System>(systems).flatMap(({ failoverWait }) => failoverWait?.(state) ?? []);
 }
 
 /** The lines below the header of every view while a fault is held, and while a failover waits for a timer. */

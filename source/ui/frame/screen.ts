@@ -94,13 +94,14 @@ export type LayerViews = {
   readonly listNodeKeys: (view: StackView | null) => readonly string[];
 };
 
-export type LogLayerProps<Shown> = LayerProps<Shown> & { readonly logs: LogPipeline };
+export type LogPageProps = LayerProps<LogLayer> & { readonly logs: LogPipeline };
+export type LogDialogProps = Readonly<{ layer: LogDialogLayer; logs: LogPipeline; state: UiState }>;
 
 /** The log data and its components. It is loaded when the first log is opened. */
 export type LogsModel = {
   readonly logs: LogPipeline;
-  readonly Page: ComponentType<LogLayerProps<LogLayer>>;
-  readonly Dialog: ComponentType<LogLayerProps<LogDialogLayer>>;
+  readonly Page: ComponentType<LogPageProps>;
+  readonly Dialog: ComponentType<LogDialogProps>;
 };
 
 /** The trace or rehearsal of a client, and its components. It is loaded when the user first asks for one. */

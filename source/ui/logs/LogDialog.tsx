@@ -6,13 +6,13 @@ import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { Panel } from '../components/Dialog.tsx';
 import { bullets, Paragraphs, TextInput } from '../components/Line.tsx';
 import { Menu, type MenuItem } from '../components/Menu.tsx';
-import type { LogLayerProps } from '../frame/screen.ts';
+import type { LogDialogProps } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
-import type { LogDialogLayer, LogFilterMenuLayer } from './log-types.ts';
+import type { LogFilterMenuLayer } from './log-types.ts';
 import { findLogLayer } from './state-logs.ts';
 
-export function LogDialog({ layer, logs, model }: LogLayerProps<LogDialogLayer>) {
-  const { levels = null, services = null, marked = [] } = findLogLayer(model.state) ?? {};
+export function LogDialog({ layer, logs, state }: LogDialogProps) {
+  const { levels = null, services = null, marked = [] } = findLogLayer(state) ?? {};
   if ('typed' in layer) return <Prompt {...layer} marked={marked.length} />;
   if (layer.kind === 'log-levels') return <LevelsMenu layer={layer} selected={levels} />;
   return <ServicesMenu layer={layer} selected={services} logs={logs} />;

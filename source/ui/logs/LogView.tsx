@@ -1,3 +1,4 @@
+import { useMemo } from 'react';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
@@ -7,7 +8,7 @@ import { useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { toLayerTarget } from '../components/MouseArea.tsx';
-import type { LogLayerProps, LogsModel } from '../frame/screen.ts';
+import type { LogPageProps, LogsModel } from '../frame/screen.ts';
 import { createFilteredLogView, type FilteredLogView } from './filtered-log-view.ts';
 import { LogDialog, logServiceNames } from './LogDialog.tsx';
 import { createLogGutter, drawLogLine } from './log-line.ts';
@@ -20,8 +21,8 @@ import type { LogLayer } from './log-types.ts';
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogView, Dialog: LogDialog });
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
-function LogView({ layer, logs, model }: LogLayerProps<LogLayer>) {
-  const { theme } = model;
+function LogView({ layer, logs, model }: LogPageProps) {
+  const { theme, logFeed } = model;
   const display = model.state.logDisplay;
   const body = useArea();
   const inside = useFrameInside();
@@ -46,14 +47,18 @@ function LogView({ layer, logs, model }: LogLayerProps<LogLayer>) {
   const gutter = createLogGutter(shownSources, stamps, body.columns, model.view);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const shift = display.wrap ? 0 : layer.scrollX;
-  const maskSecrets = (source: number, line: string): string =>
-    model.logFeed?.maskSecrets(shownSources.find(({ index }) => index === source)?.container ?? '', line) ?? line;
-  const painter = createLogPainter(buffer, finder, { display, theme, columns, rows, shift, maskSecrets });
+  const pattern = finder.state?.error === null ? finder.state.pattern : null;
+  const painter = useMemo(() => {
+    const containerOf = (index: number) =>
+      follower.sources.find(({ source }) => source.index === index)?.source.container;
+    const maskSecrets = (source: number, line: string) => logFeed?.maskSecrets(containerOf(source) ?? '', line) ?? line;
+    return createLogPainter(buffer, finder, { display, theme, columns, rows, shift, pattern, maskSecrets });
+  }, [buffer, finder, follower, logFeed, display, theme, columns, rows, shift, pattern]);
   const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
   const page = layOutLogPage(layer, buffer, view, rows, heightOf);
 
   const marked = new Set(layer.marked.filter((line) => buffer.contains(line)).map((line) => line.slot));
-  const isSearching = finder.state !== null && finder.state.error === null;
+  const isSearching = pattern !== null;
   /** For each row, the index of the log line that it belongs to. */
   const lineIndexByRow: number[] = [];
   const painted = page.slots.flatMap((slot, index) => {

@@ -4,7 +4,7 @@ import type { LogBuffer, LogSource } from '../../logs/types.ts';
 import type { StackView } from '../../model/view.ts';
 import { chooseServiceColour } from '../../systems/kit/pane.ts';
 import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
-import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { paintLine, paintSelectedLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 import { levelLetters } from './level-letters.ts';
@@ -81,9 +81,7 @@ export function drawLogLine(slot: number, flags: LogLineFlags, context: LogLineC
 
   return texts.map((text, index) => {
     const spans = index === 0 ? firstGutter : blankGutter;
-    if (!flags.cursor) return paintLine(spans, gutter.columns, theme) + text;
-    const gutterText = spans.map((part) => part.text).join('');
-    return theme.paint.inverse(gutterText + ' '.repeat(Math.max(0, gutter.columns - widthOf(gutterText)))) + text;
+    return (flags.cursor ? paintSelectedLine : paintLine)(spans, gutter.columns, theme) + text;
   });
 }
 
@@ -137,6 +135,5 @@ function noteRow(slot: number, flags: LogLineFlags, { buffer, gutter, theme, col
     span(text, 'strong'),
     span(` ${rule}`, 'faint'),
   ];
-  if (!flags.cursor) return paintLine(spans, columns, theme);
-  return theme.paint.inverse(paintLine([span(spans.map((part) => part.text).join(''))], columns, theme));
+  return (flags.cursor ? paintSelectedLine : paintLine)(spans, columns, theme);
 }

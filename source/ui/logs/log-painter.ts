@@ -12,6 +12,7 @@ export type LogPainterOptions = {
   readonly rows: number;
   /** Columns scrolled to the right. */
   readonly shift: number;
+  readonly pattern: string | null;
   readonly maskSecrets?: (source: number, line: string) => string;
 };
 
@@ -36,19 +37,9 @@ type CachedLine = {
 /** The cache holds only a few pages, because lines that have scrolled past are rarely shown again. */
 const maxCachedLines = 400;
 
-type Cache = { readonly theme: Theme; readonly signature: string; readonly lines: Map<number, CachedLine> };
-const caches = new WeakMap<LogBuffer, Cache>();
-
 export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: LogPainterOptions): LogPainter {
-  const { display, theme, columns, rows: maxRows, shift } = options;
-  const pattern = finder.state?.error === null ? finder.state.pattern : null;
-  const signature = JSON.stringify([display.wrap, display.raw, display.ansi, columns, maxRows, shift, pattern]);
-  let cache = caches.get(buffer);
-  if (cache === undefined || cache.theme !== theme || cache.signature !== signature) {
-    cache = { theme, signature, lines: new Map() };
-    caches.set(buffer, cache);
-  }
-  const { lines } = cache;
+  const { display, theme, columns, rows: maxRows, shift, pattern } = options;
+  const lines = new Map<number, CachedLine>();
 
   const layOutLine = (slot: number): CachedLine => {
     const { seq } = buffer.idOf(slot);

@@ -20,12 +20,10 @@ export function createTimestampFormatter(
     case 'none':
       return { columns: 0, of: () => '' };
     case 'time':
-      return narrow
-        ? { columns: 8, of: (slot) => formatSecond(buffer.ms(slot)).time }
-        : { columns: 12, of: (slot) => formatSecond(buffer.ms(slot)).time + fraction(buffer.ms(slot)) };
+      return { columns: narrow ? 8 : 12, of: (slot) => formatTimeOfDay(buffer.ms(slot), !narrow) };
     case 'full':
       return narrow
-        ? { columns: 14, of: (slot) => `${day(buffer.ms(slot)).slice(5)} ${formatSecond(buffer.ms(slot)).time}` }
+        ? { columns: 14, of: (slot) => `${formatDate(buffer.ms(slot)).slice(5)} ${formatTimeOfDay(buffer.ms(slot))}` }
         : { columns: 26, of: (slot) => fullStamp(buffer, slot) };
     case 'relative': {
       const columns = narrow ? 9 : 10;
@@ -36,30 +34,11 @@ export function createTimestampFormatter(
   }
 }
 
-const fraction = (ms: number): string => `.${String(ms % 1000).padStart(3, '0')}`;
-const day = (ms: number): string => formatSecond(ms).day;
-
 /** Formats the date and time with microseconds, because events in two systems can be less than 1 ms apart. */
 function fullStamp(buffer: LogBuffer, slot: number): string {
   const ms = buffer.ms(slot);
   const micros = String(Math.floor(buffer.ns(slot) / 1000)).padStart(3, '0');
-  return `${day(ms)} ${formatSecond(ms).time}${fraction(ms)}${micros}`;
-}
-
-type Second = { readonly at: number; readonly time: string; readonly day: string };
-
-/** Caches the formatted date and time per second, because converting to local time is expensive. */
-const secondsCache: Second[] = [];
-
-function formatSecond(ms: number): Second {
-  const at = Math.floor(ms / 1000);
-  const index = at & 63; // the cache is a ring of 64 seconds
-  const cached = secondsCache[index];
-  if (cached?.at === at) return cached;
-
-  const formatted = { at, time: formatTimeOfDay(ms), day: formatDate(ms) };
-  secondsCache[index] = formatted;
-  return formatted;
+  return `${formatDate(ms)} ${formatTimeOfDay(ms, true)}${micros}`;
 }
 
 /** Formats a relative time: `-4.2 s`, `-12m`, or `+0.412 s` after the reference. `exact` adds milliseconds. */

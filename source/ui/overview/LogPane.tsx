@@ -1,16 +1,14 @@
 /** The last lines of all services, or of the selected one. */
 
-import { use } from 'react';
 import { formatList, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
-import type { LogExcerpt, LogFeed, RecentLine } from '../../evidence/services/types.ts';
+import type { LogExcerpt, LogFeed } from '../../evidence/services/types.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { chooseServiceColour } from '../../systems/kit/pane.ts';
-import { paintLine, type Spans, span } from '../../text/spans.ts';
+import { type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf } from '../../text/text.ts';
-import type { Style, Theme } from '../../text/theme.ts';
-import { ThemeContext, useArea } from '../components/Area.tsx';
+import { useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import type { UiState } from '../layers.ts';
 import { levelLetters } from '../logs/level-letters.ts';
@@ -26,17 +24,19 @@ export type LogPaneProps = {
 
 export function LogPane(props: LogPaneProps) {
   const { container, view, state } = props;
-  const theme = use(ThemeContext);
   const inside = useFrameInside();
   const excerpt = readExcerpt(props, inside.lines);
   const containers = view === null ? [] : listAllContainers(view.snapshot);
   const names = containers.filter(({ name }) => container === null || name === container).map(displayName);
   const nameColumns = Math.min(useArea().columns >= 100 ? 16 : 11, Math.max(0, ...names.map(widthOf)));
 
-  const rows = excerpt.lines.map((line) =>
-    paintLogLine(line, chooseServiceColour(line.service, view), nameColumns, inside.columns, theme),
-  );
-  if (rows.length === 0) rows.push(paintLine([span('no log lines yet', 'faint')], inside.columns, theme));
+  const rows = excerpt.lines.map(({ at, service, level, text }) => [
+    span(inside.columns >= 70 ? `${formatTimeOfDay(at)} ` : '', 'faint'),
+    span(`${padToWidth(sanitizeText(service), nameColumns)} `, chooseServiceColour(service, view)),
+    levelLetters[level ?? 'info'] ?? span(' '),
+    span(` ${sanitizeText(text)}`, level === 'debug' ? 'faint' : 'plain'),
+  ]);
+  if (rows.length === 0) rows.push([span('no log lines yet', 'faint')]);
 
   const title = buildTitle(container === null ? null : (names[0] ?? container), excerpt, view);
   const corner = container !== null && state.pane === 'containers' ? [span('Esc all services', 'faint')] : [];
@@ -75,24 +75,4 @@ function buildTitle(
     service === null ? span('all services') : span(sanitizeText(service), chooseServiceColour(service, view)),
     ...notes.flatMap((note) => [span(' · ', 'faint'), span(sanitizeText(note), 'strong')]),
   ];
-}
-
-const paintedLines = new WeakMap<
-  RecentLine,
-  Readonly<{ colour: Style; nameColumns: number; columns: number; row: string }>
->();
-
-function paintLogLine(line: RecentLine, colour: Style, nameColumns: number, columns: number, theme: Theme): string {
-  const cached = paintedLines.get(line);
-  if (cached?.columns === columns && cached.nameColumns === nameColumns && cached.colour === colour) return cached.row;
-
-  const spans = [
-    span(columns >= 70 ? `${formatTimeOfDay(line.at)} ` : '', 'faint'),
-    span(`${padToWidth(sanitizeText(line.service), nameColumns)} `, colour),
-    levelLetters[line.level ?? 'info'] ?? span(' '),
-    span(` ${sanitizeText(line.text)}`, line.level === 'debug' ? 'faint' : 'plain'),
-  ];
-  const row = paintLine(spans, columns, theme);
-  paintedLines.set(line, { colour, nameColumns, columns, row });
-  return row;
 }

@@ -49,7 +49,7 @@ function Tables(props: TablePaneProps) {
   const keys = rows.map(({ key }) => key);
   useKeyLayout(props.listsContainers ? { containers: keys.filter((key) => key !== null) } : {});
 
-  const shown = rows.map(({ spans }) => spans);
+  const shown = rows.map(({ draw }) => draw());
   if (content?.sections.every(({ keys }) => keys.length === 0)) shown[0] = [span(content.emptyMessage, 'faint')];
   const sign = use(ThemeContext).paint.strong(markedRowSymbol);
   const marked = marks.length === 0 ? [] : [span(`${marks.length} marked`, 'strong')];

@@ -106,15 +106,9 @@ const formatIncidentDuration = (ms: number): string =>
 function drawIncidentBar({ id }: StackEvent, incidents: readonly Incident[]): Spans {
   if (incidents.length === 0) return [];
 
-  const incidentByEvent =
-    incidentByEventCache.get(incidents) ??
-    new Map(incidents.flatMap((incident) => incident.events.map((eventId) => [eventId, incident])));
-  incidentByEventCache.set(incidents, incidentByEvent);
-  const incident = incidentByEvent.get(id);
+  const incident = incidents.findLast(({ events }) => events.includes(id));
   return [incident === undefined ? span(' ') : span('│', incident.to === null ? 'bad' : 'faint')];
 }
-
-const incidentByEventCache = new WeakMap<readonly Incident[], ReadonlyMap<number, Incident>>();
 
 export const incidentPrefix = ({ from, to, system }: Incident, columns: number): Spans => [
   span(' '),
@@ -139,19 +133,10 @@ export function formatTimeOfDay(at: number, milliseconds = false): string {
   return milliseconds ? `${time}.${String(date.getMilliseconds()).padStart(3, '0')}` : time;
 }
 
-/** Returns the row keys, cached per array. This is safe because the array is replaced whenever an event arrives. */
-function keysOf(events: readonly StackEvent[]): readonly string[] {
-  const keys = keysCache.get(events) ?? events.map(({ id }) => String(id));
-  keysCache.set(events, keys);
-  return keys;
-}
-
-const keysCache = new WeakMap<readonly StackEvent[], readonly string[]>();
-
 /** Builds the events table. It has no sortable columns, because events are always in time order. */
 function eventSection(events: readonly StackEvent[], incidents: readonly Incident[]): TableSection {
   return {
-    keys: keysOf(events),
+    keys: events.map(({ id }) => String(id)),
     hasHeader: false,
     sortable: [],
     header: () => [],

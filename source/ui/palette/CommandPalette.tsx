@@ -149,7 +149,7 @@ export function CommandPalette({ layer, model }: LayerProps<LayerOfKind<'palette
   const noStack = typeof stacks === 'string' ? sanitizeText(stacks) : 'no other stack matches';
   const empty = stacks === undefined ? 'no command matches' : noStack;
   useKeyLayout({ commands: choices.map(({ intent }) => intent) });
-  return <Menu title={title} items={rows} index={layer.index} maxItems={12} empty={empty} />;
+  return <Menu title={title} items={rows} index={layer.index} maxLines={12} empty={empty} />;
 }
 
 export function SortMenu({ layer, state }: { readonly layer: LayerOfKind<'sort'>; readonly state: UiState }) {

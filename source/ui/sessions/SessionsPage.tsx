@@ -6,8 +6,7 @@ import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
 import { describeClient } from '../activity/clients.ts';
 import { listErrors, readLiveActivity } from '../activity/error-list.ts';
 import { describeError } from '../activity/errors.ts';
-import type { AreaSize } from '../components/Area.tsx';
-import { Area, ThemeContext, useArea } from '../components/Area.tsx';
+import { Area, type AreaSize, ThemeContext, useArea } from '../components/Area.tsx';
 import { useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { ListWithDetails } from '../components/ListWithDetails.tsx';
@@ -23,18 +22,22 @@ import { sessionTabs } from './tabs.ts';
 type SessionsProps = Readonly<{ layer: SessionListLayer; sessions: SessionsState | null; state: UiState }>;
 
 /** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
-export function SessionsPage({ layer, sessions, state }: SessionsProps) {
+export function SessionsPage({ layer, sessions, state: { sorts, isPaused } }: SessionsProps) {
   const { view, onlyMatches, filter, session } = layer;
   const body = useArea();
   const tab = sessionTabs[view];
   const response = sessions ?? { rows: [], readFailures: [] };
-  const table = tab.table(response, { onlyMatches, filter, sort: state.sorts[view] });
+  const sort = sorts[view];
+  const table = useMemo(
+    () => tab.table(response, { onlyMatches, filter, sort }),
+    [tab, response, onlyMatches, filter, sort],
+  );
   const selectedKey = table.keys.find((key) => key === session) ?? table.keys[0];
 
   const subset = view === 'sessions' && onlyMatches !== 'all' ? [`only ${onlyMatches}`] : [];
   const failureSpans = (text: string) => [span(' ── ', 'faint'), span('? ', 'warning'), span(sanitizeText(text))];
   const title = [
-    ...titleSpans(tab.title, ...(sessions === null ? [] : tab.summary(response, state.isPaused)), ...subset),
+    ...titleSpans(tab.title, ...(sessions === null ? [] : tab.summary(response, isPaused)), ...subset),
     ...response.readFailures.flatMap(failureSpans),
   ];
 

@@ -40,23 +40,15 @@ type TabDefinition<Row> = Pick<SessionTab, 'title' | 'empty'> & {
 
 export function createSessionTab<Row extends MemberRowFields>(definition: TabDefinition<Row>): SessionTab {
   const { title, empty, columns, rows, searchTexts, shown = (all) => all, dim = () => false } = definition;
-  // Cache the table per response instead of rebuilding it for each frame.
-  const tableCache = new WeakMap<SessionsState, { readonly key: string; readonly table: TableSection }>();
   return {
     title,
     empty,
     summary: definition.summary ?? ((response) => [String(rows(response).length)]),
     table(response, options) {
-      const key = JSON.stringify(options);
-      const cached = tableCache.get(response);
-      if (cached?.key === key) return cached.table;
-
       const toSearchText = (row: Row): string => [row.member, ...searchTexts(row)].join(' ');
       const subset = shown(rows(response), options);
       const kept = applyFilter(createTextFilter(options.filter), subset, toSearchText);
-      const table = createTableSection({ columns, rows: kept, key: (row) => row.key, sort: options.sort, dim });
-      tableCache.set(response, { key, table });
-      return table;
+      return createTableSection({ columns, rows: kept, key: (row) => row.key, sort: options.sort, dim });
     },
     details(response, key, fetched = {}) {
       const row = rows(response).find((row) => row.key === key);

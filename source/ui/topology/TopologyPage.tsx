@@ -30,11 +30,7 @@ export function TopologyPage({ model }: { readonly model: ScreenModel }) {
   // The diagram takes a more compact form if `room` is short. The header takes a line for the first reason; reserve it
   // even if there is none, so that the form does not change with the verdict.
   const room = state.zoomed ? Number.POSITIVE_INFINITY : inside.lines - (reasons.length === 0 ? 1 : 0);
-  const {
-    lines: diagram,
-    keys,
-    legend,
-  } = useMemo(() => layOut(view, inside.columns, room), [view, inside.columns, room]);
+  const { diagram, keys, legend } = useMemo(() => layOut(view, inside.columns, room), [view, inside.columns, room]);
   useKeyLayout({ keys, page: 3 });
   const selected = selectedRowKey(state, keys);
 
@@ -126,5 +122,5 @@ export function listNodeKeys(view: StackView | null): readonly string[] {
 function layOut(view: StackView | null, columns: number, room: number) {
   const lines = drawTopology(view === null ? [] : topologyOf(view), columns, room);
   const drawn = new Set(lines.flat().map(({ key }) => key));
-  return { lines, keys: listNodeKeys(view).filter((key) => drawn.has(key)), legend: explainSigns(lines) };
+  return { diagram: lines, keys: listNodeKeys(view).filter((key) => drawn.has(key)), legend: explainSigns(lines) };
 }

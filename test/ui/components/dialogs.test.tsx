@@ -52,7 +52,7 @@ test('a paragraph wraps wide characters beside its bullet', () => {
 
 test('a menu shows the items around the selected one', () => {
   const items = texts.map((text): MenuItem => [[span(text)], []]);
-  const { lines, selected, layout, update } = show(<Menu title={title} items={items} index={6} maxItems={3} />);
+  const { lines, selected, layout, update } = show(<Menu title={title} items={items} index={6} maxLines={3} />);
   expect(lines().slice(1)).toEqual([expect.stringMatching(/6–8 of 10$/), '  line 5', '  line 6', '  line 7']);
   expect([selected(), layout().lines]).toEqual(['line 6', 10]);
   update(<Menu title={title} items={[]} index={6} empty="nothing" />);
