@@ -14,7 +14,7 @@ const symptoms: Readonly<Record<string, readonly string[]>> = {
   'crash-loop': [...stopped, ...starting, 'member-refusing'],
   unhealthy: [...starting, 'member-unhealthy'],
   'member-unreachable': [...stopped, ...unanswered, 'postgres-unavailable', 'postgres-refused', 'state-unknown'],
-  networks: ['network-lost'],
+  networks: ['network-lost', 'not-serving'],
   'not-streaming': ['stream-dropped'],
   'old-timeline': ['not-streaming'],
   'link-down': ['member-unresponsive'],

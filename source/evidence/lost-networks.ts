@@ -1,14 +1,17 @@
 /** A container that was disconnected by hand has no network. Connected again, it lacks its service's name (moby/moby#24322). */
+
 import { formatList } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { Finding } from '../model/finding.ts';
+import { type Finding, problemsOf } from '../model/finding.ts';
+import { createReason } from '../model/member-reasons.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { whereToInspect } from '../platform/engine-cli.ts';
 import type { Cause, CauseContext, CauseSearch } from '../systems/kit/cause-search.ts';
 import { createFinding } from '../systems/kit/check.ts';
+import type { InspectionContext } from '../systems/kit/inspection.ts';
 
 /** Network modes in which a container deliberately has no network of its own. */
-const noOwnNetworkMode = /^(host|none|container:.*)$/;
+const noOwnNetworkMode = /^(host|none|container:.*|pasta.*|slirp4netns.*)$/;
 /** The engines' default networks have no DNS aliases. */
 const defaultNetworkName = /^(bridge|podman)$/;
 
@@ -31,6 +34,30 @@ export function findDisconnected({ container, networks, pid, origin }: Container
   );
   const text = `the container has lost its DNS alias "${service}" on ${formatList(networks.map((network) => network.name))}`;
   return isResolvable ? [] : [createFinding('containers.networks', 'bad', name, text, `${evidence}: Aliases`, fix)];
+}
+
+/** Returns the fix for a running container that has no network at all; otherwise null. */
+export function adviseIfDetached(details: ContainerDetails): string | null {
+  if (details.partial || details.networks.length > 0) return null;
+  return findDisconnected(details)[0]?.fix ?? null;
+}
+
+/** Our tunnel reaches a server that has no network, so its polls show nothing wrong. */
+export function findDetachedMembers({
+  report,
+  access,
+  containers,
+}: Pick<InspectionContext, 'report' | 'access' | 'containers'>): readonly Finding[] {
+  const findings: Finding[] = [];
+  for (const { system, name, container } of access.map(({ member }) => member)) {
+    const details = containers.find((candidate) => candidate.container.name === container);
+    const fix = details === undefined ? null : adviseIfDetached(details);
+    if (fix === null || problemsOf(report.verdict).some((problem) => problem.system === system)) continue;
+    findings.push(
+      createReason(`${system}.network-lost`, 'degraded', name, `${name}: the container has no network`, fix),
+    );
+  }
+  return findings;
 }
 
 const symptoms = [

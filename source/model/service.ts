@@ -39,6 +39,8 @@ export type ServiceObservation = {
   readonly isIdle: boolean;
   /** It publishes a port. One that the engine picks is not listed while the container is stopped. */
   readonly isPublished: boolean;
+  /** How to connect it again, if it has lost all its networks. */
+  readonly networkFix?: string | null;
   /** Null if they were not read. */
   readonly listeners: Listeners | null;
   /** For how long it has served no port, after it was seen to serve one; otherwise null. */

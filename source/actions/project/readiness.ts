@@ -39,7 +39,7 @@ const maxRestarts = 7;
 /** Twice the default interval of a health check, and the longest delay of a restart policy. */
 const recoveryMs = 65_000;
 /** A program that has only logged an error may be trying again. */
-const closedPortMs = { explained: 1_000, afterError: 20_000 };
+const closedPortMs = { explained: 1_000, afterError: 15_000 };
 const logLineCount = 8;
 
 /** A job may use a server's image, so the role is left out. */

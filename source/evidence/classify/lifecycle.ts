@@ -19,9 +19,9 @@ const restartPattern =
 const buildPattern = /\b(?:compiling|building|bundling|installing|migrating|migrations|optimi[sz]ing|seeding)\b/i;
 const bootPattern =
   /\b(?:starting|booting|loading|initiali[sz]ing|downloading|fetching|resolving|applying|performing|preparing|generating|collecting)\b/i;
-/** A worker's errors are those of its jobs. */
+/** A worker's errors and waits are those of its jobs. */
 const workerPattern =
-  /^(?=.*\b(?:celery|sidekiq|jobs|queues?|consumer|tasks)\b).*\b(?:ready|listening|waiting|started)\b/i;
+  /^(?=.*\b(?:celery|sidekiq|jobs|queues?|consumer|tasks)\b).*\b(?:ready|listening|waiting|started)\b|\b(?:starting (?:the )?worker|worker (?:is )?start(?:ing|ed))\b/i;
 const waitPattern = /\b(?:retry(?:ing)?|trying again|reconnecting|sleeping|waiting(?! for (?:file )?changes))\b/i;
 const readyPattern =
   /\b(?:listening|listens|running (?:on|at)|serving|started (?:server )?(?:on|at)|ready|booted|startup complete)\b|\bLocal: |Starting (?:\S+ ){0,4}server (?:at|on) |Development Server .* started/i;
@@ -29,7 +29,7 @@ const notReadyPattern = /\b(?:not|will|until|once|when|wait(?:ing)?|udp|debugger
 const portPattern = /(?:\bport(?:\(s\))?"?[:= ]+|(?:[a-z\]*: ]|\d\.\d{1,3}):|\b(?:on|at) )(\d{2,5})(?![\d:-]|\.\d)/gi;
 /** The failures of builds, shells and supervisors, which have no level and name no exception. */
 const failurePattern =
-  /\b(?:failed to (?:build|compile|start)|(?:build|compilation) failed|could not compile|Found [1-9]\d* errors?|error TS\d+|entered FATAL state|Segmentation fault|exit(?:ed)?:? (?:with )?(?:code|status):? [1-9]|clean exit - waiting)|(?:^|\d )Killed\b|: (?:command )?not found$/i;
+  /\b(?:failed to (?:build|compile|start)|(?:build|compilation) failed|could not compile|Found [1-9]\d* errors?|error TS\d+|entered FATAL state|Segmentation fault|exit(?:ed)?:? (?:with )?(?:code|status):? [1-9]|clean exit - waiting)| \[[EF]\] |\bconnection refused|(?:^|\d )Killed\b|: (?:command )?not found$/i;
 const serverPattern =
   /\b(?:vite|astro|nuxt|next\.js|angular|webpack|django|statreloader|flask|uvicorn|gunicorn|puma|rails|laravel|artisan|hugo|jekyll)\b/i;
 
@@ -87,7 +87,9 @@ export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv
   const readyLines = texts.filter((_, index) => phases[index] === 'ready');
   const announcements = readyLines.filter((text) => parseResponseStatus(text) === null);
   const ports = announcements.flatMap((text) => [...text.matchAll(portPattern)].map(([, port]) => Number(port)));
-  const error = phase === 'error' || phase === 'crashed' ? findError(lines.slice(attemptStart), attempt) : null;
+  const isRetrying = phase === 'waiting' && phases.slice(-maxLinesAfterError).includes('error');
+  const error =
+    phase === 'error' || phase === 'crashed' || isRetrying ? findError(lines.slice(attemptStart), attempt) : null;
   const lastNewLine = lines[attemptStart + findLastNewIndex(attempt)];
 
   return {
@@ -106,8 +108,9 @@ function findPhase(texts: readonly string[], phases: readonly Phase[]): Phase {
   const index = phases.findLastIndex((phase) => phase !== 'unknown');
   const phase = phases[index] ?? 'unknown';
   const later = texts.slice(index + 1).filter((text) => !isContinuation(text));
-  const isSurvived = later.length > maxLinesAfterError || texts.some((text) => workerPattern.test(text));
-  return phase === 'error' && isSurvived ? 'unknown' : phase;
+  const isWorker = texts.some((text) => workerPattern.test(text));
+  if (isWorker && phase !== 'starting' && phase !== 'ready') return 'unknown';
+  return phase === 'error' && later.length > maxLinesAfterError ? 'unknown' : phase;
 }
 
 /** The whole line is returned, because a secret that was cut off would no longer be recognised. */

@@ -1,6 +1,7 @@
 import type { ServiceExit } from '../../model/service.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
+import { toLineTemplate } from '../classify/log-entries.ts';
 
 /** SIGHUP, SIGUSR1 and SIGUSR2 ask a server to reload. */
 const reloadSignals: readonly (number | undefined)[] = [1, 10, 12];
@@ -35,9 +36,21 @@ export function listExits(
     (waitsForEver(details) || lines.slice(-3).some(({ text }) => stopPattern.test(text)));
   const forgotten = { code: null, wasRequested: seemsStopped || null, ranMs: null, isOutOfMemory: oomKilled };
   const last = exits.pop() ?? forgotten;
-  const ranMs = container.finishedAt && lastStartAt ? Math.max(0, container.finishedAt - lastStartAt) : last.ranMs;
+  const ranMs =
+    container.finishedAt && lastStartAt
+      ? Math.max(0, container.finishedAt - lastStartAt)
+      : (last.ranMs ?? measureLoopMs(details, lines));
   const code = container.exitCode ?? last.code;
   return [...exits.slice(-1), { ...last, code, ranMs, wasRequested: wasStopped || last.wasRequested }];
+}
+
+/** Each run of a loop ends with the same line, so the log has its length after the engine has forgotten it. */
+function measureLoopMs({ lastExitAt = 0 }: ContainerDetails, lines: readonly TimedLine[]): number | null {
+  const last = lines.findLast(({ at, text }) => at <= lastExitAt + 100 && text.trim() !== '');
+  if (last === undefined) return null;
+  const template = toLineTemplate(last.text);
+  const previous = lines.findLast(({ at, text }) => at < last.at - 100 && toLineTemplate(text) === template);
+  return previous === undefined ? null : Math.round(last.at - previous.at);
 }
 
 function toExit(run: readonly ContainerEvent[], { at, exitCode }: ContainerEvent): ServiceExit {

@@ -1,4 +1,5 @@
 /** Observes one run of a container, or one pause between two. Its sockets are read only when they may have changed. */
+
 import { StackError } from '../../base/errors.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { LogSigns, ServiceExit, ServiceObservation } from '../../model/service.ts';
@@ -10,6 +11,7 @@ import { isServed, listExpectedPorts } from '../../stack/services/ports.ts';
 import { judgeService, recentExitMs } from '../../stack/services/state.ts';
 import type { ServiceInput } from '../../stack/services/types.ts';
 import { maySignalChange, readLogSigns } from '../classify/lifecycle.ts';
+import { adviseIfDetached } from '../lost-networks.ts';
 import { listExits, waitsForEver } from './exits.ts';
 import { logWindowMs } from './log-source.ts';
 
@@ -52,7 +54,8 @@ export class ServiceRun {
   #isServed = false;
 
   /** Notes the signs that cost nothing: new lines, and a jump in memory where the sockets cannot be counted. */
-  isDue({ lines = [], memoryBytes }: ObservedService, maxAgeMs: number): boolean {
+  isDue({ lines = [], memoryBytes, details }: ObservedService, maxAgeMs: number): boolean {
+    if (adviseIfDetached(details) !== this.observed?.networkFix) return true;
     if (lines.at(-1) !== this.#lastLine) {
       const added = lines.slice(-keptLines).filter(({ at }) => at > (this.#lastLine?.at ?? 0));
       this.#hasSignal ||= this.#isFailing || added.some(maySignalChange);
@@ -110,6 +113,7 @@ export class ServiceRun {
       uptimeMs,
       isIdle: waitsForEver(details) || promptCommand.test(details.argv.join(' ')),
       isPublished: container.ports !== undefined || details.hasRandomPort === true,
+      networkFix: adviseIfDetached(details),
       listeners,
       closedMs: this.#closedAt === null ? null : Math.round(now - this.#closedAt),
       log: isRunning ? readSigns(boundary, Infinity) : null,

@@ -27,7 +27,7 @@ const patienceMs: Readonly<Record<LogSigns['phase'], number>> = {
   error: 1_500,
   ready: 2_500,
   unknown: 10_000,
-  booting: 15_000,
+  booting: 45_000,
   waiting: 30_000,
   starting: 60_000,
 };
@@ -35,7 +35,7 @@ const patienceMs: Readonly<Record<LogSigns['phase'], number>> = {
 const busyCpuPercent = 20;
 const maxBusyMs = { afterError: 10_000, otherwise: 300_000 };
 /** A worker with a spare port may log new lines for ever. */
-const maxUnexplainedStartMs = 60_000;
+const maxUnexplainedStartMs = 90_000;
 const maxStartMs = 600_000;
 
 const hostOptions: Readonly<Record<string, string>> = {
@@ -80,6 +80,7 @@ const toNote = (text: string): ServiceRemark => ({ code: 'containers.port-unused
 export function judgePorts(input: Input): ServiceJudgement {
   const { container, observed } = input;
   const { listeners, log } = observed;
+  if (observed.networkFix) return toFailure('has no network', { fix: observed.networkFix });
   if (log?.phase === 'crashed')
     return toFailure('has crashed, although its container runs', { loggedError: log.error });
   if (listeners === null) return { state: 'running', remarks: [] };
@@ -158,7 +159,7 @@ function findEndedServer(input: Input, { open }: Listeners, subject: string): Se
   const isPublished = expected.some((port) => isServerPort(port, log));
   const isWanted = isPublished || dependents.length > 0;
   const wasServed = closedMs !== null || isAnnounced || (expected.length > 0 && log?.hasAnswered === true);
-  const hasError = log?.phase === 'error' && container.health !== 'healthy';
+  const hasError = log?.error != null && container.health !== 'healthy';
   const loggedError = log?.error;
   if (wasServed && (isWanted || hasError)) return toFailure(`no longer listens on ${subject}`, { loggedError });
   if (hasError && (isPublished || input.hasFailingDependent))

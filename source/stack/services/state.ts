@@ -87,6 +87,8 @@ function judgeRunning(input: ServiceInput): ServiceJudgement {
   }
   if (container.health === 'starting' && failures.length === 0)
     return toProblem('starting', 'is starting', { code: 'containers.starting' });
+  if (crash !== null && byPorts.state === 'starting' && observed?.closedMs === null)
+    return toProblem('starting', 'has crashed, and does not listen again yet', { loggedError: crash.loggedError });
   if (input.hasFailingWork) return { state: 'failing', remarks: failures };
   return crash === null ? byPorts : { ...byPorts, remarks: [...byPorts.remarks, crash] };
 }

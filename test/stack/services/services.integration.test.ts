@@ -1,3 +1,4 @@
+import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { createProject, server } from '../../actions/project/own-project.ts';
 import { database } from '../../actions/project/shop.ts';
@@ -112,6 +113,14 @@ if (runsLongScenarios()) {
       'django containers.requests-failing',
       'nginx containers.requests-failing',
     ]);
+  });
+
+  test('a service and a server without a network are problems', async () => {
+    const project = create({ db: await database(), web: node(listen('::'), published) });
+    await project.compose('up -d --wait');
+    for (const service of ['db', 'web'])
+      await execa('docker', ['network', 'disconnect', `${project.name}_default`, `${project.name}-${service}-1`]);
+    expect(listProblems(await project.status())).toEqual(['db postgres.network-lost', 'web containers.not-serving']);
   });
 
   test("a row's link follows its connections, before the next inspection", async () => {

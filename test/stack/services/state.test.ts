@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { readLogSigns } from '../../../source/evidence/classify/lifecycle.ts';
+import { listExits } from '../../../source/evidence/observe/exits.ts';
 import { parseListeners } from '../../../source/platform/sockets.ts';
 import { judgeService } from '../../../source/stack/services/state.ts';
 import type { ServiceInput } from '../../../source/stack/services/types.ts';
@@ -81,6 +82,9 @@ test.for<[string, Situation]>([
     { ports: [5173], open: [3000], log: ['VITE ready in 9 ms', 'Local: http://localhost:3000/'] },
   ],
   ['another port that it has named', { open: [9000], log: ['Starting server on :9000'], quietMs: 3_000 }],
+  ['a lost network', { open: [3000], observed: { networkFix: 'docker network connect' } }],
+  ['a start that keeps failing', { log: ['Starting Gitea', 'db.go:31 [E] attempt #8/10 failed', '[I] Backing off'] }],
+  ['a retry that never ends', { log: [...crash, 'retrying'], quietMs: 40_000, uptimeMs: 50_000 }],
   ['another port', { open: [80] }],
   ['a crash under nodemon', { log: nodemonCrash, quietMs: 0 }],
   ['a crash of a worker under nodemon', { ports: [], log: nodemonCrash }],
@@ -108,13 +112,14 @@ test.for<[string, string, Situation]>([
   ['a dev container whose server was ended', 'running', { observed: { isIdle: true, closedMs: 9_000 } }],
   ['a worker with a debugger and a failed job', 'running', { ports: [9229], loopback: [9229], log: crash }],
   ['a worker with a spare port', 'running', { log: ['listening for jobs'] }],
-  ['a worker that repeats itself', 'running', { log: ['job 1 done'], quietMs: 0, uptimeMs: 90_000 }],
+  ['a worker that repeats itself', 'running', { log: ['job 1 done'], quietMs: 0, uptimeMs: 120_000 }],
   ['sockets that cannot be read', 'running', { log: [ready], observed: { listeners: null } }],
   ['a worker with a spare port and a failed job', 'running', { log: ['celery@a1 ready.', 'ValueError: no'] }],
   ['a worker that has started', 'running', { log: ['Starting worker'] }],
   ['a spare port for TLS', 'serving', { ports: [443], open: [80] }],
   ['a banner before the start', 'starting', { log: ['App running at http://localhost:3000'] }],
   ['a cluster port before the client port', 'starting', { ports: [9042], open: [7000], log: ['Waiting for gossip'] }],
+  ['a quiet migration', 'starting', { log: ['Starting Gitea', 'PING DATABASE postgres'] }],
   ['a first compile', 'starting', { log: ['Compiling...'] }],
   ['a silent first compile', 'starting', { cpuPercent: 90, uptimeMs: 200_000 }],
   ['a start that retries', 'starting', { log: [...crash, 'retrying in 30 s'] }],
@@ -147,6 +152,11 @@ test.for<[string, string, Situation]>([
     'failing',
     { open: [3000], container: { restarts: 2 }, observed: { exits: [exit(1, 40_000)] } },
   ],
+  [
+    'the start after a crash',
+    'starting',
+    { log: ['Starting'], container: { restarts: 1 }, observed: { exits: [exit(1, 30_000)] } },
+  ],
   ['a server that exits with 0', 'failing', { container: exited, observed: { exits: [exit(0, 300)] } }],
   [
     'a shell that is restarted for ever',
@@ -178,4 +188,10 @@ test("Docker's resolver is no listener, and a port that is also open is not hidd
   const addresses = ['0B00007F:A1B2', '0100007F:0BB8', '00000000:0BB8', `${'0'.repeat(24)}01000000:1435`];
   const table = addresses.map((address, index) => `   ${index}: ${address} 00000000:0000 0A 0:0`).join('\n');
   expect(parseListeners(table)).toEqual({ open: [3000], loopback: [5173] });
+});
+
+test('the log gives the length of a crash loop that the engine has forgotten', () => {
+  const details = { container: createContainer('web', null), argv: [], lastExitAt: 40_000 } as never;
+  const lines = [20_000, 40_000].flatMap((at) => crash.map((text) => ({ at, text })));
+  expect(listExits(details, [], lines)).toMatchObject([{ code: null, ranMs: 20_000 }]);
 });

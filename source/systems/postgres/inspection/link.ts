@@ -132,6 +132,13 @@ function checkRole(known: Case): LinkProblem | null {
   };
 }
 
+/** A password in the client's files cannot be seen, but the server may have rejected ours too. */
+function findRejectedPassword({ settings, server, snapshot, member }: Case): string | null {
+  const polled = snapshot.postgres?.find(({ name }) => name === member);
+  const isOwnRejected = settings.variable === null && polled?.reading.problem?.kind === 'unauthorized';
+  return isOwnRejected ? (server.access.postgres?.credentials.password ?? null) : settings.password;
+}
+
 function checkPassword(known: Case): LinkProblem | null {
   const { role, member, settings, server, facts, error } = known;
   const isRejected = error?.kind === 'login';
@@ -150,7 +157,7 @@ function checkPassword(known: Case): LinkProblem | null {
   const setting = nameSetting(settings, 'password');
   const own = server.access.postgres?.credentials;
   const isOwnRole = (own?.username ?? 'postgres') === role;
-  const oldVolume = isOwnRole ? explainOldVolume(known, 'POSTGRES_PASSWORD', settings.password) : '';
+  const oldVolume = isOwnRole ? explainOldVolume(known, 'POSTGRES_PASSWORD', findRejectedPassword(known)) : '';
   if (oldVolume !== '') {
     const fix = adviseSql(known, `${alter} PASSWORD '…' (with the new password)`);
     // Without a login, a role that is missing looks the same.
