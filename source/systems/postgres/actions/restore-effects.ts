@@ -1,6 +1,6 @@
 /** The sentences of a restore's plan. */
 import { basename } from 'node:path';
-import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
+import { formatFullList, plural, sanitizeLine } from '../../../base/format.ts';
 import { parseGlobalStatementNames } from '../backup/dump-statements.ts';
 import type { ScannedDump } from '../backup/restore-file.ts';
 import type { RestoreSelection } from '../backup/restore-selection.ts';
@@ -9,7 +9,7 @@ import type { RestoreServerInfo } from '../backup/restore-server.ts';
 type Restore = Readonly<{ dump: ScannedDump; selection: RestoreSelection; info: RestoreServerInfo }>;
 
 const sentenceIfAny = (start: string, names: readonly string[], end = ''): readonly string[] =>
-  names.length === 0 ? [] : [`${start}${formatList(names.map(sanitizeLine))}${end}.`];
+  names.length === 0 ? [] : [`${start}${formatFullList(names.map(sanitizeLine))}${end}.`];
 
 const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
   names.filter((name) => !others.includes(name));
