@@ -49,7 +49,8 @@ function topLine(options: FrameOptions, left: string, right: string, theme: Them
   const room = columns - 2;
   const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
   // If space is short, truncate the title rather than the corner text, and keep one border character between them.
-  const titleRoom = Math.max(0, Math.min(spansWidth(title) + 1, room - spansWidth(end) - 1));
-  const rule = edge('─'.repeat(Math.max(0, room - titleRoom - spansWidth(end))));
-  return edge(left) + paintLine(title, titleRoom, theme) + rule + paintLine(end, spansWidth(end), theme) + edge(right);
+  const endRoom = Math.max(0, Math.min(spansWidth(end), room - 1));
+  const titleRoom = Math.max(0, Math.min(spansWidth(title) + 1, room - endRoom - 1));
+  const rule = edge('─'.repeat(Math.max(0, room - titleRoom - endRoom)));
+  return edge(left) + paintLine(title, titleRoom, theme) + rule + paintLine(end, endRoom, theme) + edge(right);
 }

@@ -31,7 +31,10 @@ export async function waitForPrimary(
       `cannot find the primary: "${dependencies.project}" has no ${title}`,
     );
   if (cluster.leader === null)
-    throw new StackError('precondition.no-leader', `${title} has no ${leaderRole}; try again once there is one`);
+    throw new StackError(
+      'precondition.no-leader',
+      `${title} has no ${leaderRole} that answers; \`paws-top status\` shows why`,
+    );
   return cluster.leader;
 }
 
