@@ -2,13 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { formatUpCommand } from '../../source/platform/compose/project/advice.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { discoverProject } from '../../source/systems/find/project/project.ts';
 import { ProjectWatch } from '../../source/systems/find/project/watch.ts';
 import { containerWith } from '../platform/containers.ts';
-
-vi.mock('../../source/platform/compose/project/advice.ts', { spy: true });
 
 test('the up command is kept between discoveries, until another project appears', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-up-command-'));
@@ -29,8 +26,10 @@ test('the up command is kept between discoveries, until another project appears'
   };
 
   await discoverProject({ ...query, all: containers });
+  // A command that was found again would replace this one.
+  watch.upCommand = { key: String(watch.upCommand?.key), text: 'kept' };
   await discoverProject({ ...query, all: containers });
-  expect(formatUpCommand).toHaveBeenCalledTimes(1);
+  expect(watch.upCommand.text).toBe('kept');
   await discoverProject({ ...query, all: [...containers, containerWith({ container: { project: 'rival' } })] });
-  expect(formatUpCommand).toHaveBeenCalledTimes(2);
+  expect(watch.upCommand.text).toContain('paws-top up');
 });

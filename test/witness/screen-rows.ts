@@ -48,7 +48,8 @@ const consoleRows: readonly Row[] = [
       await waitForHeldWrite(user);
     },
     async finish(user) {
-      await user.type('^C', /canceling[\s\S]*=#\s*$/);
+      // A second Ctrl+C would discard what is typed next.
+      if (!user.terminal.screen().includes('canceling')) await user.type('^C', /canceling[\s\S]*=#\s*$/);
       await leaveWith('\\q\r')(user);
     },
   },
