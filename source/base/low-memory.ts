@@ -24,8 +24,9 @@ let shortPauseRequests = 0;
 export function keepHeapSmall(): void {
   keepsHeapSmall = true;
   stopYoungGenerationGrowth();
+  // --optimize-for-size would save 13 MB more, but its collections add a third to the screen's CPU time.
   // Frequent collections would also discard the bytecode of functions that run only every few seconds.
-  for (const flag of ['--optimize-for-size', '--no-flush-bytecode']) setFlagsFromString(flag);
+  for (const flag of ['--heap-growing-percent=20', '--no-flush-bytecode']) setFlagsFromString(flag);
 }
 
 /**
@@ -35,7 +36,7 @@ export function keepHeapSmall(): void {
  */
 export function preferShortPauses(): () => void {
   if (!keepsHeapSmall) return () => {};
-  setFlagsFromString('--no-optimize-for-size');
+  setFlagsFromString('--heap-growing-percent=0');
   shortPauseRequests += 1;
   return () => {
     shortPauseRequests -= 1;

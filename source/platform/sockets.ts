@@ -24,7 +24,7 @@ export function parseListeners(tables: string): Listeners {
 /** Returns null if the process has exited, is hidden from this user, or the kernel lacks the file. */
 function readCounter(pid: number, file: string, pattern: RegExp): number | null {
   try {
-    const count = pattern.exec(readFileSync(`/proc/${pid}/net/${file}`, 'latin1'))?.[1];
+    const count = pattern.exec(readFileSync(`/proc/${pid}/net/${file}`, 'utf8'))?.[1];
     return count === undefined ? null : Number(count);
   } catch (error) {
     if (error instanceof Error && 'code' in error) return null;
