@@ -30,8 +30,8 @@ export function keepHeapSmall(): void {
 }
 
 /**
- * A small heap needs a long collection every few seconds, which a drill would measure as downtime, and which is a
- * quarter of the work in a flood of log lines. This trades about 10 MB for rarer and shorter ones, until each
+ * A small heap needs frequent long collections, which a drill would measure as downtime, and which slow down
+ * a flood of log lines. This trades memory for rarer and shorter ones, until each
  * caller has called the returned function once.
  */
 export function preferShortPauses(): () => void {
