@@ -117,7 +117,7 @@ if (runsLongScenarios()) {
 
   test('a service and a server without a network are problems', async () => {
     const project = create({ db: await database(), web: node(listen('::'), published) });
-    await project.compose('up -d --wait');
+    expect((await project.paws('up .')).code).toBe(0);
     for (const service of ['db', 'web'])
       await execa('docker', ['network', 'disconnect', `${project.name}_default`, `${project.name}-${service}-1`]);
     expect(listProblems(await project.status())).toEqual(['db postgres.network-lost', 'web containers.not-serving']);
