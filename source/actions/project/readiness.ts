@@ -136,6 +136,13 @@ class ReadinessCheck {
     throw await createFailure(this.#platform, failed);
   }
 
+  /** Lists what the user should know about services that are ready. */
+  listNotes(judged: readonly JudgedService[]): readonly string[] {
+    const notes = judged.flatMap(({ container, remarks }) => remarks.map(({ text }) => `${container.name} ${text}`));
+    const unchecked = this.#observer.listUnchecked().map((text) => `not checked: ${text}`);
+    return [...notes, ...unchecked];
+  }
+
   async #inspect({ id, name, mustComplete }: AwaitedContainer): Promise<ObservedService> {
     const details = await retryOnce(() => this.#platform.inspect(id));
     if (details === null) throw new StackError('rejected.service-failed', `${name} was removed while it was starting`);
@@ -191,7 +198,7 @@ export async function waitForContainers(
     const judged = await check.judge(pending, pending === awaited ? 'all' : 'due');
     const unready = judged.filter((service) => !isReady(service, Date.now() + skewMs));
     if (unready.length === 0 && pending === awaited) {
-      for (const { container, remarks } of judged) for (const { text } of remarks) note(`${container.name} ${text}`);
+      for (const text of check.listNotes(judged)) note(text);
       return;
     }
     if (unready.length === 0) {

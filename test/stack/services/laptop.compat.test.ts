@@ -19,4 +19,5 @@ test('with a desktop engine, sockets are read in the container, or else reported
   const { containers, evidence } = await status();
   expect(containers.find(({ service }) => service === 'spare')?.serviceState).toBe('running');
   expect(evidence?.unchecked).toContainEqual(expect.stringContaining('ports of spare'));
+  expect((await laptop.run('cd shop; paws-top up . --service spare --yes')).stderr).toContain('ports of spare');
 });
