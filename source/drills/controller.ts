@@ -3,13 +3,8 @@ import { ignoreError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import type { StackState } from '../model/view.ts';
 import { createStore } from '../monitor/store.ts';
-import type {
-  DrillController,
-  DrillPlan,
-  DrillProgress,
-  DrillReport,
-  JournalEntry,
-} from '../systems/kit/drills/types.ts';
+import type { DrillReport } from '../systems/kit/drills/report-types.ts';
+import type { DrillController, DrillPlan, DrillProgress, JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ScreenHold } from './run/screen-hold.ts';
 import type { DrillRunner } from './runner.ts';
 

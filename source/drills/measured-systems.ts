@@ -7,7 +7,7 @@ import type { Member, SystemName as Name } from '../base/topology.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { listRelatedDependencies } from '../systems/by-system.ts';
-import type { MeasuredSystem } from '../systems/kit/drills/types.ts';
+import type { MeasuredSystem } from '../systems/kit/drills/ledger-types.ts';
 import type { DirectWriteSupport, ProxyWriteSupport, System, SystemTypes } from '../systems/system.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';
 

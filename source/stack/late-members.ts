@@ -30,3 +30,9 @@ function listProbes(snapshot: Snapshot, system: SystemName) {
     });
   });
 }
+
+/** How long to wait for a slow response before concluding that a member or an application is unhealthy. */
+export const slowResponseMs = 2_000;
+
+/** How long to keep waiting if it merely does not answer in time, as on a busy machine. */
+export const maxLateAnswerMs = 20_000;

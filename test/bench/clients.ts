@@ -9,7 +9,7 @@ import { waitUntil } from '../../source/base/wait.ts';
 import { checkApp } from '../../source/drills/app/app.ts';
 import { isAppFailing } from '../../source/drills/app/app-result.ts';
 import type { ByPlace, ClientFault } from '../../source/systems/kit/drills/client-libraries.ts';
-import type { AppDrillResult, DrillReport } from '../../source/systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillReport } from '../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../helpers/cli.ts';
 import { freePort, programCache } from '../helpers/programs.ts';
 import { clientPrograms } from './clients/programs.ts';

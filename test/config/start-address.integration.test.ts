@@ -9,7 +9,7 @@ import type { Report } from '../../source/model/report.ts';
 import { clustersIn } from '../../source/stack/clusters.ts';
 import { discoverFromAddresses } from '../../source/systems/find/start-address.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
-import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../helpers/cli.ts';
 import { postgresBin } from '../helpers/postgres-server.ts';
 import { ensureDebianPackages } from '../helpers/programs.ts';

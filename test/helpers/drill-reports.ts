@@ -1,10 +1,11 @@
 /** Sample drill reports modelled on the real stack, one for each kind of outcome. */
+
+import type { WriteHistogram } from '../../source/systems/kit/drills/ledger-types.ts';
 import type {
   DowntimePrediction,
   DrillReport,
   SystemDrillResult,
-  WriteHistogram,
-} from '../../source/systems/kit/drills/types.ts';
+} from '../../source/systems/kit/drills/report-types.ts';
 
 type WriteOutcome = 'acked' | 'failed' | 'indeterminate';
 /** The outcome of the writes sent in a period. Times are relative to the injection. */

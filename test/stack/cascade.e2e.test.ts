@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
 import type { Incident } from '../../source/model/incident.ts';
-import type { DrillReport, RecoveryPhases } from '../../source/systems/kit/drills/types.ts';
+import type { DrillReport, RecoveryPhases } from '../../source/systems/kit/drills/report-types.ts';
 import { longestGap, startIndependentClient } from '../drills/independent-client.ts';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { openVerifiedRecording, readRecordingSoFar, startRecording } from '../helpers/recorded.ts';

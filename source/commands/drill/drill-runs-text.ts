@@ -1,11 +1,12 @@
 import * as format from '../../base/format.ts';
+import { median } from '../../base/median.ts';
 import { formatAppRecovery, isAppFailing } from '../../drills/app/app-result.ts';
 import { drillCatalogue } from '../../drills/plan/catalogue.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
-import { formatDrillDuration, median } from '../../drills/report/format-durations.ts';
+import { formatDrillDuration } from '../../drills/report/format-durations.ts';
 import { readDrillHistory, readDrillReportsSince } from '../../drills/report/history.ts';
 import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/report/repeat.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import {
   type Cell,
   cell,

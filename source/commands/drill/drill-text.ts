@@ -26,13 +26,8 @@ import {
   withSystemTitle,
 } from '../../drills/report/summary-view.ts';
 import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type {
-  DrillPlan,
-  DrillProgress,
-  DrillReport,
-  DrillVerdict,
-  SystemDrillResult,
-} from '../../systems/kit/drills/types.ts';
+import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
+import type { DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import {
   cell,

@@ -18,15 +18,8 @@ import { isSettledOk } from '../../model/finding.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import type {
-  Drill,
-  DrillMonitor,
-  DrillPlan,
-  DrillProgress,
-  DrillReason,
-  DrillReport,
-  LimitsBySystem,
-} from '../../systems/kit/drills/types.ts';
+import type { DrillReason, DrillReport, LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
+import type { Drill, DrillMonitor, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { parseAppFlags } from './app-flags.ts';
 import { promptToConfirmDrill, type TerminalPrompt } from './drill-confirm.ts';

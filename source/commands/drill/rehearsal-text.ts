@@ -12,7 +12,7 @@ import {
 } from '../../drills/report/rehearsal-view.ts';
 import { drillDurationMs } from '../../drills/report/result-view.ts';
 import type { RehearsalResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { cell, formatTable, joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import { formatDrillVerdictLine, formatLabelledLines } from './drill-text.ts';
 

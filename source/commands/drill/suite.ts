@@ -23,7 +23,8 @@ import { harmCodes } from '../../guard/guard.ts';
 import { drillProblemsOf } from '../../model/finding.ts';
 import type { StackState } from '../../model/view.ts';
 import { isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Drill, DrillMonitor, DrillReason, DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
+import type { DrillReason, DrillReport, DrillVerdict } from '../../systems/kit/drills/report-types.ts';
+import type { Drill, DrillMonitor } from '../../systems/kit/drills/types.ts';
 import { isUnknownRecord } from '../../systems/kit/fields.ts';
 import {
   cell,

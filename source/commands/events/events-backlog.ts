@@ -6,7 +6,7 @@ import type { Snapshot } from '../../model/snapshot.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { reconstructPastEvents } from './events-history.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 

@@ -5,7 +5,7 @@ import type { RehearsalRequest } from '../../drills/attach/rehearse.ts';
 import { createProcessLauncher } from '../../drills/rehearsal/launcher.ts';
 import { rehearsalId, reportRehearsal } from '../../drills/rehearsal/report.ts';
 import { buildRelayVariables } from '../../drills/relay/variables.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { removeInternalVariables } from '../drill/app-flags.ts';
 import { drillExitCodes, printDrillResults } from '../drill/drill-results.ts';

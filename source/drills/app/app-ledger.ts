@@ -5,7 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { fillRequest, type WritingApp } from '../../base/app.ts';
 import { pause } from '../../base/wait.ts';
-import type { DrillReason, WriteAttempt } from '../../systems/kit/drills/types.ts';
+import type { WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { createWriteAttemptLog } from '../observe/ledger-attempts.ts';
 import { type AppResponse, sendAppRequest } from './app.ts';
 import { type FailedRead, type ReadAnswer, readFromApp } from './read.ts';

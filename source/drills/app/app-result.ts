@@ -1,5 +1,6 @@
 import { missingValue } from '../../base/format.ts';
-import type { AppDrillResult, DrillReport } from '../../systems/kit/drills/types.ts';
+import type { WorkloadResult } from '../../systems/kit/drills/app-types.ts';
+import type { AppDrillResult, DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { formatDrillDuration } from '../report/format-durations.ts';
 
 /** Whether the application was failing when the drill ended. Older reports lack `failingSinceMs`. */
@@ -58,3 +59,8 @@ export function formatAppRecovery({ backMs, excused }: AppDrillResult): string {
 
 export const formatRemedies = ({ cures = [] }: DrillReport): readonly string[] =>
   cures.map(({ text, source }) => `${text} See ${source}`);
+
+export function describeExit({ exitCode, signal }: Pick<WorkloadResult, 'exitCode' | 'signal'>): string {
+  if (exitCode !== null) return `exited with ${exitCode}`;
+  return signal === null ? 'is still running' : `was ended by ${signal}`;
+}

@@ -11,7 +11,7 @@ import { startCountdown } from '../../base/wait.ts';
 import { startupEnvVarNames } from '../../config/startup.ts';
 import { findLastError } from '../../logs/last-error.ts';
 import { signalProcessGroup } from '../../platform/process-groups.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { addCurlStatus, chooseShell, curlRefusal, splitCurlStatus } from './curl.ts';
 import { chooseRedirectStep, describeRedirect, isOtherPage } from './redirects.ts';
 

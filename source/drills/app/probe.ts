@@ -1,15 +1,16 @@
 import type { HealthCheckedApp } from '../../base/app.ts';
+import { median } from '../../base/median.ts';
 import { pause, waitUntil, withTimeout } from '../../base/wait.ts';
+import { maxLateAnswerMs, slowResponseMs } from '../../stack/late-members.ts';
 import type { AppObservations } from '../../systems/kit/drills/app-types.ts';
 import { appSteadyMs, maxAppRecoveryMs } from '../../systems/kit/drills/durations.ts';
-import type { AppDrillResult, DrillReason, WriteAttempt } from '../../systems/kit/drills/types.ts';
+import type { WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
+import type { AppDrillResult, DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { type Availability, assessAvailability, type Interval, lengthOf } from '../observe/outages.ts';
-import type { DrillRecorder } from '../observe/recorder.ts';
-import { maxLateAnswerMs, slowResponseMs } from '../plan/readiness.ts';
-import { median } from '../report/format-durations.ts';
 import { type AppResponse, type CheckApp, checkApp, redactedAppName } from './app.ts';
 import { createAppWriter } from './app-writes.ts';
 import { createPace, firstTimeoutMs } from './pace.ts';
+import type { ProgressRecorder } from './progress.ts';
 import { findAppRuntime } from './runtime.ts';
 
 /** The interval and the timeouts are those for a fast application; see pace.ts. */
@@ -198,7 +199,7 @@ export async function waitForHealthyApps(probes: readonly AppProbe[], signal: Ab
   await waitUntil(haveAnswered, { intervalMs: probeIntervalMs, timeoutMs: maxLateAnswerMs, signal });
 }
 
-type Session = { readonly recorder: DrillRecorder; readonly signal: AbortSignal };
+type Session = { readonly recorder: ProgressRecorder; readonly signal: AbortSignal };
 
 /** An application's writes are read back if any of this many last checks succeeded. */
 const recentChecks = 10;

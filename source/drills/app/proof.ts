@@ -5,7 +5,7 @@
 import { plural } from '../../base/format.ts';
 import { pause, waitUntil, whenAborted } from '../../base/wait.ts';
 import { appSteadyMs } from '../../systems/kit/drills/durations.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { type AppProbe, isAppSteady, measureProofMs } from './probe.ts';
 
 type ProofOptions = {

@@ -4,14 +4,14 @@
  * symptom that it cures.
  */
 import { systemNames } from '../../systems/by-system.ts';
+import type { ClientRemedy } from '../../systems/kit/drills/client-libraries.ts';
 import {
   type ClientFault,
   type ClientLibrary,
   type ClientRuntime,
   formatAdvice,
 } from '../../systems/kit/drills/client-libraries.ts';
-import type { AppDrillResult, DrillReport } from '../../systems/kit/drills/types.ts';
-import type { ClientRemedy } from '../../systems/kit/sessions.ts';
+import type { AppDrillResult, DrillReport } from '../../systems/kit/drills/report-types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isAppAtFault } from './app-result.ts';

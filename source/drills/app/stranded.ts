@@ -13,7 +13,7 @@ import { createStrandedClientFinder, type LocatedClients } from '../../monitor/c
 import type { Platform } from '../../platform/platform.ts';
 import { describeStrandedClients, strandedClientKey } from '../../stack/stranded.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isAppFailing } from './app-result.ts';

@@ -1,6 +1,6 @@
 /** Rehearses containers that are running already. They run afterwards as before, whatever the trials did to them. */
 import type { TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import type { AppLauncher } from '../rehearsal/launcher.ts';
 import { reportRehearsal } from '../rehearsal/report.ts';
 import type { RehearsalSettings } from '../rehearsal/state.ts';

@@ -2,7 +2,7 @@
 
 import type { Problem } from '../../base/errors.ts';
 import type { CutKind, RelayFault, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import type { ObservedRequest } from '../rows/types.ts';
 import type { TracedStatement } from '../trace/types.ts';
 

@@ -8,16 +8,9 @@ import { readText } from '../../config/text-file.ts';
 import type { StackState } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { imitatesFailover, traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
-import type {
-  Drill,
-  DrillExpectation,
-  DrillLimits,
-  Fault,
-  FaultInjection,
-  LimitsBySystem,
-  MeasuredSystem,
-  TargetSelector,
-} from '../../systems/kit/drills/types.ts';
+import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillLimits, LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
+import type { Drill, DrillExpectation, Fault, FaultInjection, TargetSelector } from '../../systems/kit/drills/types.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
 import { findMeasuredSystem, measuredSystems, membersOf } from '../measured-systems.ts';
 import { buildExpectation, drillCatalogue } from '../plan/catalogue.ts';

@@ -1,5 +1,5 @@
-import { StackError } from '../../base/errors.ts';
-import type { FaultInjector, FaultRequest, PreparedFault } from '../../platform/faults/injector.ts';
+import type { FaultRequest, PreparedFault } from '../../platform/faults/injector.ts';
+import { openFaultInjector } from '../../platform/faults/open-injector.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { type MemberRoute, toCommandTarget } from '../../systems/kit/drills/command-targets.ts';
 import { isPlatformFault } from '../../systems/kit/drills/fault-kinds.ts';
@@ -16,18 +16,6 @@ export type FaultContext = Pick<
   /** Prepares a fault that is injected by sending a request to a system. */
   readonly prepareRequest: (fault: Fault, target: DrillTarget) => Promise<PreparedFault<UndoStep>>;
 };
-
-/** @throws StackError `precondition` if the platform injects no faults */
-export async function openFaultInjector({ faults }: Platform, kindOrStep?: string): Promise<FaultInjector> {
-  // A drill file's command, and the undo of any command, work on every platform.
-  if (kindOrStep === 'command') {
-    const { createCommandInjector } = await import('../../platform/commands/injector.ts');
-    return createCommandInjector();
-  }
-  if (faults !== undefined) return faults.open();
-  const message = 'this operation requires a container engine, but the members are known only by address';
-  throw new StackError('precondition.engine-required', message);
-}
 
 /** Prepares a fault and its undo without changing anything. @throws StackError `precondition` if it is impossible now */
 export async function prepareFault(

@@ -1,5 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
-import type { Ledger } from '../../systems/kit/drills/types.ts';
+import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
 import { findBackendSystem } from '../measured-systems.ts';
 import { toLedgerRunId } from '../observe/ledgers.ts';
 import type { DrillRecorder } from '../observe/recorder.ts';

@@ -23,7 +23,7 @@ export function createUndoHandler(discover: (project: string) => Promise<readonl
       return (await removeHeartbeat(undo.writer, await discover(project))) ? `${undo.name} removed` : null;
     }
 
-    const { openFaultInjector } = await import('../inject/faults.ts');
+    const { openFaultInjector } = await import('../../platform/faults/open-injector.ts');
     const injector = await openFaultInjector(platform, undo.op);
     return injector.undo(undo, project);
   };

@@ -3,7 +3,8 @@
  * while the server is silent. So an application without a connect timeout may recover, and a correct one may hang.
  */
 import { causesPeerTimeouts } from '../../systems/kit/drills/fault-kinds.ts';
-import type { AppDrillResult, Fault } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult } from '../../systems/kit/drills/report-types.ts';
+import type { Fault } from '../../systems/kit/drills/types.ts';
 import { isAppAtFault } from '../app/app-result.ts';
 
 export const attachedText =

@@ -4,11 +4,11 @@ import type { WorkloadResult } from '../../systems/kit/drills/app-types.ts';
 import type { ClientResult, CommandResult } from '../../systems/kit/drills/client-types.ts';
 import type {
   AppDrillResult,
-  DrillExpectation,
   DrillReason,
   LimitsBySystem,
   SystemDrillResult,
-} from '../../systems/kit/drills/types.ts';
+} from '../../systems/kit/drills/report-types.ts';
+import type { DrillExpectation } from '../../systems/kit/drills/types.ts';
 import type { RehearsedFault } from './rehearsal.ts';
 
 type MeasuredWrites = Pick<SystemDrillResult, 'system' | 'phases' | 'outageMs' | 'availability' | 'twoPrimariesMs'> & {

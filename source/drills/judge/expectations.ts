@@ -4,7 +4,7 @@
  */
 
 import { formatCount, plural } from '../../base/format.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { describeDowntime } from '../report/client-view.ts';
 import {
   describeLostWrites,

@@ -1,5 +1,5 @@
 /** The rules for a failover that was only imitated on a single server. */
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { isAppFailing } from '../app/app-result.ts';
 import { formatDrillDuration } from '../report/format-durations.ts';
 import type { DrillEvidence, ImitatedFault } from './evidence.ts';

@@ -6,7 +6,7 @@ import type {
   DrillReport,
   DrillVerdict,
   SystemDrillResult,
-} from '../../systems/kit/drills/types.ts';
+} from '../../systems/kit/drills/report-types.ts';
 import { describeAppResult, isAppAtFault, isAppFailing } from '../app/app-result.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from './app-writes.ts';
 import { discountAppResult } from './attached.ts';

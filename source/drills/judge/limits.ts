@@ -1,6 +1,6 @@
 /** Compares measurements with the user's limits and with a baseline. Either can only add failures. */
 import { formatCount, plural } from '../../base/format.ts';
-import type { AppDrillResult, DrillLimits, DrillReason } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillLimits, DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { formatDrillDuration, formatTimeLimit } from '../report/format-durations.ts';
 import { type DrillEvidence, formatLedgerSubject, type WriteMeasurement } from './evidence.ts';
 

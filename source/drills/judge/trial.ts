@@ -8,8 +8,8 @@ import {
   type TrialResult,
   type TrialSubject,
 } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { trialKinds } from '../../systems/kit/drills/trial-kinds.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 
 export type ClassifiedTrial = Omit<TrialResult, 'verdict'>;

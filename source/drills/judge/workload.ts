@@ -1,6 +1,8 @@
 /** The rules for `--workload`. Its exit code counts only if it was running and connected during the fault. */
+
 import type { WorkloadResult } from '../../systems/kit/drills/app-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import { describeExit } from '../app/app-result.ts';
 import { attachedText } from './attached.ts';
 import type { DrillEvidence } from './evidence.ts';
 
@@ -12,11 +14,6 @@ type WorkloadJudgement = Readonly<{
 
 /** A shell reports a signal as 128 plus its number: SIGINT and SIGKILL. */
 const stoppedExitCodes: readonly (number | null)[] = [null, 130, 137];
-
-export function describeExit({ exitCode, signal }: Pick<WorkloadResult, 'exitCode' | 'signal'>): string {
-  if (exitCode !== null) return `exited with ${exitCode}`;
-  return signal === null ? 'is still running' : `was ended by ${signal}`;
-}
 
 const attachedDoubt: DrillReason = { code: 'drill.app-unproven', text: `The workload ${attachedText}` };
 

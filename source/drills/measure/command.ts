@@ -1,9 +1,11 @@
 /** The user's command, which is the fault of a measurement. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { StackError } from '../../base/errors.ts';
 import { whenAborted, withTimeout } from '../../base/wait.ts';
 import { redactedAppName } from '../app/app.ts';
+import type { CommandExit } from '../workload/process.ts';
 
 export type UserCommand = {
   readonly argv: readonly string[];
@@ -11,9 +13,6 @@ export type UserCommand = {
   /** Sends the command's output to stderr, because stdout carries a report that a program reads. */
   readonly redirectsOutput: boolean;
 };
-
-/** `endedAt` is monotonic ms. */
-export type CommandExit = Readonly<{ exitCode: number | null; signal: string | null; endedAt: number }>;
 
 /** How long a command gets to end after an interrupt, before and after the interrupt is passed on. */
 const interruptGraceMs = 500;

@@ -5,13 +5,9 @@ import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.t
 import { waitUntil } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { topologyOf } from '../../stack/topology/topology.ts';
-import type {
-  DrillMonitor,
-  DrillPlan,
-  DrillProgress,
-  DrillReport,
-  LimitsBySystem,
-} from '../../systems/kit/drills/types.ts';
+import type { DrillReport, LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
+import type { DrillMonitor, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
+import { describeExit } from '../app/app-result.ts';
 import {
   type AppProbe,
   endAppChecks,
@@ -24,14 +20,14 @@ import {
 import { openJournal } from '../journal/journal.ts';
 import { type SafetyNetContext, startSafetyNet } from '../journal/safety-net.ts';
 import { joinSentences } from '../judge/reasons.ts';
-import { describeExit } from '../judge/workload.ts';
 import { openFailoverWatches } from '../observe/failover-watches.ts';
 import { startHostLoadSampling } from '../observe/host-load.ts';
 import { createDrillRecorder, type DrillRecorder } from '../observe/recorder.ts';
 import { buildAbortedReport, toAbortReason } from '../observe/results.ts';
 import { trackTopology } from '../observe/topology-history.ts';
 import { formatTimeLimit } from '../report/format-durations.ts';
-import { buildUnusedWorkloadReport, startWorkload, type WorkloadSettings } from '../workload/workload.ts';
+import { buildUnusedWorkloadReport } from '../run/unused-workload.ts';
+import { startWorkload, type WorkloadSettings } from '../workload/workload.ts';
 import { type MeasuredClient, startClient } from './client.ts';
 import { formatProgramName, startCommand, type UserCommand } from './command.ts';
 import { buildMeasurementReport } from './report.ts';

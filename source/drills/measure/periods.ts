@@ -1,4 +1,6 @@
 /** Turns a client's records into periods. Pure. Input times are monotonic ms. */
+
+import { median } from '../../base/median.ts';
 import type { ServerIdentity } from '../../systems/kit/drills/client-route.ts';
 import type {
   ClientResult,
@@ -7,11 +9,10 @@ import type {
   Period,
   ServerChange,
 } from '../../systems/kit/drills/client-types.ts';
+import type { WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
 import type { TimedAttempt } from '../../systems/kit/drills/outage-types.ts';
-import type { WriteAttempt } from '../../systems/kit/drills/types.ts';
 import { assessAvailability, type Interval, lengthOf } from '../observe/outages.ts';
 import { chooseOutageRules, toGap } from '../observe/tally.ts';
-import { median } from '../report/format-durations.ts';
 import type { ServerSighting } from './client.ts';
 import { serverKeyOf } from './client-writer.ts';
 import type { ConnectionState } from './open-connection.ts';

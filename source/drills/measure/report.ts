@@ -2,21 +2,22 @@ import type { ClientResult, CommandResult } from '../../systems/kit/drills/clien
 import type {
   AppDrillResult,
   DowntimePrediction,
-  DrillPlan,
   DrillReport,
   LimitsBySystem,
   SystemDrillResult,
-} from '../../systems/kit/drills/types.ts';
+} from '../../systems/kit/drills/report-types.ts';
+import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { type AppProbe, measureAppDowntime } from '../app/probe.ts';
 import type { ClientMeasurement } from '../judge/evidence.ts';
 import { judgeDrill } from '../judge/judge.ts';
 import { type DrillRecorder, monotonicToEpochMs } from '../observe/recorder.ts';
 import { listLostWrites, reportHeader } from '../observe/results.ts';
 import { markLostWrites, tallyWrites, type WriteTally } from '../observe/tally.ts';
+import type { CommandExit } from '../workload/process.ts';
 import type { Workload } from '../workload/workload.ts';
 import type { FinalRead, MeasuredClient } from './client.ts';
 import { connectIntervalMs } from './client-writer.ts';
-import { type CommandExit, formatProgramName, type UserCommand } from './command.ts';
+import { formatProgramName, type UserCommand } from './command.ts';
 import {
   classifyServerChange,
   findReadOutages,

@@ -1,6 +1,7 @@
 import type { PushNotification } from '../../base/events.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import type { FailoverSignal, MeasuredSystem } from '../../systems/kit/drills/types.ts';
+import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { FailoverSignal } from '../../systems/kit/drills/report-types.ts';
 import { systemByName } from '../../systems/systems.ts';
 
 export type FailoverWatchOptions = {

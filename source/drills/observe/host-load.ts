@@ -1,7 +1,7 @@
 import { cpus, loadavg } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { readTextOrNull } from '../../platform/address.ts';
-import type { HostLoad } from '../../systems/kit/drills/types.ts';
+import type { HostLoad } from '../../systems/kit/drills/report-types.ts';
 import { formatDrillDuration } from '../report/format-durations.ts';
 import { minStallMs, watchOwnStalls } from './own-stalls.ts';
 

@@ -1,5 +1,5 @@
+import type { WriteAttempt, WriteCounts } from '../../systems/kit/drills/ledger-types.ts';
 import type { HeldBack, OwnTrouble } from '../../systems/kit/drills/outage-types.ts';
-import type { WriteAttempt, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { countStalledMs } from './own-stalls.ts';
 
 type AttemptResult = Pick<WriteAttempt, 'isUnanswered'> & {

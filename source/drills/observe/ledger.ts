@@ -1,6 +1,6 @@
 import { withReservedConnections } from '../../systems/kit/connection-budget.ts';
 import type { LedgerStore } from '../../systems/kit/drills/ledger-store.ts';
-import type { Ledger, LedgerOptions } from '../../systems/kit/drills/types.ts';
+import type { Ledger, LedgerOptions } from '../../systems/kit/drills/ledger-types.ts';
 import { createWriteAttemptLog } from './ledger-attempts.ts';
 import { LedgerWriter } from './ledger-writer.ts';
 import { explainMissingWrites } from './missing-writes.ts';

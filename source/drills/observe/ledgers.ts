@@ -7,7 +7,8 @@ import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { LedgerStore } from '../../systems/kit/drills/ledger-store.ts';
-import type { DrillPlan, Ledger, LedgerOptions, MeasuredSystem } from '../../systems/kit/drills/types.ts';
+import type { Ledger, LedgerOptions, MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { findBackendSystem, measuredSystems, proxyWriteSupportOf, writeSupportOf } from '../measured-systems.ts';
 import { createLedger } from './ledger.ts';
 

@@ -1,7 +1,7 @@
 import { withReservedConnections } from '../../systems/kit/connection-budget.ts';
 import type { LedgerStore } from '../../systems/kit/drills/ledger-store.ts';
+import type { WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
 import type { LossUnknown } from '../../systems/kit/drills/outage-types.ts';
-import type { WriteAttempt } from '../../systems/kit/drills/types.ts';
 
 /** Returns why the acknowledged writes that are not among `ids` prove no data loss, or null. @throws StackError */
 export async function explainMissingWrites(

@@ -1,15 +1,11 @@
+import type { Ledger, MeasuredSystem, WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
 import type {
-  DrillPlan,
-  DrillProgress,
   DrillReport,
-  DrillStage,
   DrillTimelineEvent,
   FailoverSignal,
-  Ledger,
-  MeasuredSystem,
   RecoveryPhases,
-  WriteAttempt,
-} from '../../systems/kit/drills/types.ts';
+} from '../../systems/kit/drills/report-types.ts';
+import type { DrillPlan, DrillProgress, DrillStage } from '../../systems/kit/drills/types.ts';
 import { findBackendSystem } from '../measured-systems.ts';
 import { buildWriteHistogram, tallyWrites } from './tally.ts';
 

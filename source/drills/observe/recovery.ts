@@ -11,15 +11,9 @@ import type { Report } from '../../model/report.ts';
 import type { StackState } from '../../model/view.ts';
 import { maxRecoveryWaitMs } from '../../systems/kit/drills/durations.ts';
 import { causesPeerTimeouts } from '../../systems/kit/drills/fault-kinds.ts';
+import type { Ledger, MeasuredSystem, WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
 import type { LossUnknown } from '../../systems/kit/drills/outage-types.ts';
-import type {
-  DrillMonitor,
-  DrillPlan,
-  Fault,
-  Ledger,
-  MeasuredSystem,
-  WriteAttempt,
-} from '../../systems/kit/drills/types.ts';
+import type { DrillMonitor, DrillPlan, Fault } from '../../systems/kit/drills/types.ts';
 import { systems } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import { findRequestFault } from '../inject/request-faults.ts';

@@ -1,17 +1,17 @@
 import { errorCodeOf, toProblem } from '../../base/errors.ts';
 import type { StackState } from '../../model/view.ts';
 import { formatFault, isImitation, isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
+import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
 import type { LossUnknown } from '../../systems/kit/drills/outage-types.ts';
 import type {
   AppDrillResult,
   DowntimePrediction,
-  DrillPlan,
   DrillReason,
   DrillReport,
-  Ledger,
   ServiceDrillResult,
   SystemDrillResult,
-} from '../../systems/kit/drills/types.ts';
+} from '../../systems/kit/drills/report-types.ts';
+import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { type AppProbe, measureAppDowntime } from '../app/probe.ts';
 import type { ImitationOutcome } from '../imitation/await-recovery.ts';
 import type { DrillEvidence, LedgerMeasurement } from '../judge/evidence.ts';

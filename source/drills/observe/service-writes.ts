@@ -3,10 +3,11 @@
 import { StackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { StackState } from '../../model/view.ts';
+import { openFaultInjector } from '../../platform/faults/open-injector.ts';
 import type { ServiceRelay } from '../../platform/orchestrator.ts';
 import type { Endpoint } from '../../platform/platform.ts';
-import type { DrillContext, DrillPlan, Ledger, LedgerOptions, UndoStep } from '../../systems/kit/drills/types.ts';
-import { openFaultInjector } from '../inject/faults.ts';
+import type { Ledger, LedgerOptions } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillContext, DrillPlan, UndoStep } from '../../systems/kit/drills/types.ts';
 import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import { proxyWriteSupportOf } from '../measured-systems.ts';
 import { findReachableMembers, maxRunIdLength, openIndirectLedger } from './ledgers.ts';

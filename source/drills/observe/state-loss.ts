@@ -4,7 +4,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { StackState } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { describeLosses } from '../../systems/kit/inspection.ts';
 import { systems } from '../../systems/systems.ts';
 import { joinSentences } from '../judge/reasons.ts';

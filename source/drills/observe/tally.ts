@@ -1,7 +1,8 @@
+import { median } from '../../base/median.ts';
 import type { Gap, Outage, WriteAvailability } from '../../systems/kit/drills/client-types.ts';
+import type { WriteAttempt, WriteCounts, WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
 import type { LossUnknown, TimedAttempt } from '../../systems/kit/drills/outage-types.ts';
-import type { SystemDrillResult, WriteAttempt, WriteCounts, WriteHistogram } from '../../systems/kit/drills/types.ts';
-import { median } from '../report/format-durations.ts';
+import type { SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { type Availability, assessAvailability, type FoundOutage, lengthOf, type OutageRules } from './outages.ts';
 
 type History = {

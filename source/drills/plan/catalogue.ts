@@ -7,7 +7,8 @@ import {
   holdUntilRecovered,
 } from '../../systems/kit/drills/drill-support.ts';
 import { isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Drill, DrillExpectation, MeasuredSystem, TargetSelector } from '../../systems/kit/drills/types.ts';
+import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { Drill, DrillExpectation, TargetSelector } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import { measuredSystems, systemsInDrillOrder, writeSupportOf } from '../measured-systems.ts';

@@ -4,7 +4,8 @@ import type { StackState } from '../../model/view.ts';
 import { describeCommands, maxEffectDelayMs } from '../../platform/commands/command-fault.ts';
 import { describeSharedCommand, resolveFaultCommands } from '../../platform/commands/resolve.ts';
 import { isPlatformFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillFacts, DrillPlan, DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { DrillFacts, DrillPlan } from '../../systems/kit/drills/types.ts';
 import { isInjectedByCommand } from './offer.ts';
 
 type PlannedCommands = {

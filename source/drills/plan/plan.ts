@@ -1,15 +1,9 @@
 import { namespaceOf } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
-import type {
-  Drill,
-  DrillExpectation,
-  DrillFacts,
-  DrillLimits,
-  DrillPlan,
-  DrillReason,
-  MeasuredSystem,
-} from '../../systems/kit/drills/types.ts';
+import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillLimits, DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { Drill, DrillExpectation, DrillFacts, DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systems } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import { asPlatformFault } from '../inject/request-faults.ts';

@@ -4,11 +4,11 @@ import { platformTitleOf } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { makesMemberUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import type {
   Drill,
   DrillFacts,
   DrillPlan,
-  DrillReason,
   DrillTarget,
   Fault,
   TargetSelector,

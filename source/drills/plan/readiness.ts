@@ -1,12 +1,7 @@
 import type { StackState } from '../../model/view.ts';
-import { isWaitingForAnswers } from '../../stack/late-members.ts';
+import { isWaitingForAnswers, maxLateAnswerMs, slowResponseMs } from '../../stack/late-members.ts';
 import type { DrillMonitor, DrillPlan } from '../../systems/kit/drills/types.ts';
 import { involvedSystems } from './precondition.ts';
-
-/** How long to wait for a slow response before concluding that a member or an application is unhealthy. */
-export const slowResponseMs = 2_000;
-/** How long to keep waiting if it merely does not answer in time, as on a busy machine. */
-export const maxLateAnswerMs = 20_000;
 
 /**
  * Resolves with the first state that is ready, or with null after `timeoutMs`. While the plan's members are merely

@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { findSecrets } from '../../base/redact/find-secrets.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { type AppFailure, type AppResponse, sendAppRequest } from '../app/app.ts';
 
 const maxQuotedColumns = 300;

@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { formatSeconds } from '../../base/format.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
 import type { TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import type { AppClient } from './app-client.ts';
 import type { Expectation } from './expectation.ts';
 import type { AppLauncher } from './launcher.ts';

@@ -1,5 +1,5 @@
 import { quoteForShell } from '../../base/shell.ts';
-import { describeExit } from '../judge/workload.ts';
+import { describeExit } from '../app/app-result.ts';
 import { startWorkloadProcess } from '../workload/process.ts';
 
 const stopGraceMs = 2_000;

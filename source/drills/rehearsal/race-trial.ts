@@ -1,7 +1,7 @@
 /** Holds a request before one of its writes, and sends its twin, as a client does that has timed out. */
 import { waitUntil } from '../../base/wait.ts';
 import type { TrialObservation } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { listStoredWrites } from '../trace/stored.ts';
 import { toHealth } from './application.ts';
 import type { CutContext } from './cut-trial.ts';

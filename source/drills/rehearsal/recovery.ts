@@ -5,7 +5,7 @@
 import type { AppRequest } from '../../base/app.ts';
 import { waitUntil } from '../../base/wait.ts';
 import { appSteadyMs } from '../../systems/kit/drills/durations.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { startAppProbe } from '../app/probe.ts';
 import { proveAppWork } from '../app/proof.ts';
 

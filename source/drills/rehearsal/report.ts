@@ -1,5 +1,5 @@
 import { cutKinds, type TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { judgeDrill } from '../judge/judge.ts';
 import type { RehearsedFault } from '../judge/rehearsal.ts';
 import { listFixes } from './fixes.ts';

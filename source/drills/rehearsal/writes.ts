@@ -3,7 +3,7 @@
 import { type AppRead, fillRequest, hasIdPlaceholder, type WritingApp } from '../../base/app.ts';
 import { pause } from '../../base/wait.ts';
 import type { TrialReadBack } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
 import { redactedAppName } from '../app/app.ts';
 import { type AppLedger, createAppLedger } from '../app/app-ledger.ts';
 import type { FailedRead, ReadAnswer, Reading } from '../app/read.ts';

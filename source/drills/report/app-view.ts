@@ -1,9 +1,10 @@
 /** What the application's writes and the workload show, in every format. */
 import { formatCount } from '../../base/format.ts';
 import type { AppWrites, WorkloadResult } from '../../systems/kit/drills/app-types.ts';
-import type { AppDrillResult, DrillReason, DrillReport } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillReason, DrillReport } from '../../systems/kit/drills/report-types.ts';
+import { describeExit } from '../app/app-result.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from '../judge/app-writes.ts';
-import { describeExit, judgeWorkload } from '../judge/workload.ts';
+import { judgeWorkload } from '../judge/workload.ts';
 
 /** `mark` is null for a fact that only informs. */
 export type AppFact = Readonly<{ label: string; text: string; mark: 'passed' | 'failed' | 'inconclusive' | null }>;

@@ -1,5 +1,5 @@
 /** Describes time without service, lost writes and paws-top's own trouble, for drills and `measure` alike. */
-import type { DrillReport, SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { describeLostWrites, formatDrillDuration } from './format-durations.ts';
 
 type Figures = Pick<SystemDrillResult, 'availability' | 'outageMs'>;

@@ -7,7 +7,7 @@ import type {
   Gap,
   Outage,
 } from '../../systems/kit/drills/client-types.ts';
-import type { SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import type { SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { describeOwnTrouble, formatBounds } from './availability-view.ts';
 import { formatDrillDuration } from './format-durations.ts';
 

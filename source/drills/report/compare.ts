@@ -1,6 +1,8 @@
-import type { DrillReport, MeasuredSystem } from '../../systems/kit/drills/types.ts';
+import { median } from '../../base/median.ts';
+import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { measuredSystems } from '../measured-systems.ts';
-import { formatDrillDuration, median } from './format-durations.ts';
+import { formatDrillDuration } from './format-durations.ts';
 import { type DrillMetric, findWorstMetric } from './repeat.ts';
 
 /** How one metric of a drill's newest run compares with the earlier runs. */

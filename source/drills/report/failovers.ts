@@ -6,7 +6,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { FailoverRow } from '../../model/evidence.ts';
 import { clustersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { DrillReport, SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { expensiveCheckIntervalMs, type InspectionContext, probeTimeoutMs } from '../../systems/kit/inspection.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';

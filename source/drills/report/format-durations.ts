@@ -1,6 +1,6 @@
 /** Formats drill measurements for sentences and tables. All functions are pure; null is shown as a dash. */
 import { formatCount, missingValue } from '../../base/format.ts';
-import type { DowntimePrediction } from '../../systems/kit/drills/types.ts';
+import type { DowntimePrediction } from '../../systems/kit/drills/report-types.ts';
 
 /** Formats a duration: `812 ms`, `20.6 s`, `152 s`. A negative duration keeps its sign. */
 export function formatDrillDuration(ms: number | null): string {
@@ -35,11 +35,3 @@ export function describeLostWrites(lost: number | null, crashLosses?: readonly s
 }
 
 const formatSeconds = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
-
-export function median(values: readonly number[]): number | null {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  const low = sorted[Math.floor(middle)];
-  const high = sorted[Math.ceil(middle)];
-  return low === undefined || high === undefined ? null : (low + high) / 2;
-}

@@ -1,4 +1,6 @@
-import type { DowntimePrediction, DrillPlan, MeasuredSystem } from '../../systems/kit/drills/types.ts';
+import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { DowntimePrediction } from '../../systems/kit/drills/report-types.ts';
+import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { measuredSystems, proxyWriteSupportOf } from '../measured-systems.ts';
 
 export type ExplainedPrediction = {

@@ -1,6 +1,7 @@
-import type { DrillReport, DrillVerdict, MeasuredSystem, SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import { median } from '../../base/median.ts';
+import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { measuredSystems } from '../measured-systems.ts';
-import { median } from './format-durations.ts';
 
 /** A system's metrics that are compared across runs, in the order they occur during recovery. Times are in ms. */
 export const drillMetricGetters = {

@@ -1,5 +1,6 @@
 import type { ClientResult } from '../../systems/kit/drills/client-types.ts';
-import type { SystemDrillResult, WriteHistogram } from '../../systems/kit/drills/types.ts';
+import type { WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
+import type { SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { describeDowntime, listOtherLanes } from './client-view.ts';
 import { formatDrillDuration, formatPredictedRange } from './format-durations.ts';
 import { escapeMarkup } from './markup.ts';

@@ -1,6 +1,6 @@
 import { formatCount, missingValue } from '../../base/format.ts';
 import type { ClientResult } from '../../systems/kit/drills/client-types.ts';
-import type { SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import type { SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { listClientFacts } from './client-view.ts';
 import { formatDrillDuration, formatPredictedRange } from './format-durations.ts';
 import { escapeMarkup } from './markup.ts';

@@ -1,5 +1,5 @@
 import { formatCount, missingValue, plural } from '../../base/format.ts';
-import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/report-types.ts';
 import { formatWriteTargetTitle } from '../measured-systems.ts';
 import { describeLostWrites, formatDrillDuration, formatPredictedRange } from './format-durations.ts';
 import { escapeMarkup } from './markup.ts';

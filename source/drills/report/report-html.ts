@@ -1,7 +1,7 @@
 import { plural } from '../../base/format.ts';
 import type { Topology } from '../../model/topology.ts';
 import { drawTopology } from '../../stack/topology/draw.ts';
-import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/report-types.ts';
 import { formatRemedies } from '../app/app-result.ts';
 import { formatWriteTargetTitle } from '../measured-systems.ts';
 import { overloadNotes } from '../observe/host-load.ts';

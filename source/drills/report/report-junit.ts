@@ -1,7 +1,8 @@
 import { sanitizeLine } from '../../base/format.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
+import type { WriteCounts } from '../../systems/kit/drills/ledger-types.ts';
 import type { TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { AppDrillResult, DrillReport, SystemDrillResult, WriteCounts } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillReport, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
 import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '../app/app-result.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
 import { notHealedReason } from '../judge/reasons.ts';

@@ -1,6 +1,11 @@
 /** What a drill result shows, for the terminal, the screen and the reports. They decide only how it looks. */
 import { formatCount } from '../../base/format.ts';
-import type { AppDrillResult, DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import type {
+  AppDrillResult,
+  DrillReport,
+  DrillVerdict,
+  SystemDrillResult,
+} from '../../systems/kit/drills/report-types.ts';
 import { formatAppRecovery, formatOpenDowntime } from '../app/app-result.ts';
 import { describeDowntime } from './client-view.ts';
 import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from './format-durations.ts';

@@ -2,11 +2,11 @@
 import { formatCount, formatList, missingValue, plural } from '../../base/format.ts';
 import type {
   AppDrillResult,
-  DrillProgress,
   DrillReport,
   ServiceDrillResult,
   SystemDrillResult,
-} from '../../systems/kit/drills/types.ts';
+} from '../../systems/kit/drills/report-types.ts';
+import type { DrillProgress } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { appFailures, describeAppResult, formatOpenDowntime, isAppFailing } from '../app/app-result.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from '../judge/app-writes.ts';

@@ -2,7 +2,8 @@
 import { type ErrorCode, StackError, toProblem } from '../../base/errors.ts';
 import { pause, retryOnce, waitUntil, whenAborted } from '../../base/wait.ts';
 import type { StackState } from '../../model/view.ts';
-import type { DrillMonitor, DrillPlan, DrillReason } from '../../systems/kit/drills/types.ts';
+import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { DrillMonitor, DrillPlan } from '../../systems/kit/drills/types.ts';
 import { endsByItself } from '../file/drill-file.ts';
 import { injectFaults } from '../inject/inject-faults.ts';
 import { type Journal, openJournal } from '../journal/journal.ts';

@@ -1,6 +1,6 @@
 import { fallbackOnStackError, toProblem } from '../../base/errors.ts';
 import type { StackState } from '../../model/view.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { endAppChecks, readBackAppWrites, waitForAppRecovery } from '../app/probe.ts';
 import { addRemediesToReport } from '../app/remedies.ts';
 import { addStrandedClientsToReport } from '../app/stranded.ts';

@@ -10,7 +10,9 @@ import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import type { StackState } from '../../model/view.ts';
 import { watchdogDelayMs, withAppWait } from '../../systems/kit/drills/durations.ts';
 import { isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillMonitor, DrillReport, Ledger } from '../../systems/kit/drills/types.ts';
+import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
 import { type AppProbe, proveAppReads, waitForHealthyApps } from '../app/probe.ts';
 import { startProbeFor } from '../imitation/await-recovery.ts';
 import { observeConnectionHabits } from '../imitation/connection-habits.ts';
@@ -29,10 +31,11 @@ import { captureStateBeforeDrill } from '../observe/state-loss.ts';
 import { readPreInjectionFacts } from '../plan/facts.ts';
 import { findStalePlanReasons, unmetPreconditionsOf } from '../plan/plan.ts';
 import { waitUntilReady } from '../plan/readiness.ts';
-import { buildUnusedWorkloadReport, startWorkload } from '../workload/workload.ts';
+import { startWorkload } from '../workload/workload.ts';
 import { healFaults, injectAndMeasure } from './inject-and-observe.ts';
 import { type DrillRunOptions, type DrillSession, maxAttempts, type Writer, type WritingSession } from './session.ts';
 import { lockStack } from './stack-lock.ts';
+import { buildUnusedWorkloadReport } from './unused-workload.ts';
 
 /** The timeout for one write attempt. It is similar to that of a typical client. */
 const attemptTimeoutMs = 1_000;

@@ -2,13 +2,13 @@
 import type { HealthCheckedApp } from '../../base/app.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { StackState } from '../../model/view.ts';
+import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
 import type {
   DrillContext,
   DrillFacts,
   DrillMonitor,
   DrillPlan,
   DrillProgress,
-  Ledger,
 } from '../../systems/kit/drills/types.ts';
 import type { AppProbe } from '../app/probe.ts';
 import type { ConnectionHabits } from '../imitation/connection-habits.ts';

@@ -17,12 +17,12 @@ import { listSocketInodes } from '../../monitor/clients/programs.ts';
 import { publishesOnThisMachine } from '../../platform/compose/preflight.ts';
 import type { LocalProcess } from '../../platform/process-groups.ts';
 import { parseTcpConnections, readTcpSocketTables, timeWaitStates } from '../../platform/processes.ts';
+import type { DrillContext } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import type { SafetyNetContext } from '../journal/safety-net.ts';
 
 type WatchOptions = {
-  readonly context: SafetyNetContext;
+  readonly context: Pick<DrillContext, 'platform' | 'project'>;
   readonly access: readonly MemberAccess[];
   readonly apps: readonly HealthCheckedApp[];
   readonly signal: AbortSignal;

@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { StackError } from '../../base/errors.ts';
 import { waitUntil, withTimeout } from '../../base/wait.ts';
 import { type LocalProcess, signalProcessGroup, trackDescendants } from '../../platform/process-groups.ts';
-import type { CommandExit } from '../measure/command.ts';
 import { createOutputTail } from './output.ts';
 
 /**
@@ -108,3 +107,6 @@ export async function startWorkloadProcess(command: string, env: NodeJS.ProcessE
     },
   };
 }
+
+/** `endedAt` is monotonic ms. */
+export type CommandExit = Readonly<{ exitCode: number | null; signal: string | null; endedAt: number }>;

@@ -5,13 +5,10 @@ import { mentionsSecret } from '../../base/redact/secret-words.ts';
 import { pause, waitUntil, whenAborted } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { WorkloadResult } from '../../systems/kit/drills/app-types.ts';
-import type { DrillPlan, DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillContext } from '../../systems/kit/drills/types.ts';
 import { nameCommand } from '../app/app.ts';
-import type { SafetyNetContext } from '../journal/safety-net.ts';
-import { judgeUnmeasured } from '../judge/judge.ts';
-import { describeExit } from '../judge/workload.ts';
-import type { DrillRecorder } from '../observe/recorder.ts';
-import { buildNotRunReport } from '../observe/results.ts';
+import { describeExit } from '../app/app-result.ts';
+import type { ProgressRecorder } from '../app/progress.ts';
 import { formatTimeLimit } from '../report/format-durations.ts';
 import { watchForConnection } from './connection.ts';
 import { startWorkloadProcess } from './process.ts';
@@ -31,10 +28,10 @@ export type WorkloadSettings = {
 };
 
 type WorkloadOptions = {
-  readonly context: SafetyNetContext;
+  readonly context: Pick<DrillContext, 'platform' | 'project'>;
   readonly access: readonly MemberAccess[];
   readonly apps: readonly HealthCheckedApp[];
-  readonly recorder: DrillRecorder;
+  readonly recorder: ProgressRecorder;
   readonly signal: AbortSignal;
   onClose(close: () => unknown): void;
 };
@@ -146,16 +143,6 @@ export async function startWorkload(settings: WorkloadSettings, options: Workloa
       output: child.readOutput(settings.env, secrets),
     }),
   };
-}
-
-/** Builds the report of a drill whose fault was not injected, because the workload would not have met it. */
-export async function buildUnusedWorkloadReport(
-  workload: Workload,
-  { plan, context, recorder }: Pick<WorkloadOptions, 'context' | 'recorder'> & { readonly plan: DrillPlan },
-): Promise<DrillReport> {
-  await workload.finish();
-  const { measurements, apps, ...verdict } = judgeUnmeasured({ workload: workload.result(null) });
-  return { ...buildNotRunReport({ plan, stack: context.project, recorder }, []), ...verdict };
 }
 
 function listSecrets({ access, apps }: WorkloadOptions): readonly string[] {

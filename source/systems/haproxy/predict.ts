@@ -6,7 +6,7 @@ import {
   sumPredictionSteps,
   upstreamStep,
 } from '../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../kit/drills/types.ts';
+import type { DowntimePrediction } from '../kit/drills/report-types.ts';
 
 /** Adds the time that a new primary needs to pass HAProxy's health checks before it gets traffic. */
 export function predictHaproxyDowntime(

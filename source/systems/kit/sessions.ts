@@ -4,7 +4,7 @@ import type { ErrorRow } from '../../model/errors.ts';
 import type { Snapshot, StrandedClient } from '../../model/snapshot.ts';
 import type { ContainerLog } from '../../platform/log-lines.ts';
 import type { OpenProbe } from './connection.ts';
-import type { ClientLibrary, ClientRuntime } from './drills/client-libraries.ts';
+import type { ClientLibrary, ClientRemedy, ClientRuntime } from './drills/client-libraries.ts';
 import type { QueryExample, StatementLoad } from './statements.ts';
 
 export type Session = {
@@ -58,9 +58,6 @@ export type RefusalCounter = Readonly<{ id: string; count: number; added: number
 export type LargeKey = Readonly<Record<'id' | 'name' | 'database' | 'type', string>> & { readonly bytes: number };
 type KeyScanProgress = { readonly scanned: number; readonly total: number; readonly done: boolean };
 export type KeyScanResult = KeyScanProgress & { readonly largest: readonly LargeKey[] };
-
-/** Advice for a client that stays on the former leader (`stranded`), recovers late, or has requests that hang. */
-export type ClientRemedy = Readonly<{ of: 'stranded' | 'late' | 'hangs'; text: string; source: string }>;
 
 /** A remedy that applies only to clients with one of these runtimes, or to all clients if `runtimes` is absent. */
 export type RuntimeSpecificRemedy = ClientRemedy & { readonly runtimes?: readonly ClientRuntime[] };

@@ -7,7 +7,7 @@ import {
   sumPredictionSteps,
   upstreamStep,
 } from '../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../kit/drills/types.ts';
+import type { DowntimePrediction } from '../kit/drills/report-types.ts';
 import { postgresServersIn } from '../postgres/index.ts';
 import type { ReconnectSettings } from './parse-status.ts';
 

@@ -12,7 +12,8 @@ import {
   type ResultFact,
   summarizeEntryPoints,
 } from '../../drills/report/summary-view.ts';
-import type { DrillProgress, DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillProgress } from '../../systems/kit/drills/types.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';

@@ -6,13 +6,8 @@ import type { StackView } from '../../model/view.ts';
 import type { PlaybackControls, TimePosition } from '../../monitor/types.ts';
 import type { Doctor } from '../../systems/kit/check.ts';
 import type { ConnectionString } from '../../systems/kit/console-types.ts';
-import type {
-  DrillPlan,
-  DrillProgress,
-  DrillReport,
-  JournalEntry,
-  LeaseReading,
-} from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillPlan, DrillProgress, JournalEntry, LeaseReading } from '../../systems/kit/drills/types.ts';
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Action, ActionProgress } from '../../systems/kit/types.ts';

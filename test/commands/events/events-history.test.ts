@@ -3,7 +3,8 @@ import { type EventHistorySources, reconstructPastEvents } from '../../../source
 import { incidentsFromDrills } from '../../../source/commands/events/events-incidents.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { ContainerEvent, ContainerEventType } from '../../../source/platform/container.ts';
-import type { DrillReport, JournalEntry } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { eventOf } from '../../helpers/events.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { execInService, runDrillWithReport, startDrill } from '../../helpers/drill.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { readRecordingSoFar, startRecording } from '../../helpers/recorded.ts';

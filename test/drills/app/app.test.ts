@@ -11,7 +11,7 @@ import { addRemediesToReport } from '../../../source/drills/app/remedies.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { describeStrandedClients } from '../../../source/stack/stranded.ts';
-import type { AppDrillResult, LimitsBySystem } from '../../../source/systems/kit/drills/types.ts';
+import type { AppDrillResult, LimitsBySystem } from '../../../source/systems/kit/drills/report-types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { rejudge } from '../../helpers/judge.ts';
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { reserveAddresses } from '../../helpers/addresses.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { eventually } from '../../helpers/stack.ts';

@@ -5,7 +5,7 @@ import { addStrandedClientsToReport } from '../../../source/drills/app/stranded.
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
-import type { AppDrillResult } from '../../../source/systems/kit/drills/types.ts';
+import type { AppDrillResult } from '../../../source/systems/kit/drills/report-types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';

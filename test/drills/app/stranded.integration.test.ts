@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { reserveAddresses } from '../../helpers/addresses.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';

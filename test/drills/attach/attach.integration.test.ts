@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { LiveStatement, TraceListener } from '../../../source/drills/attach/types.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { attachInProcess } from './attach-in-process.ts';
 import { shopForFile } from './shop-for-file.ts';

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { attachInProcess, builtAgentFile } from './attach-in-process.ts';

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { journalLedgerCleanup } from '../../../source/drills/journal/ledger-cleanup.ts';
-import type { Ledger } from '../../../source/systems/kit/drills/types.ts';
+import type { Ledger } from '../../../source/systems/kit/drills/ledger-types.ts';
 
 test('the journal names the system and the database that store the test writes, also behind a proxy', async () => {
   const ledgers: Pick<Ledger, 'system' | 'database'>[] = [

@@ -5,7 +5,7 @@ import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import type { RehearsedFault } from '../../../source/drills/judge/rehearsal.ts';
 import { listHeadlines, listTrialProblems, listTrialTables } from '../../../source/drills/report/rehearsal-view.ts';
 import type { Trial, WriteComparison } from '../../../source/systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 
 const data = (result: WriteComparison['result']) => ({ data: { result, committed: [], differences: [] } });
 const trial: Trial = {

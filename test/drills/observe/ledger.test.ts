@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import * as multipliers from '../../../source/base/timeout-multiplier.ts';
 import { createLedger } from '../../../source/drills/observe/ledger.ts';
 import type { Endpoint } from '../../../source/platform/platform.ts';
-import type { Ledger } from '../../../source/systems/kit/drills/types.ts';
+import type { Ledger } from '../../../source/systems/kit/drills/ledger-types.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { accessTo } from '../../systems/fake-server.ts';
 import { acked, type FakeMember, fakeMember, fakeStore, neverAnswers } from '../fake-store.ts';

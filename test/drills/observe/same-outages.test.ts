@@ -10,8 +10,10 @@ import { createDrillRecorder } from '../../../source/drills/observe/recorder.ts'
 import { buildDrillReport, type DrillRunData } from '../../../source/drills/observe/results.ts';
 import { buildScorecard, scorecardNotes, summarizeScorecard } from '../../../source/drills/suite/scorecard.ts';
 import type { StackState } from '../../../source/model/view.ts';
+import type { Ledger, WriteAttempt } from '../../../source/systems/kit/drills/ledger-types.ts';
 import type { LossUnknown } from '../../../source/systems/kit/drills/outage-types.ts';
-import type { DrillPlan, Ledger, LimitsBySystem, WriteAttempt } from '../../../source/systems/kit/drills/types.ts';
+import type { LimitsBySystem } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillPlan } from '../../../source/systems/kit/drills/types.ts';
 
 const intervalMs = 50;
 const faultAt = 3_000;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildWriteHistogram, tallyWrites } from '../../../source/drills/observe/tally.ts';
-import type { WriteAttempt } from '../../../source/systems/kit/drills/types.ts';
+import type { WriteAttempt } from '../../../source/systems/kit/drills/ledger-types.ts';
 
 type AttemptFields = Partial<WriteAttempt> & { readonly id: string };
 

@@ -1,6 +1,6 @@
 /** The servers for shop.mjs, and what a rehearsal must find in each of its services. */
 import { join } from 'node:path';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { startPostgres } from '../../helpers/postgres-server.ts';
 import { freePort } from '../../helpers/programs.ts';

@@ -12,7 +12,7 @@ import { describeFailoverTest } from '../../../source/drills/report/failover-tex
 import { createFailoverTracker } from '../../../source/drills/report/failovers.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { createReadFailureCollector } from '../../../source/systems/kit/read-failures.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import * as h from '../../helpers/snapshots.ts';

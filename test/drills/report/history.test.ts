@@ -9,7 +9,7 @@ import {
   stackStateDir,
   writePrivateFile,
 } from '../../../source/platform/state-dir.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { cascade, patroniLeaderKill, repeatedRunReports } from '../../helpers/drill-reports.ts';
 
 let env: NodeJS.ProcessEnv;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { formatTraceScript } from '../../drills/attach/trace-script.ts';
 import { resolveImage } from '../images/stand-ins.ts';
 import { createLaptop, type Laptop, startOwnServers } from './laptop.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { formatTraceScript } from '../../drills/attach/trace-script.ts';
 import { createMachine, ensurePackageLayer, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
 import { docker } from '../../helpers/stack.ts';

@@ -3,7 +3,7 @@
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { type Machine, plainShell } from '../../helpers/machine.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { contractScript } from '../contract-command.ts';

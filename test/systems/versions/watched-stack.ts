@@ -14,7 +14,7 @@ import { toMembersFileAddress } from '../../../source/platform/address.ts';
 import { createMemberTarget, findMemberAccess } from '../../../source/systems/kit/actions/targets.ts';
 import type { Diagnosis } from '../../../source/systems/kit/check.ts';
 import type { Probe } from '../../../source/systems/kit/connection.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { cancelChoice } from '../../../source/systems/kit/preview.ts';
 import type { ActionDependencies } from '../../../source/systems/kit/types.ts';
 import { runCli } from '../../helpers/cli.ts';

@@ -1,15 +1,14 @@
 import type { SystemName } from '../../../source/base/topology.ts';
+import type { WriteHistogram } from '../../../source/systems/kit/drills/ledger-types.ts';
+import type { DrillReport, SystemDrillResult } from '../../../source/systems/kit/drills/report-types.ts';
 import type {
   Drill,
   DrillController,
   DrillPlan,
   DrillProgress,
-  DrillReport,
   DrillTarget,
   Fault,
   JournalEntry,
-  SystemDrillResult,
-  WriteHistogram,
 } from '../../../source/systems/kit/drills/types.ts';
 import { now } from '../../helpers/snapshots.ts';
 

@@ -12,7 +12,8 @@ import type { MonitorStore, RecordingControls, TimeTravel } from '../../../sourc
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { Doctor } from '../../../source/systems/kit/check.ts';
 import type { ConnectionStringSource, ConsoleFinder } from '../../../source/systems/kit/console-types.ts';
-import type { DrillController, DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillController } from '../../../source/systems/kit/drills/types.ts';
 import type { SessionMonitor } from '../../../source/systems/kit/sessions.ts';
 import type { ActionController } from '../../../source/systems/kit/types.ts';
 import type { Clock } from '../../../source/ui/frame/use-view.ts';

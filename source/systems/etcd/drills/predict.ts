@@ -11,7 +11,7 @@ import {
   type QuorumImpact,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../../kit/drills/types.ts';
+import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
 
 /** etcd's default election timeout (etcd server/embed/config.go), in ms. */
 export const defaultElectionTimeoutMs = 1_000;

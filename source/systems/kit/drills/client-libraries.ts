@@ -45,3 +45,6 @@ export function formatAdvice(library: ClientLibrary, fault: ClientFault): string
   const change = describeChange(library, fault);
   return change === null ? null : `${library.name}: use ${change}. ${library.notes?.[fault] ?? ''}`.trimEnd();
 }
+
+/** Advice for a client that stays on the former leader (`stranded`), recovers late, or has requests that hang. */
+export type ClientRemedy = Readonly<{ of: 'stranded' | 'late' | 'hangs'; text: string; source: string }>;

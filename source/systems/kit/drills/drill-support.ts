@@ -2,17 +2,11 @@ import type { MemberAccess } from '../../../model/access.ts';
 import type { Report } from '../../../model/report.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import type { MeasuredSystem } from './ledger-types.ts';
 import type { PredictionInput, QuorumImpact } from './prediction-steps.ts';
+import type { DowntimePrediction } from './report-types.ts';
 import type { SingleServerSupport } from './single-server.ts';
-import type {
-  DowntimePrediction,
-  Drill,
-  DrillExpectation,
-  DrillFacts,
-  Fault,
-  MeasuredSystem,
-  TargetSelector,
-} from './types.ts';
+import type { Drill, DrillExpectation, DrillFacts, Fault, TargetSelector } from './types.ts';
 
 /** A system's drill definitions, and the hooks that drills use to plan and predict. */
 export type DrillSupport = {

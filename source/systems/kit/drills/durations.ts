@@ -6,7 +6,8 @@
 
 import type { HealthCheckedApp } from '../../../base/app.ts';
 import { isImitation, isNetworkDegradation } from './fault-kinds.ts';
-import type { DrillPlan, MeasuredSystem } from './types.ts';
+import type { MeasuredSystem } from './ledger-types.ts';
+import type { DrillPlan } from './types.ts';
 
 /** The watchdog undoes a fault this long after the latest time at which the drill should have undone it, in ms. */
 const watchdogGraceMs = 30_000;

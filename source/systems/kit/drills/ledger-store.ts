@@ -5,8 +5,8 @@
 
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
+import type { MeasuredSystem } from './ledger-types.ts';
 import type { HeldBack, LossUnknown } from './outage-types.ts';
-import type { MeasuredSystem } from './types.ts';
 
 /**
  * The outcome of a write. `readOnly` is true if the member responded that it does not accept writes. An `indeterminate`

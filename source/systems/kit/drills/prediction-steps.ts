@@ -1,7 +1,8 @@
 import type { SystemName } from '../../../base/topology.ts';
 import type { StackState } from '../../../model/view.ts';
 import { isNetworkDegradation, traitsOf } from './fault-kinds.ts';
-import type { DominantSetting, DowntimePrediction, Drill, DrillFacts, Fault } from './types.ts';
+import type { DominantSetting, DowntimePrediction } from './report-types.ts';
+import type { Drill, DrillFacts, Fault } from './types.ts';
 
 /** One step that must finish before writes resume. Steps are sequential, so their times (ms) add up. */
 export type PredictionStep = {

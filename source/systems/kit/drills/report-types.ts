@@ -1,7 +1,7 @@
 import type { StrandedClient } from '../../../model/snapshot.ts';
 import type { Topology } from '../../../model/topology.ts';
-import type { ClientRemedy } from '../sessions.ts';
 import type { AppObservations, AppWrites, WorkloadResult } from './app-types.ts';
+import type { ClientRemedy } from './client-libraries.ts';
 import type { ClientResult, CommandResult, WriteAvailability } from './client-types.ts';
 import type { MeasuredSystem, WriteCounts, WriteHistogram } from './ledger-types.ts';
 import type { LossUnknown } from './outage-types.ts';

@@ -12,9 +12,6 @@ import type { ActionUndo } from '../types.ts';
 import type { MeasuredSystem, WriteCounts, WriteHistogram } from './ledger-types.ts';
 import type { DowntimePrediction, DrillReport, LimitsBySystem, RecoveryPhases } from './report-types.ts';
 
-export type * from './ledger-types.ts';
-export type * from './report-types.ts';
-
 /** A fault that can be injected into a member: by its platform, or by a request that a system defines and names. */
 export type Fault = PlatformFault | { readonly kind: 'crash' } | { readonly kind: `${string}-${string}` };
 

@@ -18,7 +18,8 @@ import {
   type QuorumImpact,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
+import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
+import type { Fault } from '../../kit/drills/types.ts';
 import { parseSyncStandbyNames } from '../../postgres/index.ts';
 import { countDcsVotes, dcsTitleOf, findNonEtcdDcs } from '../dcs/assess.ts';
 import { buildPatroniNodes } from '../leader.ts';

@@ -20,7 +20,8 @@ import {
   predictNoDowntime,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction, Drill, DrillExpectation } from '../../kit/drills/types.ts';
+import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
+import type { Drill, DrillExpectation } from '../../kit/drills/types.ts';
 import { wouldCommitsWait } from '../rules.ts';
 import { isSynchronous } from '../sync-commits.ts';
 import type { PostgresServerStatus } from '../types.ts';

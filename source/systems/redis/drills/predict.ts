@@ -9,7 +9,8 @@ import {
   predictNoDowntime,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
+import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
+import type { Fault } from '../../kit/drills/types.ts';
 import { longestSentinelTimeouts } from '../sentinel/rules.ts';
 
 /** Sentinels query each other once a second (sentinel.c, SENTINEL_ASK_PERIOD) and ping each node at least as often. */

@@ -1,7 +1,7 @@
 /** What the unmodified applications in this folder have in common. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { DrillReport } from '../../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import type { PostgresServer } from '../../../helpers/postgres-server.ts';
 import { freePort } from '../../../helpers/programs.ts';

@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../../../source/drills/observe/ledgers.ts';
 import type { MemberAccess } from '../../../../source/model/access.ts';
-import type { Ledger } from '../../../../source/systems/kit/drills/types.ts';
+import type { Ledger } from '../../../../source/systems/kit/drills/ledger-types.ts';
 import { accessTo } from '../../fake-server.ts';
 
 type Reply = { readonly status?: number; readonly body: unknown } | 'hangs' | 'resets';

@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import type { Report } from '../../../../source/model/report.ts';
-import type { DrillReport } from '../../../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import { defineForeignStack, waitForReport } from '../../../helpers/foreign-stack.ts';
 import { buildAlternativeImage } from '../../../helpers/other-image.ts';

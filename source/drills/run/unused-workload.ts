@@ -1,0 +1,18 @@
+import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillContext, DrillPlan } from '../../systems/kit/drills/types.ts';
+import { judgeUnmeasured } from '../judge/judge.ts';
+import type { DrillRecorder } from '../observe/recorder.ts';
+import { buildNotRunReport } from '../observe/results.ts';
+import type { Workload } from '../workload/workload.ts';
+
+type Session = Readonly<{ plan: DrillPlan; context: Pick<DrillContext, 'project'>; recorder: DrillRecorder }>;
+
+/** Builds the report of a drill whose fault was not injected, because the workload would not have met it. */
+export async function buildUnusedWorkloadReport(
+  workload: Workload,
+  { plan, context, recorder }: Session,
+): Promise<DrillReport> {
+  await workload.finish();
+  const { measurements, apps, ...verdict } = judgeUnmeasured({ workload: workload.result(null) });
+  return { ...buildNotRunReport({ plan, stack: context.project, recorder }, []), ...verdict };
+}
