@@ -12,10 +12,10 @@ import { createInterruptSignal, ignoreClosedOutput } from './commands/interrupti
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { withSettings } from './commands/screen-flags.ts';
 import { setComposeFlags } from './config/startup.ts';
-import { hasAbandonedCleanups, hasJournalLeftovers } from './drills/journal/leftovers.ts';
-import type { WatchdogArguments } from './drills/journal/watchdog.ts';
+import { hasAbandonedCleanups, hasJournalLeftovers } from './journal/leftovers.ts';
+import type { WatchdogArguments } from './journal/watchdog.ts';
 import type { Monitor } from './monitor/types.ts';
-import type { DrillMonitor, JournalEntry } from './systems/kit/drills/types.ts';
+import type { DrillMonitor, JournalEntry } from './systems/contract/drills/types.ts';
 
 /** 64 and 69 are EX_USAGE and EX_UNAVAILABLE from sysexits.h. */
 const exit = { done: 0, failed: 1, usage: 64, noEngine: 69, interrupted: shellExitCodes.interrupted } as const;
@@ -288,10 +288,10 @@ async function heal(flags: Flags): Promise<number> {
   if (flags.deadMan !== undefined) {
     const args = JSON.parse(flags.deadMan) as WatchdogArguments | { readonly cleanup: JournalEntry };
     if ('cleanup' in args) {
-      const { runCleanupWatchdog } = await import('./drills/journal/cleanups.ts');
+      const { runCleanupWatchdog } = await import('./journal/cleanups.ts');
       await runCleanupWatchdog(args.cleanup, { env, ...(await dependencies()) });
     } else {
-      const { runWatchdog } = await import('./drills/journal/watchdog.ts');
+      const { runWatchdog } = await import('./journal/watchdog.ts');
       await runWatchdog({ ...args, env, loadDependencies: dependencies });
     }
     return exit.done;

@@ -18,7 +18,11 @@ const layers = [
   'logs',
   'evidence',
   'actions',
+  'ledger',
+  'journal',
+  'application',
   'drills',
+  'rehearsal',
   'heartbeat',
   'sessions',
   'doctor',
@@ -59,8 +63,9 @@ const dependencies = new Map(
 const imports = [...dependencies].flatMap(([file, targets]) => targets.map((target) => ({ file, target })));
 
 const top = (file: string): string => file.split('/')[0] ?? '';
-/** The system in whose folder a file is, if any. `find` and `kit` are shared. */
-const systemOf = (file: string): string | undefined => /^systems\/(?!find\/|kit\/)([^/]+)\//.exec(file)?.[1];
+/** The system in whose folder a file is, if any. Four folders are shared. */
+const systemOf = (file: string): string | undefined =>
+  /^systems\/(?!(?:advice|clients|contract|find)\/)([^/]+)\//.exec(file)?.[1];
 
 test('a folder imports only from lower layers', () => {
   const inFolders = imports.filter(({ file }) => file.includes('/')); // cli.ts wires everything
@@ -133,15 +138,18 @@ test('nothing above platform/ asks for an orchestrator, except where the stored 
   ]);
 });
 
+const inDrills = files.filter((file) =>
+  ['ledger', 'journal', 'application', 'drills', 'rehearsal'].includes(top(file)),
+);
+
 test('only the platforms inject faults and undo them', () => {
   const engineCall = /requireCapability\(.*'control'|\.control\b|^import \{.*network-rules\.ts'/m;
-  const inDrills = files.filter((file) => top(file) === 'drills');
   expect(inDrills.filter((file) => engineCall.test(textOf(file)))).toEqual([]);
 });
 
 test('only the judge gives a drill the verdict passed, failed or inconclusive', () => {
   const decision = /\bverdict: [^,\n]*'(?:passed|failed|inconclusive)'|\bdecideVerdict\(/;
-  const deciders = files.filter((file) => top(file) === 'drills' && decision.test(textOf(file)));
+  const deciders = inDrills.filter((file) => decision.test(textOf(file)));
   expect(deciders).toEqual(['drills/judge/judge.ts']);
 });
 
@@ -210,7 +218,7 @@ test('the first frame loads only the entry points of the logs, detail and palett
 test('the screen and its layers import the code that attaches and relays only on use', () => {
   const screen = ['cli.ts', 'ui/run.tsx', 'ui/App.tsx', 'commands/screen-dependencies.ts', 'ui/OpenLayer.tsx'];
   const own = [...loadedWith(...screen).seen].filter((file) =>
-    /\/(attach|relay|rehearsal|rehearse|trace)\//.test(file),
+    /(^|\/)(attach|relay|rehearsal|rehearse|trace)\//.test(file),
   );
   expect(own.sort()).toEqual(['ui/trace/commands.ts', 'ui/trace/feature.ts']);
 });

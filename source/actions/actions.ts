@@ -3,14 +3,14 @@ import { StackError, toProblem } from '../base/errors.ts';
 import type { EventCode, StackEvent } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { createStore } from '../monitor/store.ts';
-import { formatTargetNames } from '../systems/kit/actions/targets.ts';
+import { formatTargetNames } from '../systems/contract/actions/targets.ts';
 import type {
   Action,
   ActionContext,
   ActionController,
   ActionDependencies,
   ActionProgress,
-} from '../systems/kit/types.ts';
+} from '../systems/contract/actions/types.ts';
 import { OutputError } from './project/progress.ts';
 
 export type ActionControllerOptions = {

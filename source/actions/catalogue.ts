@@ -1,5 +1,5 @@
 import type { SystemName } from '../base/topology.ts';
-import type { Action } from '../systems/kit/types.ts';
+import type { Action } from '../systems/contract/actions/types.ts';
 import { containerActions } from './container-actions.ts';
 import { removeAction } from './container-remove.ts';
 import { guardAction } from './guarded.ts';

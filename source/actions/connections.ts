@@ -2,8 +2,8 @@ import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Report } from '../model/report.ts';
 import { ambiguousClusterMessage, narrowReportToCluster } from '../stack/clusters.ts';
-import type { ClientEnvironment, ConnectionStringInput } from '../systems/kit/connection-strings.ts';
-import type { ConnectionString, ConnectionStringSource } from '../systems/kit/console-types.ts';
+import type { ClientEnvironment, ConnectionStringInput } from '../systems/clients/connection-strings.ts';
+import type { ConnectionString, ConnectionStringSource } from '../systems/contract/actions/console-types.ts';
 import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from './operable-systems.ts';
 
 /** Returns connection strings that follow the leader: first for this machine, then for the stack's network. Pure. */

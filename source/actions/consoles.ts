@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { ignoreError } from '../base/debug.ts';
 import { StackError, shellExitCodes, toProblem } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
+import type { RunInteractive, RunSubprocess } from '../base/process/run.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
-import type { RunInteractive, RunSubprocess } from '../base/run.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
 import { pollUntil } from '../base/wait.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -12,10 +12,15 @@ import type { ConsoleUndo, RegisterCleanup } from '../platform/faults/undo-steps
 import type { Platform } from '../platform/platform.ts';
 import { type ContainerControl, requireCapability } from '../platform/platform.ts';
 import { adoptOrphansCommand, superviseCommand } from '../platform/terminal-session.ts';
-import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
-import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
-import type { ConsoleExit, ConsoleFinder, ConsoleKind, FoundConsole } from '../systems/kit/console-types.ts';
-import type { ActionTarget } from '../systems/kit/types.ts';
+import type { ConnectionStringInput } from '../systems/clients/connection-strings.ts';
+import type { ConsoleCommand } from '../systems/contract/actions/console.ts';
+import type {
+  ConsoleExit,
+  ConsoleFinder,
+  ConsoleKind,
+  FoundConsole,
+} from '../systems/contract/actions/console-types.ts';
+import type { ActionTarget } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
 export type ConsoleDependencies = {
@@ -137,7 +142,7 @@ async function buildConsoleCommand(
   if (kind === 'shell' || member === undefined) {
     if (shell === null)
       throw new StackError('precondition.no-shell', `the image of ${name} (${details.container.image}) has no shell`);
-    const { shellCommand } = await import('../systems/kit/actions/console.ts');
+    const { shellCommand } = await import('../systems/contract/actions/console.ts');
     return shellCommand(shell);
   }
 

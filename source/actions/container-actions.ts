@@ -3,10 +3,16 @@ import { formatList } from '../base/format.ts';
 import type { ContainerState } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
-import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/health.ts';
-import { containerRowOfTarget, formatTargetNames } from '../systems/kit/actions/targets.ts';
-import { createActionPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionPreview, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
+import { healthyTimeoutMs, waitUntilHealthy } from '../systems/contract/actions/health.ts';
+import { createActionPreview } from '../systems/contract/actions/preview.ts';
+import { containerRowOfTarget, formatTargetNames } from '../systems/contract/actions/targets.ts';
+import type {
+  Action,
+  ActionContext,
+  ActionPreview,
+  ActionRunContext,
+  ActionTarget,
+} from '../systems/contract/actions/types.ts';
 import {
   type ContainerOperation,
   describeContainerChanges,

@@ -1,9 +1,9 @@
 import { formatList } from '../base/format.ts';
 import type { StackState } from '../model/view.ts';
-import type { MemberOutage } from '../systems/kit/actions/operations.ts';
-import { memberOfTarget, respondingMemberNames } from '../systems/kit/actions/targets.ts';
-import { cancelChoice } from '../systems/kit/preview.ts';
-import type { ActionChoice, ActionPreview, ActionTarget } from '../systems/kit/types.ts';
+import type { MemberOutage } from '../systems/contract/actions/operations.ts';
+import { cancelChoice } from '../systems/contract/actions/preview.ts';
+import { memberOfTarget, respondingMemberNames } from '../systems/contract/actions/targets.ts';
+import type { ActionChoice, ActionPreview, ActionTarget } from '../systems/contract/actions/types.ts';
 import type { SystemWithOperations } from './operable-systems.ts';
 
 /** Describes the impact of taking the targets down, and the choices offered to the user. */

@@ -6,12 +6,22 @@
 import { StackError } from '../base/errors.ts';
 import type { ContainerChange, StackChange } from '../model/guard.ts';
 import type { StackState } from '../model/view.ts';
-import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/kit/actions/health.ts';
-import type { LeadershipOperations, MemberOutage } from '../systems/kit/actions/operations.ts';
-import { performSwitchover } from '../systems/kit/actions/switchover.ts';
-import { formatTargetNames, memberOfTarget, sortForShutdown } from '../systems/kit/actions/targets.ts';
-import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../systems/kit/preview.ts';
-import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
+import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/contract/actions/health.ts';
+import type { LeadershipOperations, MemberOutage } from '../systems/contract/actions/operations.ts';
+import {
+  cancelChoice,
+  cancelledMessage,
+  createActionPreview,
+  refusedPreview,
+} from '../systems/contract/actions/preview.ts';
+import { performSwitchover } from '../systems/contract/actions/switchover.ts';
+import { formatTargetNames, memberOfTarget, sortForShutdown } from '../systems/contract/actions/targets.ts';
+import type {
+  ActionContext,
+  ActionPreview,
+  ActionRunContext,
+  ActionTarget,
+} from '../systems/contract/actions/types.ts';
 import { describeOutageEffects } from './container-effects.ts';
 import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
 

@@ -1,7 +1,7 @@
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
-import { containerRowOfTarget } from '../systems/kit/actions/targets.ts';
-import type { Action, ActionContext, ActionPreview, ActionTarget } from '../systems/kit/types.ts';
+import { containerRowOfTarget } from '../systems/contract/actions/targets.ts';
+import type { Action, ActionContext, ActionPreview, ActionTarget } from '../systems/contract/actions/types.ts';
 import { createContainerStateCheck, targetContainerName, toSingleContainerGroups } from './container-actions.ts';
 import {
   type ContainerOperation,
@@ -11,7 +11,7 @@ import {
 } from './container-operation.ts';
 
 /** Imported lazily, because the action table is loaded before the first frame is drawn. */
-const importComposeRunner = () => import('../systems/kit/actions/compose-commands.ts');
+const importComposeRunner = () => import('../systems/contract/actions/compose-commands.ts');
 
 /** Returns the name of the engine's CLI; docker and podman take the same arguments. */
 const cliName = ({ snapshot }: StackState): string =>

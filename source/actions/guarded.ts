@@ -7,8 +7,8 @@
 import { StackError } from '../base/errors.ts';
 import { formatList } from '../base/format.ts';
 import type { GuardAnswer, Harm } from '../model/guard.ts';
-import { cancelChoice, cancelledMessage, refusedPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionChoice, ActionContext, ActionPreview } from '../systems/kit/types.ts';
+import { cancelChoice, cancelledMessage, refusedPreview } from '../systems/contract/actions/preview.ts';
+import type { Action, ActionChoice, ActionContext, ActionPreview } from '../systems/contract/actions/types.ts';
 
 const listHarms = ({ dangers }: GuardAnswer): readonly Harm[] => [...new Set(dangers.map(({ harm }) => harm))].sort();
 

@@ -8,10 +8,10 @@ import { storageKeyOf } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
 import { type FaultCommands, prepareCommandFault, undoCommandFault } from '../platform/commands/command-fault.ts';
 import { describeSharedCommand, resolveFaultCommands } from '../platform/commands/resolve.ts';
-import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/health.ts';
-import { toCommandTarget } from '../systems/kit/drills/command-targets.ts';
-import { createActionPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
+import { healthyTimeoutMs, waitUntilHealthy } from '../systems/contract/actions/health.ts';
+import { createActionPreview } from '../systems/contract/actions/preview.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
+import { toCommandTarget } from '../systems/contract/drills/command-targets.ts';
 import {
   type ContainerOperation,
   describeContainerChanges,

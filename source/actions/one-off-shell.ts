@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { toProblem } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
-import { createInteractiveRunner, type RunSubprocess } from '../base/run.ts';
+import { createInteractiveRunner, type RunSubprocess } from '../base/process/run.ts';
 import { resolveServices } from '../platform/compose/project/compare.ts';
 import {
   type ComposeInput,
@@ -16,8 +16,8 @@ import { readLaunch } from '../platform/compose/project/launch.ts';
 import type { RegisterCleanup } from '../platform/faults/undo-steps.ts';
 import type { Platform } from '../platform/platform.ts';
 import { appendSystemDirsToPath } from '../platform/programs.ts';
-import { shellCommand } from '../systems/kit/actions/console.ts';
-import type { ConsoleExit, FoundConsole } from '../systems/kit/console-types.ts';
+import { shellCommand } from '../systems/contract/actions/console.ts';
+import type { ConsoleExit, FoundConsole } from '../systems/contract/actions/console-types.ts';
 
 /** The image may not exist yet, so it chooses its own shell. Any status but 0 then means that the shell did not end normally. */
 const shellScript = 'for p in bash zsh ash sh; do command -v "$p" >/dev/null && break; done; "$p"; exit 0';

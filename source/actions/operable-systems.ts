@@ -2,7 +2,7 @@ import { StackError } from '../base/errors.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
 import { splitIntoClusters, systemNames } from '../systems/by-system.ts';
-import type { DumpOperations, SystemOperations } from '../systems/kit/actions/operations.ts';
+import type { DumpOperations, SystemOperations } from '../systems/contract/actions/operations.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

@@ -2,10 +2,10 @@ import { formatList } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import { problemsOf } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
-import { clusterWideReasonTexts } from '../systems/kit/actions/health.ts';
-import { createMemberTarget } from '../systems/kit/actions/targets.ts';
-import { refusedPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/kit/types.ts';
+import { clusterWideReasonTexts } from '../systems/contract/actions/health.ts';
+import { refusedPreview } from '../systems/contract/actions/preview.ts';
+import { createMemberTarget } from '../systems/contract/actions/targets.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
 import { restartOperation, toSingleContainerGroups } from './container-actions.ts';
 import {
   type ContainerOperation,

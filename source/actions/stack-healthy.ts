@@ -1,7 +1,7 @@
 import { StackError } from '../base/errors.ts';
 import { serverProblemsOf } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
-import type { ActionRunContext } from '../systems/kit/types.ts';
+import type { ActionRunContext } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
 /** Long enough to start the containers, elect a leader, resume replication and outlast Sentinel's 30 s TILT mode. */

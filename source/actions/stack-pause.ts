@@ -4,8 +4,8 @@ import type { ContainerRow } from '../model/report.ts';
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { createActionPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../systems/kit/types.ts';
+import { createActionPreview } from '../systems/contract/actions/preview.ts';
+import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../systems/contract/actions/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 import { waitForStackHealthy } from './stack-healthy.ts';
 

@@ -154,7 +154,7 @@ const bundles = [
   // An attached relay runs this one file in its helper container, which has Debian's Node.js 20.
   build({
     ...common,
-    entryPoints: ['source/drills/attach/agent/main.ts'],
+    entryPoints: ['source/rehearsal/attach/agent/main.ts'],
     outfile: 'dist/bundle/relay-agent.cjs',
     format: 'cjs',
     banner: {},

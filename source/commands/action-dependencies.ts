@@ -3,9 +3,9 @@ import { createNoFileError, nameUnchosenProject } from '../platform/compose/proj
 import { openProjectEngine } from '../platform/compose/project/config.ts';
 import { findComposeProject } from '../platform/compose/project/find.ts';
 import { connectPlatform } from '../platform/connect.ts';
+import type { ActionDependencies } from '../systems/contract/actions/types.ts';
+import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
-import type { DrillMonitor } from '../systems/kit/drills/types.ts';
-import type { ActionDependencies } from '../systems/kit/types.ts';
 import { openActionJournal } from './action-journal.ts';
 import { filterConnectionsByCluster } from './cluster-connections.ts';
 import { createHealDependencies } from './stack/heal-dependencies.ts';

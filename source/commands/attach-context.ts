@@ -1,8 +1,8 @@
 /** What the commands that attach to a client share. */
 import process from 'node:process';
 import { StackError } from '../base/errors.ts';
-import type { AttachContext, AttachTargets } from '../drills/attach/plan.ts';
 import { connectPlatform } from '../platform/connect.ts';
+import type { AttachContext, AttachTargets } from '../rehearsal/attach/plan.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from './command-dependencies.ts';
 import { createTerminalPrompt } from './drill/drill-confirm.ts';

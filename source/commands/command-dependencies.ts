@@ -1,6 +1,6 @@
 import type { ProgressOutput } from '../actions/project/progress.ts';
 import type { Monitor } from '../monitor/types.ts';
-import type { DrillMonitor } from '../systems/kit/drills/types.ts';
+import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import type { TextOptions } from '../text/plain-table.ts';
 import type { Flags } from './flags.ts';
 

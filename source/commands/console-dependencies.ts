@@ -1,5 +1,5 @@
 import type { ConsoleDependencies } from '../actions/consoles.ts';
-import { createCleanupRegistry } from '../drills/journal/cleanups.ts';
+import { createCleanupRegistry } from '../journal/cleanups.ts';
 import { connectPlatform } from '../platform/connect.ts';
 import { createEngineCliRunners } from '../platform/engine-cli.ts';
 import type { Platform } from '../platform/platform.ts';

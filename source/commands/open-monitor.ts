@@ -1,7 +1,7 @@
 import { debug, ignoreError } from '../base/debug.ts';
 import { readComposeFlags } from '../config/startup.ts';
-import type { CleanupOrigin } from '../drills/journal/cleanups.ts';
-import { hasJournalEntries } from '../drills/journal/leftovers.ts';
+import type { CleanupOrigin } from '../journal/cleanups.ts';
+import { hasJournalEntries } from '../journal/leftovers.ts';
 import type { HeartbeatOptions } from '../monitor/heartbeat.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { Monitor, MonitorOptions } from '../monitor/types.ts';
@@ -45,7 +45,7 @@ async function loadHeartbeat(
   readOrigin: () => CleanupOrigin,
 ): ReturnType<NonNullable<HeartbeatOptions['open']>> {
   const { openHeartbeat } = await import('../heartbeat/heartbeat.ts');
-  const { createCleanupRegistry } = await import('../drills/journal/cleanups.ts');
+  const { createCleanupRegistry } = await import('../journal/cleanups.ts');
   return (emit) => openHeartbeat(emit, program && createCleanupRegistry(env, program, readOrigin));
 }
 
@@ -112,7 +112,7 @@ export function openMonitor({
     },
     async readUnhealed(stack, engine) {
       if (ignoresJournal || !hasJournalEntries(env, stack)) return [];
-      const { readUnhealedFaults } = await import('../drills/journal/unhealed.ts');
+      const { readUnhealedFaults } = await import('../journal/unhealed.ts');
       return readUnhealedFaults(env, stack, engine);
     },
     async openProbe(kind, access, probeTimeoutMs) {

@@ -2,18 +2,22 @@ import { ignoreError } from '../base/debug.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
 import { readComposeFlags, setComposeFlags, startAddressPrefix } from '../config/startup.ts';
-import type { AttachController } from '../drills/attach/types.ts';
 import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { platformTraitsAt } from '../platform/address.ts';
+import type { AttachController } from '../rehearsal/attach/types.ts';
 import { systemNames, systemOfMember } from '../systems/by-system.ts';
-import type { Doctor } from '../systems/kit/check.ts';
-import type { ConnectionStringSource, ConsoleFinder, PasswordPrompts } from '../systems/kit/console-types.ts';
-import type { DrillController, DrillMonitor, JournalEntry } from '../systems/kit/drills/types.ts';
-import type { Action, ActionController } from '../systems/kit/types.ts';
+import type {
+  ConnectionStringSource,
+  ConsoleFinder,
+  PasswordPrompts,
+} from '../systems/contract/actions/console-types.ts';
+import type { Action, ActionController } from '../systems/contract/actions/types.ts';
+import type { Doctor } from '../systems/contract/diagnosis/check.ts';
+import type { DrillController, DrillMonitor, JournalEntry } from '../systems/contract/drills/types.ts';
 import type { StackSwitcher, UiDependencies } from '../ui/dependencies.ts';
 import type { StackScope } from './command-dependencies.ts';
 import { terminalNotificationKinds } from './flag-table.ts';

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { StackError } from '../base/errors.ts';
-import { isEntryOnEngine, openJournal } from '../drills/journal/journal.ts';
-import { isLedgerCleanupEntry } from '../drills/journal/journal-entry.ts';
+import { isEntryOnEngine, openJournal } from '../journal/journal.ts';
+import { isLedgerCleanupEntry } from '../journal/journal-entry.ts';
 import { connectPlatform } from '../platform/connect.ts';
 import { attachProcessLists } from '../systems/find/stack-discovery.ts';
 import type { StackSwitcher } from '../ui/dependencies.ts';

@@ -3,8 +3,8 @@ import { sanitizeLine } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { listProbeKeys, systemNames } from '../systems/by-system.ts';
-import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
-import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
+import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 
 /** Covers members that are known by address. Members that run in containers are covered by the container checks. */
 export const listedMemberCheck: DoctorCheck = {

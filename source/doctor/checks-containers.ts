@@ -5,11 +5,11 @@ import type { Finding } from '../model/finding.ts';
 import { adviseOnFailure, isErrorExit } from '../model/member-reasons.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { healthLogCommand, whereToInspect } from '../platform/engine-cli.ts';
+import { findCopySource } from '../systems/advice/copy-source.ts';
+import { findCrashCause, knownCrashCauses } from '../systems/advice/restart-causes.ts';
+import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
-import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
-import { findCopySource } from '../systems/kit/copy-source.ts';
-import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
-import { findCrashCause, knownCrashCauses } from '../systems/kit/restart-causes.ts';
 import { systemByName } from '../systems/systems.ts';
 
 const driftAdvice =

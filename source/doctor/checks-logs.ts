@@ -1,5 +1,5 @@
 import { formatDuration } from '../base/format.ts';
-import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
+import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 
 export const recurringLogLineCheck: DoctorCheck = {
   id: 'containers.recurring-errors',

@@ -1,12 +1,12 @@
 import { formatBytes, formatDuration, formatList, plural, sanitizeLine } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
+import { isOlderVersion } from '../base/version.ts';
 import type { Finding } from '../model/finding.ts';
 import type { EngineFacts } from '../platform/diagnostics.ts';
 import { cidrsOverlap, subnetsOfContainers } from '../platform/networks.ts';
-import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
-import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
-import { MiB } from '../systems/kit/metrics.ts';
-import { isOlderVersion } from '../systems/kit/version.ts';
+import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
+import { MiB } from '../systems/contract/metrics.ts';
 import { listedMemberCheck } from './checks-connection.ts';
 
 const GiB = 2 ** 30;

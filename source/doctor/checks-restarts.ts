@@ -4,11 +4,11 @@ import type { Finding } from '../model/finding.ts';
 import type { ContainerRow, Report } from '../model/report.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
 import { formatContainerLabel } from '../stack/container-rules.ts';
-import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
-import { findCopySource } from '../systems/kit/copy-source.ts';
-import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
-import { isCrashLooping } from '../systems/kit/facts-logs.ts';
-import { findCrashCause, knownCrashCauses } from '../systems/kit/restart-causes.ts';
+import { findCopySource } from '../systems/advice/copy-source.ts';
+import { isCrashLooping } from '../systems/advice/facts-logs.ts';
+import { findCrashCause, knownCrashCauses } from '../systems/advice/restart-causes.ts';
+import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
 export const crashLoopChecks: readonly DoctorCheck[] = [

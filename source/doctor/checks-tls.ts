@@ -6,9 +6,9 @@ import type { MemberAccess } from '../model/access.ts';
 import { parseEngineHostname } from '../platform/address.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Endpoint, Platform } from '../platform/platform.ts';
+import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import type { UnverifiedConnection } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { joinHostPort } from '../systems/find/ports.ts';
-import { createFinding, type DoctorCheck } from '../systems/kit/check.ts';
-import type { UnverifiedConnection } from '../systems/kit/doctor-facts.ts';
 
 export const unverifiedConnectionCheck: DoctorCheck = {
   id: 'machine.unverified-connection',

@@ -1,8 +1,8 @@
 import type { Finding } from '../model/finding.ts';
 import { orchestratorReasons } from '../stack/orchestrator.ts';
 import { hasMonitoredTargets } from '../stack/verdict.ts';
-import type { CheckArea, DoctorCheck } from '../systems/kit/check.ts';
-import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
+import type { CheckArea, DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 
 type State = NonNullable<DoctorFacts['stackState']>;
 

@@ -1,5 +1,5 @@
 import { systemNames } from '../systems/by-system.ts';
-import type { DoctorCheck } from '../systems/kit/check.ts';
+import type { DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { containerChecks } from './checks-containers.ts';

@@ -5,8 +5,8 @@ import { conditionOf, describeCode, type Finding, fixOf } from '../model/finding
 import { findExplanation, groupByCause, idOf, isLoggedAbout, kindOf, listContext } from '../stack/causes.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/kit/check.ts';
-import type { DoctorFacts } from '../systems/kit/doctor-facts.ts';
+import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { isSameProblem } from './same-problem.ts';
 
 type Result = {

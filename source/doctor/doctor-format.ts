@@ -1,5 +1,5 @@
 import { plural } from '../base/format.ts';
-import type { Diagnosis, DoctorEntry } from '../systems/kit/check.ts';
+import type { Diagnosis, DoctorEntry } from '../systems/contract/diagnosis/check.ts';
 
 /** One labeled line of the formatted findings. */
 export type FindingLine = {

@@ -2,7 +2,7 @@ import type { Finding } from '../model/finding.ts';
 import { adviseOnFailure, isErrorExit } from '../model/member-reasons.ts';
 import type { ContainerRow, MemberRowBase, Report } from '../model/report.ts';
 import { clustersIn } from '../stack/clusters.ts';
-import type { DoctorEntry } from '../systems/kit/check.ts';
+import type { DoctorEntry } from '../systems/contract/diagnosis/check.ts';
 
 /** `allowsActions` is true if keyboard shortcuts may change the stack. */
 type HintContext = {

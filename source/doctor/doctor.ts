@@ -1,5 +1,5 @@
 import { toProblem } from '../base/errors.ts';
-import type { Diagnosis, Doctor } from '../systems/kit/check.ts';
+import type { Diagnosis, Doctor } from '../systems/contract/diagnosis/check.ts';
 
 /** Creates a doctor that runs `examination`. Concurrent requests share a single run. */
 export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {

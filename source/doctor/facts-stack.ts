@@ -2,11 +2,11 @@ import { formatList } from '../base/format.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
+import { readCrashedContainerLogs, readLogTails } from '../systems/advice/facts-logs.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { ExaminedMember } from '../systems/kit/connection.ts';
-import type { DoctorFacts, MemberFactsBySystem } from '../systems/kit/doctor-facts.ts';
-import { readCrashedContainerLogs, readLogTails } from '../systems/kit/facts-logs.ts';
-import { createReadFailureCollector, type ReadFailureCollector } from '../systems/kit/read-failures.ts';
+import type { ExaminedMember } from '../systems/clients/connection.ts';
+import { createReadFailureCollector, type ReadFailureCollector } from '../systems/clients/read-failures.ts';
+import type { DoctorFacts, MemberFactsBySystem } from '../systems/contract/diagnosis/doctor-facts.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

@@ -1,10 +1,10 @@
 import type { HealthCheckedApp } from '../base/app.ts';
 import { ignoreError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
+import type { DrillReport } from '../model/drills/report.ts';
 import type { StackState } from '../model/view.ts';
 import { createStore } from '../monitor/store.ts';
-import type { DrillReport } from '../systems/kit/drills/report-types.ts';
-import type { DrillController, DrillPlan, DrillProgress, JournalEntry } from '../systems/kit/drills/types.ts';
+import type { DrillController, DrillPlan, DrillProgress, JournalEntry } from '../systems/contract/drills/types.ts';
 import type { ScreenHold } from './run/screen-hold.ts';
 import type { DrillRunner } from './runner.ts';
 
@@ -77,7 +77,7 @@ export function createDrillController(options: {
   const refresh = async (): Promise<void> => {
     const opened = await open();
     await refreshFacts(opened);
-    const [currentApps, { describeCheckedApp }] = await Promise.all([opened.apps(), import('./app/app.ts')]);
+    const [currentApps, { describeCheckedApp }] = await Promise.all([opened.apps(), import('../application/app.ts')]);
     apps = currentApps;
     appNames = currentApps.map(describeCheckedApp);
   };

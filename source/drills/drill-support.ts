@@ -1,7 +1,7 @@
-import type { DrillSupport } from '../systems/kit/drills/drill-support.ts';
+import { measuredSystems, proxyWriteSupportOf } from '../ledger/measured-systems.ts';
+import type { DrillSupport } from '../systems/contract/drills/drill-support.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { measuredSystems, proxyWriteSupportOf } from './measured-systems.ts';
 
 async function loadDrillSupport(): Promise<ReadonlyMap<string, DrillSupport>> {
   const loaded = await Promise.all(

@@ -1,10 +1,10 @@
 import type { HealthCheckedApp } from '../base/app.ts';
 import { logIgnoredError } from '../base/debug.ts';
 import { toProblem } from '../base/errors.ts';
+import { openJournal } from '../journal/journal.ts';
+import type { DrillReport } from '../model/drills/report.ts';
 import type { StackState } from '../model/view.ts';
-import type { DrillReport } from '../systems/kit/drills/report-types.ts';
-import type { Drill, DrillFacts, DrillPlan } from '../systems/kit/drills/types.ts';
-import { openJournal } from './journal/journal.ts';
+import type { Drill, DrillFacts, DrillPlan } from '../systems/contract/drills/types.ts';
 import { emptyDrillFacts, narrowFacts, readDrillFacts, type StackFacts } from './plan/facts.ts';
 import { planDrill } from './plan/plan.ts';
 import { saveDrillReport } from './report/history.ts';

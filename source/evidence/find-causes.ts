@@ -5,9 +5,9 @@ import type { SystemName } from '../base/topology.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import { type Finding, problemsOf } from '../model/finding.ts';
 import { clusterAround } from '../stack/causes.ts';
-import type { CauseContext, CauseSearch } from '../systems/kit/cause-search.ts';
-import { isResponding, listRunningMembers } from '../systems/kit/examined-members.ts';
-import { probeTimeoutMs } from '../systems/kit/inspection.ts';
+import type { CauseContext, CauseSearch } from '../systems/contract/diagnosis/cause-search.ts';
+import { isResponding, listRunningMembers } from '../systems/contract/diagnosis/examined-members.ts';
+import { probeTimeoutMs } from '../systems/contract/diagnosis/inspection.ts';
 import { systemByName } from '../systems/systems.ts';
 import { createNetworkSearch } from './lost-networks.ts';
 

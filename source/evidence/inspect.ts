@@ -10,17 +10,17 @@ import type { Report } from '../model/report.ts';
 import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { listComponentDependencies, systemSupportedBy } from '../stack/components.ts';
+import { judgeAttempts } from '../systems/advice/backlogs.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { ExaminedMember } from '../systems/kit/connection.ts';
-import { isResponding, listRunningMembers } from '../systems/kit/examined-members.ts';
+import type { ExaminedMember } from '../systems/clients/connection.ts';
+import { createReadFailureCollector } from '../systems/clients/read-failures.ts';
+import { isResponding, listRunningMembers } from '../systems/contract/diagnosis/examined-members.ts';
 import {
   expensiveCheckIntervalMs,
   type Gauge,
   type InspectionContext,
   type SystemInspection,
-} from '../systems/kit/inspection.ts';
-import { judgeAttempts } from '../systems/kit/prerequisites/backlogs.ts';
-import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
+} from '../systems/contract/diagnosis/inspection.ts';
 import { systems } from '../systems/systems.ts';
 import { createExplainer } from './explain/explain.ts';
 import { findCauses } from './find-causes.ts';

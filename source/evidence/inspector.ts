@@ -11,7 +11,7 @@ import type { CreateInspector, Inspector } from '../monitor/types.ts';
 import { assessSnapshot } from '../stack/assess.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { describeLosses, type Inventory } from '../systems/kit/inspection.ts';
+import { describeLosses, type Inventory } from '../systems/contract/diagnosis/inspection.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { createStackInspection, type InspectionOptions, type Inspections, loadInspections } from './inspect.ts';

@@ -6,9 +6,9 @@ import { type Finding, problemsOf } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { whereToInspect } from '../platform/engine-cli.ts';
-import type { Cause, CauseContext, CauseSearch } from '../systems/kit/cause-search.ts';
-import { createFinding } from '../systems/kit/check.ts';
-import type { InspectionContext } from '../systems/kit/inspection.ts';
+import type { Cause, CauseContext, CauseSearch } from '../systems/contract/diagnosis/cause-search.ts';
+import { createFinding } from '../systems/contract/diagnosis/check.ts';
+import type { InspectionContext } from '../systems/contract/diagnosis/inspection.ts';
 
 /** Network modes in which a container deliberately has no network of its own. */
 const noOwnNetworkMode = /^(host|none|container:.*|pasta.*|slirp4netns.*)$/;

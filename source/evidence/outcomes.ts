@@ -8,7 +8,7 @@ import type { ErrorRow } from '../model/errors.ts';
 import type { Finding } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
 import type { Platform } from '../platform/platform.ts';
-import { isConnectionError, isRoutineError } from '../systems/kit/client-errors/classify.ts';
+import { isConnectionError, isRoutineError } from '../systems/advice/client-errors/classify.ts';
 import type { ClassifiedLog } from './classify/classified-log.ts';
 import type { ErrorCollector } from './classify/collector.ts';
 import type { ErrorGroup } from './classify/error-list.ts';

@@ -3,9 +3,9 @@
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../platform/container.ts';
 import { isAnonymousVolume, isWithinFolder } from '../platform/storage.ts';
+import type { DataRules, ServerSettings } from '../systems/contract/data-rules.ts';
 import { extractCommands, optionValue } from '../systems/find/command.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
-import type { DataRules, ServerSettings } from '../systems/kit/data-rules.ts';
 import { dataRulesBySystem } from './rules.ts';
 
 export type Startup = Pick<ContainerDetails, 'argv' | 'env' | 'workingDirectory' | 'origin' | 'ports'> & {

@@ -9,7 +9,7 @@ import {
   type Remount,
   type StorageArea,
 } from '../platform/storage.ts';
-import type { DataLocation } from '../systems/kit/data-rules.ts';
+import type { DataLocation } from '../systems/contract/data-rules.ts';
 import { isCustomaryDataPath } from './directories.ts';
 
 /** `location` has absolute directories. `storage` is null if the platform does not report it. */

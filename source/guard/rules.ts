@@ -1,6 +1,6 @@
 import type { SystemName } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { DataRules } from '../systems/kit/data-rules.ts';
+import type { DataRules } from '../systems/contract/data-rules.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

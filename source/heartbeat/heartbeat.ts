@@ -7,7 +7,7 @@ import type { SystemName } from '../base/topology.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { Heartbeat } from '../monitor/heartbeat.ts';
 import type { Cleanup, RegisterCleanup } from '../platform/faults/undo-steps.ts';
-import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/kit/heartbeat.ts';
+import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/contract/heartbeat.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from './writer.ts';

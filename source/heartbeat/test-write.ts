@@ -2,7 +2,7 @@ import { ignoreError } from '../base/debug.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import { startCountdown } from '../base/wait.ts';
 import type { MemberAccess } from '../model/access.ts';
-import type { WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
+import type { WriteOutcome } from '../systems/contract/drills/ledger-store.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

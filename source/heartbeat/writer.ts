@@ -1,9 +1,9 @@
 import { ignoreError } from '../base/debug.ts';
+import { withMemberTimeout } from '../base/timeout.ts';
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import type { MemberAccess } from '../model/access.ts';
-import { errorMessageOf } from '../systems/kit/failures.ts';
-import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/kit/heartbeat.ts';
-import { withMemberTimeout } from '../systems/kit/timeout.ts';
+import { errorMessageOf } from '../systems/clients/failures.ts';
+import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/contract/heartbeat.ts';
 
 /** The normal write interval. During an outage, writes are retried every `retryMs`, the rate at which members are polled. */
 const writeIntervalMs = 1_000;

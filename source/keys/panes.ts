@@ -1,4 +1,4 @@
-import type { PaneId, SystemPane } from '../systems/kit/pane.ts';
+import type { PaneId, SystemPane } from '../systems/contract/pane.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

@@ -1,9 +1,9 @@
 import type { ProjectCommand } from '../base/project-command.ts';
-import type { AttachPurpose, LiveStatement } from '../drills/attach/types.ts';
+import type { CutKind, RelayFault } from '../model/drills/rehearsal.ts';
 import type { UserCapability } from '../platform/platform.ts';
-import type { CutKind, RelayFault } from '../systems/kit/drills/rehearsal-types.ts';
-import type { PaneId } from '../systems/kit/pane.ts';
-import type { ActionTarget } from '../systems/kit/types.ts';
+import type { AttachPurpose, LiveStatement } from '../rehearsal/attach/types.ts';
+import type { ActionTarget } from '../systems/contract/actions/types.ts';
+import type { PaneId } from '../systems/contract/pane.ts';
 
 /** The contexts in which keys are active. The active scopes, innermost first, determine which binding a chord triggers. */
 export const keyScopes = [

@@ -1,6 +1,6 @@
 /** Finds the error with which a program ended. Its last line is usually a frame, or the version of its runtime. */
 import { sanitizeLine } from '../base/format.ts';
-import { classifyError } from '../systems/kit/client-errors/classify.ts';
+import { classifyError } from '../systems/advice/client-errors/classify.ts';
 import { parseLogLevel } from './levels.ts';
 
 /** The line that names an exception in Node.js, Python, Java, .NET, PHP, Go and Rust, or in Ruby. */

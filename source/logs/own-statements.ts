@@ -1,4 +1,4 @@
-import { ownStatementTag } from '../systems/kit/own-statements.ts';
+import { ownStatementTag } from '../systems/clients/own-statements.ts';
 import type { LogLine, LogSink, LogTimestamp } from './types.ts';
 
 const asterisk = 0x2a;

@@ -1,8 +1,8 @@
 import type { StackComponent } from '../base/events.ts';
+import type { DrillReport, DrillVerdict } from '../model/drills/report.ts';
 import type { Incident } from '../model/incident.ts';
 import type { StackView } from '../model/view.ts';
 import { isWritable, isWriteTarget } from '../stack/components.ts';
-import type { DrillReport, DrillVerdict } from '../systems/kit/drills/report-types.ts';
 import { systemByName } from '../systems/systems.ts';
 import type { MetricFamily, MetricLabels, MetricSample } from './exposition.ts';
 import { clustersWithMetricLabels, createGauge } from './gauges.ts';

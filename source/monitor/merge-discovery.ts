@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { toProblem } from '../base/errors.ts';
+import { omitNullish } from '../base/fields.ts';
 import {
   type Container,
   type Member,
@@ -11,7 +12,6 @@ import {
 import type { DiscoveredStack } from '../model/access.ts';
 import type { PlatformConnectionStatus, Snapshot } from '../model/snapshot.ts';
 import type { ContainerDetails } from '../platform/container.ts';
-import { omitNullish } from '../systems/kit/fields.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
 export function mergeDiscovery(before: DiscoveredStack | null, discovered: DiscoveredStack): DiscoveredStack {

@@ -1,6 +1,6 @@
 import type { MemberAccess } from '../model/access.ts';
 import type { ProbeResults } from '../model/by-system.ts';
-import type { OpenProbe, Probe } from '../systems/kit/connection.ts';
+import type { OpenProbe, Probe } from '../systems/clients/connection.ts';
 import { systems } from '../systems/systems.ts';
 
 /** The kinds of status query that a member can receive. PostgreSQL and Patroni are queried separately. */

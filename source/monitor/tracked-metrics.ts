@@ -2,7 +2,7 @@ import type { SystemName } from '../base/topology.ts';
 import type { ReportsBySystem } from '../model/by-system.ts';
 import type { ContainerRow, Report } from '../model/report.ts';
 import { membersIn } from '../stack/clusters.ts';
-import { MiB, type RowMetric, rowMetric } from '../systems/kit/metrics.ts';
+import { MiB, type RowMetric, rowMetric } from '../systems/contract/metrics.ts';
 import { systems } from '../systems/systems.ts';
 
 type Rows = { readonly containers: ContainerRow } & {

@@ -1,5 +1,5 @@
 /** The contract for deploying the included stack, on platforms that do it without Compose. */
-import type { RunSubprocess } from '../base/run.ts';
+import type { RunSubprocess } from '../base/process/run.ts';
 
 export type Deployer = {
   /** Creates or updates the included stack. It may not be healthy yet when this resolves. @throws StackError */

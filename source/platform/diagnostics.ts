@@ -1,5 +1,5 @@
 /** What the doctor needs to know about a container engine. */
-import type { RunSubprocess } from '../base/run.ts';
+import type { RunSubprocess } from '../base/process/run.ts';
 import type { ComposeProject } from './compose/compose.ts';
 import type { ContainerDetails } from './container.ts';
 import type { EngineNetwork } from './networks.ts';

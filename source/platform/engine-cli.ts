@@ -4,7 +4,7 @@ import {
   createSubprocessRunner,
   type RunInteractive,
   type RunSubprocess,
-} from '../base/run.ts';
+} from '../base/process/run.ts';
 import { type Platform, requireCapability } from './platform.ts';
 import { appendSystemDirsToPath, isInstalled } from './programs.ts';
 

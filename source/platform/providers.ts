@@ -2,7 +2,7 @@
  * Selects the implementations of the contracts that are not part of an open `Platform`. Like `connect.ts`, this file
  * names platforms so that its callers need not. Each implementation is loaded on first use.
  */
-import type { RunSubprocess } from '../base/run.ts';
+import type { RunSubprocess } from '../base/process/run.ts';
 import type { ComposeProject } from './compose/compose.ts';
 import type { EngineInstaller, EngineInstallerOptions, EngineInventory, ResourceRemover } from './compose/engine.ts';
 import type { Deployer } from './deployment.ts';

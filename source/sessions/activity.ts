@@ -6,14 +6,14 @@ import type { ErrorRow } from '../model/errors.ts';
 import { conditionOf } from '../model/finding.ts';
 import type { Report } from '../model/report.ts';
 import { membersIn } from '../stack/clusters.ts';
-import type { OpenProbe, Probe } from '../systems/kit/connection.ts';
+import type { OpenProbe, Probe } from '../systems/clients/connection.ts';
 import {
   type ClientConnectionGroup,
   type MemberActivity,
   type Session,
   sessionKeyOf,
-} from '../systems/kit/sessions.ts';
-import { compareStatements, maxStatements } from '../systems/kit/statements.ts';
+} from '../systems/contract/sessions.ts';
+import { compareStatements, maxStatements } from '../systems/contract/statements.ts';
 import { createClientNamer, type SessionContext } from './naming.ts';
 import { type MemberSessionData, type Origin, type SessionSource, summarizeClient } from './source.ts';
 

@@ -12,8 +12,8 @@ import {
 import { createLocalProgramFinder } from '../monitor/clients/programs.ts';
 import type { Platform } from '../platform/platform.ts';
 import { requireCapability } from '../platform/platform.ts';
-import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
-import type { Session } from '../systems/kit/sessions.ts';
+import type { ConnectionStringInput } from '../systems/clients/connection-strings.ts';
+import type { Session } from '../systems/contract/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

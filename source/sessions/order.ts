@@ -4,7 +4,7 @@ import {
   type SessionRow,
   sessionKeyOf,
   type WaitTree,
-} from '../systems/kit/sessions.ts';
+} from '../systems/contract/sessions.ts';
 
 const ranks: Readonly<Record<string, number>> = {
   active: 0,

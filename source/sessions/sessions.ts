@@ -7,7 +7,13 @@ import type { Report } from '../model/report.ts';
 import { createStore } from '../monitor/store.ts';
 import { clustersIn, membersIn } from '../stack/clusters.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { MemberRowFields, QueryRow, SessionMonitor, SessionsState, SessionView } from '../systems/kit/sessions.ts';
+import type {
+  MemberRowFields,
+  QueryRow,
+  SessionMonitor,
+  SessionsState,
+  SessionView,
+} from '../systems/contract/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { SessionContext } from './naming.ts';

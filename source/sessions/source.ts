@@ -6,7 +6,7 @@ import {
   type SessionRow,
   type SessionsState,
   sessionKeyOf,
-} from '../systems/kit/sessions.ts';
+} from '../systems/contract/sessions.ts';
 import type { SessionContext } from './naming.ts';
 
 /** The member that a row was read from, with its system and role. */

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { MemberAccess } from '../model/access.ts';
 import { containerNamesByAddress } from '../monitor/clients/names.ts';
-import type { OpenProbe } from '../systems/kit/connection.ts';
+import type { OpenProbe } from '../systems/clients/connection.ts';
 import {
   type BlockingTreeSession,
   type MemberRowFields,
@@ -9,8 +9,8 @@ import {
   type SessionsState,
   type SessionView,
   sessionKeyOf,
-} from '../systems/kit/sessions.ts';
-import { rankStatements } from '../systems/kit/statements.ts';
+} from '../systems/contract/sessions.ts';
+import { rankStatements } from '../systems/contract/statements.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { ActivitySource } from './activity.ts';

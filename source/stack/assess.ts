@@ -8,7 +8,7 @@ import { createReason, isSameFinding } from '../model/member-reasons.ts';
 import type { ClusterReport, Report } from '../model/report.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import { buildRecordBySystem, splitIntoClusters, systemNames } from '../systems/by-system.ts';
-import type { Cluster } from '../systems/kit/clusters.ts';
+import type { Cluster } from '../systems/contract/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { linkFindings, withContext, withRestart } from './causes.ts';

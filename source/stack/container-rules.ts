@@ -1,3 +1,4 @@
+import { omitNullish } from '../base/fields.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { emptyReading } from '../base/reading.ts';
 import { displayName } from '../base/replicas.ts';
@@ -8,7 +9,6 @@ import { rowErrorFields } from '../model/presence.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { ServiceState } from '../model/service.ts';
 import type { Snapshot } from '../model/snapshot.ts';
-import { omitNullish } from '../systems/kit/fields.ts';
 import { upCommandOf } from './project-rules.ts';
 import { listServiceInputs } from './services/inputs.ts';
 import { judgeService } from './services/state.ts';

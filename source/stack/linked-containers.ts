@@ -2,7 +2,7 @@
 import { type Container, defaultNetworks, type SystemName } from '../base/topology.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { splitIntoClusters, systemNames } from '../systems/by-system.ts';
-import { mergeOverlappingGroups } from '../systems/kit/clusters.ts';
+import { mergeOverlappingGroups } from '../systems/contract/clusters.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 

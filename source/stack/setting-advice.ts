@@ -2,8 +2,8 @@
 import { sanitizeLine } from '../base/format.ts';
 import { type Finding, fixOf } from '../model/finding.ts';
 import type { Snapshot } from '../model/snapshot.ts';
+import type { SettingPlace } from '../systems/advice/setting-places.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { SettingPlace } from '../systems/kit/setting-places.ts';
 import { systemByName } from '../systems/systems.ts';
 
 /** Tells a setting's name from an ordinary word, such as `port`, `save` or `user`. */

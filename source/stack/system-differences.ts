@@ -4,7 +4,7 @@ import type { SystemName as Name } from '../base/topology.ts';
 import type { ReportsBySystem } from '../model/by-system.ts';
 import type { MemberRowBase, Report } from '../model/report.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { pairRowsByName } from '../systems/kit/changes.ts';
+import { pairRowsByName } from '../systems/contract/changes.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { clustersIn, membersIn } from './clusters.ts';

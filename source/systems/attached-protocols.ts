@@ -1,6 +1,6 @@
 /** The protocols of an attached relay, by system. The helper container bundles this list, and not systems.ts. */
 import { StackError } from '../base/errors.ts';
-import type { AttachedProtocol } from './kit/relay/attached.ts';
+import type { AttachedProtocol } from './contract/relay/attached.ts';
 import { attachedPostgres } from './postgres/relay/attached-protocol.ts';
 import { attachedRedis } from './redis/relay/attached-protocol.ts';
 

@@ -1,7 +1,7 @@
 import type { SystemName as Name } from '../base/topology.ts';
 import type { BySystem, ProbeResults } from '../model/by-system.ts';
 import type { Snapshot } from '../model/snapshot.ts';
-import type { Cluster } from './kit/clusters.ts';
+import type { Cluster } from './contract/clusters.ts';
 import type { System } from './system.ts';
 import { coreSystems, systemByName, systems } from './systems.ts';
 

@@ -1,14 +1,18 @@
-import type { AttachController } from '../drills/attach/types.ts';
 import type { ServiceReader } from '../evidence/services/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
+import type { DrillReport } from '../model/drills/report.ts';
 import type { RecordingControls, TimeTravel } from '../monitor/types.ts';
 import type { StackChoice } from '../platform/platform.ts';
-import type { Doctor } from '../systems/kit/check.ts';
-import type { ConnectionStringSource, ConsoleFinder, PasswordPrompts } from '../systems/kit/console-types.ts';
-import type { DrillReport } from '../systems/kit/drills/report-types.ts';
-import type { DrillController } from '../systems/kit/drills/types.ts';
-import type { SessionMonitor } from '../systems/kit/sessions.ts';
-import type { ActionController } from '../systems/kit/types.ts';
+import type { AttachController } from '../rehearsal/attach/types.ts';
+import type {
+  ConnectionStringSource,
+  ConsoleFinder,
+  PasswordPrompts,
+} from '../systems/contract/actions/console-types.ts';
+import type { ActionController } from '../systems/contract/actions/types.ts';
+import type { Doctor } from '../systems/contract/diagnosis/check.ts';
+import type { DrillController } from '../systems/contract/drills/types.ts';
+import type { SessionMonitor } from '../systems/contract/sessions.ts';
 import type { ThemeSettings } from '../text/theme.ts';
 
 export type ScreenPreferences = { readonly theme: ThemeSettings; readonly opensOnTopology: boolean };

@@ -1,5 +1,5 @@
 import type { KeyIntent } from '../keys/types.ts';
-import type { PaneId } from '../systems/kit/pane.ts';
+import type { PaneId } from '../systems/contract/pane.ts';
 import { nextSortOrder } from '../text/table.ts';
 import { moveInActionLayer } from './actions/state-actions.ts';
 import { clearRowMarks, markedRowKeys } from './actions/state-marks.ts';

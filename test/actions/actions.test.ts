@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
 import { createActionController } from '../../source/actions/actions.ts';
-import { createActionPreview } from '../../source/systems/kit/preview.ts';
-import type { Action, ActionController, ActionProgress, ActionRunContext } from '../../source/systems/kit/types.ts';
+import { createActionPreview } from '../../source/systems/contract/actions/preview.ts';
+import type {
+  Action,
+  ActionController,
+  ActionProgress,
+  ActionRunContext,
+} from '../../source/systems/contract/actions/types.ts';
 import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
 import { errorWith } from '../platform/error-with.ts';
 import { fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';

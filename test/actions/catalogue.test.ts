@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
-import type { Action, ActionTarget } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget } from '../../source/systems/contract/actions/types.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
 import {
   container,

@@ -4,8 +4,8 @@ import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { Endpoint } from '../../source/platform/platform.ts';
-import type { ConsoleCommand, ConsoleContext } from '../../source/systems/kit/actions/console.ts';
-import { shellCommand } from '../../source/systems/kit/actions/console.ts';
+import type { ConsoleCommand, ConsoleContext } from '../../source/systems/contract/actions/console.ts';
+import { shellCommand } from '../../source/systems/contract/actions/console.ts';
 import { patronictlConsole } from '../../source/systems/patroni/console.ts';
 import { containerWith } from '../platform/containers.ts';
 

@@ -5,8 +5,8 @@ import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { CleanupUndo } from '../../source/platform/faults/undo-steps.ts';
-import type { ConsoleKind } from '../../source/systems/kit/console-types.ts';
-import type { ActionTarget } from '../../source/systems/kit/types.ts';
+import type { ConsoleKind } from '../../source/systems/contract/actions/console-types.ts';
+import type { ActionTarget } from '../../source/systems/contract/actions/types.ts';
 import { containerWith } from '../platform/containers.ts';
 import { errorWith } from '../platform/error-with.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { containerActions } from '../../source/actions/container-actions.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import type { ActionPreview } from '../../source/systems/kit/types.ts';
+import type { ActionPreview } from '../../source/systems/contract/actions/types.ts';
 import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-dependencies.ts';
 

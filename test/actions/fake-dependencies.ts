@@ -1,6 +1,6 @@
 import { StackError } from '../../source/base/errors.ts';
+import type { RunSubprocess } from '../../source/base/process/run.ts';
 import type { Reading } from '../../source/base/reading.ts';
-import type { RunSubprocess } from '../../source/base/run.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
@@ -10,7 +10,11 @@ import type { ContainerDetails } from '../../source/platform/container.ts';
 import { describeEngineStorage } from '../../source/platform/docker/storage.ts';
 import type { ContainerControl, Platform } from '../../source/platform/platform.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { ActionDependencies, ActionRunContext, ActionTarget } from '../../source/systems/kit/types.ts';
+import type {
+  ActionDependencies,
+  ActionRunContext,
+  ActionTarget,
+} from '../../source/systems/contract/actions/types.ts';
 import { answerComposeQuestion, includedProjectWith } from '../helpers/fake-compose.ts';
 import { fakeControl } from '../helpers/fake-control.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import type { Action } from '../../source/systems/kit/types.ts';
+import type { Action } from '../../source/systems/contract/actions/types.ts';
 import { healthySnapshot, withChanges, withMemberStatus } from '../helpers/snapshots.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';
 import { fakePatroni } from './fake-patroni.ts';

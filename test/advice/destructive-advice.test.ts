@@ -85,12 +85,12 @@ function findInCode(code: string, lang: 'ts' | 'tsx' = 'ts'): readonly string[] 
 test('no string outside the tables advises a destructive step', () => {
   const root = join(import.meta.dirname, '../../source');
   const found = globSync('**/*.{ts,tsx}', { cwd: root })
-    .filter((file) => !file.startsWith('systems/kit/risky-fixes/'))
+    .filter((file) => !file.startsWith('systems/advice/risky-fixes/'))
     .map(
       (file) => [file, findInCode(readFileSync(join(root, file), 'utf8'), file.endsWith('x') ? 'tsx' : 'ts')] as const,
     )
     .filter(([, matches]) => matches.length > 0);
-  expect(Object.fromEntries(found), 'move the advice to source/systems/kit/risky-fixes/').toEqual(notAdvice);
+  expect(Object.fromEntries(found), 'move the advice to source/systems/advice/risky-fixes/').toEqual(notAdvice);
 });
 
 test("no code's general fix is destructive, because it is printed without a precondition", () => {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { classifyError } from '../../source/systems/kit/client-errors/classify.ts';
+import { classifyError } from '../../source/systems/advice/client-errors/classify.ts';
 import { type PostgresServer, startPostgres } from '../helpers/postgres-server.ts';
 
 let server: PostgresServer;

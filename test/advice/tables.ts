@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import type { RiskyFix } from '../../source/systems/kit/risky-fixes/risky-fix.ts';
+import type { RiskyFix } from '../../source/systems/advice/risky-fixes/risky-fix.ts';
 
-const folder = join(import.meta.dirname, '../../source/systems/kit/risky-fixes');
+const folder = join(import.meta.dirname, '../../source/systems/advice/risky-fixes');
 
 /** Every risky fix by its id, such as `postgres.endSessions`. The folder is read, so that no table can be forgotten. */
 export const riskyFixes = new Map<string, RiskyFix<never>>();

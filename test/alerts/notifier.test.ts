@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runAlertNotifier } from '../../source/alerts/notifier.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { projectStateDir, selectedEngineEnvVar, writePrivateFile } from '../../source/platform/state-dir.ts';
-import { tempStateEnv } from '../drills/journal-entries.ts';
+import { tempStateEnv } from '../journal/journal-entries.ts';
 import { startWebhookReceiver } from './receiver.ts';
 
 /** Starts a notifier for the project "shop" on an engine, and returns what it has logged. */

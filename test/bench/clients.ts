@@ -5,11 +5,11 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { checkApp } from '../../source/application/app.ts';
+import { isAppFailing } from '../../source/application/app-result.ts';
 import { waitUntil } from '../../source/base/wait.ts';
-import { checkApp } from '../../source/drills/app/app.ts';
-import { isAppFailing } from '../../source/drills/app/app-result.ts';
-import type { ByPlace, ClientFault } from '../../source/systems/kit/drills/client-libraries.ts';
-import type { AppDrillResult, DrillReport } from '../../source/systems/kit/drills/report-types.ts';
+import type { ByPlace, ClientFault } from '../../source/model/drills/client-libraries.ts';
+import type { AppDrillResult, DrillReport } from '../../source/model/drills/report.ts';
 import { runCli } from '../helpers/cli.ts';
 import { freePort, programCache } from '../helpers/programs.ts';
 import { clientPrograms } from './clients/programs.ts';

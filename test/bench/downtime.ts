@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { DrillReport } from '../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../source/model/drills/report.ts';
 import { type Endpoint, startEndpoint } from '../drills/measure/endpoint.ts';
 import { postgresUrl, startRedis, startShopDatabase } from '../drills/measure/servers.ts';
 import { cli } from '../helpers/pty.ts';

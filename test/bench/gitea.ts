@@ -4,10 +4,10 @@
  */
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
-import { rehearseApplication } from '../drills/rehearsal/applications/application.ts';
-import { installGitea } from '../drills/rehearsal/applications/gitea.ts';
 import { startPostgres } from '../helpers/postgres-server.ts';
 import { cli } from '../helpers/pty.ts';
+import { rehearseApplication } from '../rehearsal/applications/application.ts';
+import { installGitea } from '../rehearsal/applications/gitea.ts';
 
 const { values } = parseArgs({ options: { against: { type: 'string' } } });
 if (values.against === undefined) {

@@ -4,13 +4,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { checkApp } from '../../source/application/app.ts';
 import { median } from '../../source/base/median.ts';
 import { waitUntil } from '../../source/base/wait.ts';
-import { checkApp } from '../../source/drills/app/app.ts';
-import { prepareShop, rehearseShop, shopPassword, startShopServers } from '../drills/rehearsal/shops.ts';
 import { postgresBin } from '../helpers/postgres-server.ts';
 import { startPgbouncer } from '../helpers/proxy-servers.ts';
 import { cli } from '../helpers/pty.ts';
+import { prepareShop, rehearseShop, shopPassword, startShopServers } from '../rehearsal/shops.ts';
 
 const shop = { name: 'ten-statements' };
 const pgbench = join(postgresBin, 'pgbench');

@@ -1,7 +1,7 @@
 /** The time that reading the changed rows adds to a trial: `npm run bench -- rows`. Needs root. */
 import { loadavg } from 'node:os';
-import { openRelays } from '../../source/drills/relay/open.ts';
-import { startShopServers } from '../drills/rehearsal/shops.ts';
+import { openRelays } from '../../source/rehearsal/relay/open.ts';
+import { startShopServers } from '../rehearsal/shops.ts';
 
 const trials = 30;
 /** A trial reads after the request that was cut, and after the one that checks the recovery. */

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { shellExitCodes } from '../../source/base/errors.ts';
-import type { DrillReport } from '../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../source/model/drills/report.ts';
 import { findDrillLeftovers, startDrill } from '../helpers/drill.ts';
 import { status } from '../helpers/stack.ts';
 import { memory } from './processes.ts';

@@ -4,11 +4,11 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { waitUntil } from '../../source/base/wait.ts';
-import { createShopFiles } from '../drills/attach/shop-files.ts';
 import { defineForeignStack } from '../helpers/foreign-stack.ts';
 import { freePort } from '../helpers/programs.ts';
 import { cli, openTerminal } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
+import { createShopFiles } from '../rehearsal/attach/shop-files.ts';
 import { quantile } from './quantile.ts';
 
 const project = 'paws-bench-trace';

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { type FileLock, tryLock } from '../../source/base/process/lock.ts';
 import { openActionJournal } from '../../source/commands/action-journal.ts';
-import type { ApplyUndo } from '../../source/drills/journal/heal.ts';
-import { openJournal } from '../../source/drills/journal/journal.ts';
+import type { ApplyUndo } from '../../source/journal/heal.ts';
+import { openJournal } from '../../source/journal/journal.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { stackStateDir } from '../../source/platform/state-dir.ts';
-import { tempStateEnv } from '../drills/journal-entries.ts';
+import { tempStateEnv } from '../journal/journal-entries.ts';
 
 const journalIn = (env: NodeJS.ProcessEnv, applyUndo: ApplyUndo = async () => null) =>
   openActionJournal({

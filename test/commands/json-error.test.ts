@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { tempStateEnv } from '../drills/journal-entries.ts';
 import { runCli } from '../helpers/cli.ts';
+import { tempStateEnv } from '../journal/journal-entries.ts';
 
 const cli = join(import.meta.dirname, '../../source/cli.ts');
 const run = (args: readonly string[]) => runCli([cli, ...args], { command: process.execPath, env: tempStateEnv() });

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
-import { tempStateEnv } from '../drills/journal-entries.ts';
+import { tempStateEnv } from '../journal/journal-entries.ts';
 
 test('past states are kept in memory only with keepsPast', async () => {
   const flags = { ...defaultFlags, host: 'unix:///nowhere/docker.sock' };

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drillCatalogue } from '../../source/drills/plan/catalogue.ts';
 import type { Report } from '../../source/model/report.ts';
-import type { Diagnosis } from '../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../source/systems/contract/diagnosis/check.ts';
 import { certificatesFor } from '../helpers/certificates.ts';
 import { runCli } from '../helpers/cli.ts';
 import {

@@ -6,9 +6,9 @@ import { redirectWarnings } from '../../source/base/warnings.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { resolveEngineHosts } from '../../source/commands/hosts.ts';
 import { createHealDependencies } from '../../source/commands/stack/heal-dependencies.ts';
-import { openJournal } from '../../source/drills/journal/journal.ts';
+import { openJournal } from '../../source/journal/journal.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
-import type { JournalEntry, UndoStep } from '../../source/systems/kit/drills/types.ts';
+import type { JournalEntry, UndoStep } from '../../source/systems/contract/drills/types.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 import { labelled } from '../platform/containers.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Report } from '../../source/model/report.ts';
-import type { Diagnosis } from '../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { completeDiagnosis } from '../helpers/diagnosis.ts';
 import { postgresBin } from '../helpers/postgres-server.ts';

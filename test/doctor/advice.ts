@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
 import type { FindingCode } from '../../source/model/finding.ts';
-import type { Diagnosis, DoctorEntry } from '../../source/systems/kit/check.ts';
+import type { Diagnosis, DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { execInService } from '../helpers/drill.ts';
 import { eventually, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { doctorChecks, stackChecks } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/diagnose.ts';
-import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
+import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import { evidenceCases } from './evidence-cases.ts';
 import { healthyFacts, recordedMember, recordedStatusOf } from './healthy.ts';
 import { proxyCases } from './proxy-cases.ts';

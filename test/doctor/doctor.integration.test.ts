@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createSubprocessRunner } from '../../source/base/run.ts';
+import { createSubprocessRunner } from '../../source/base/process/run.ts';
 import { appendSystemDirsToPath } from '../../source/platform/programs.ts';
 import { type AddressBlock, reserveAddresses } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';

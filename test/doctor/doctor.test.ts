@@ -6,8 +6,8 @@ import { evaluateChecks } from '../../source/doctor/diagnose.ts';
 import { createDoctor } from '../../source/doctor/doctor.ts';
 import { suggestFixForReason } from '../../source/doctor/doctor-hints.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Diagnosis, DoctorEntry } from '../../source/systems/kit/check.ts';
-import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
+import type { Diagnosis, DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import {
   engineLost,
   healthySnapshot,

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { RunSubprocess } from '../../source/base/run.ts';
+import type { RunSubprocess } from '../../source/base/process/run.ts';
 import { readMachineFacts } from '../../source/doctor/doctor-facts.ts';
 import type { ComposeProject } from '../../source/platform/compose/compose.ts';
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';

@@ -1,4 +1,4 @@
-import type { Diagnosis, DoctorEntry } from '../../source/systems/kit/check.ts';
+import type { Diagnosis, DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { eventually } from '../helpers/stack.ts';
 

@@ -4,9 +4,9 @@ import { StackError } from '../../source/base/errors.ts';
 import { readDoctorFacts } from '../../source/doctor/doctor-facts.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
+import { readCrashedContainerLogs } from '../../source/systems/advice/facts-logs.ts';
+import { createReadFailureCollector } from '../../source/systems/clients/read-failures.ts';
 import { parseEtcdMetrics } from '../../source/systems/etcd/doctor/examine.ts';
-import { readCrashedContainerLogs } from '../../source/systems/kit/facts-logs.ts';
-import { createReadFailureCollector } from '../../source/systems/kit/read-failures.ts';
 import { noControl } from '../helpers/fake-control.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 

@@ -1,4 +1,4 @@
-import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
+import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import { fixture } from '../systems/fixture.ts';
 
 /** A deeply mutable version of `T`. */

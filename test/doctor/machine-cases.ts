@@ -6,8 +6,8 @@ import { parseComposeFile } from '../../source/platform/compose/parse-compose-fi
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { EngineFacts } from '../../source/platform/diagnostics.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { DoctorEntry } from '../../source/systems/kit/check.ts';
-import type { DoctorFacts, MachineFacts } from '../../source/systems/kit/doctor-facts.ts';
+import type { DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
+import type { DoctorFacts, MachineFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import { healthySnapshot, now, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { fullStack } from '../platform/containers.ts';
 

@@ -7,7 +7,7 @@ import { unverifiedConnectionCheck } from '../../source/doctor/checks-tls.ts';
 import { evaluateChecks } from '../../source/doctor/diagnose.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
+import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import { healthySnapshot, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { containerWith } from '../platform/containers.ts';
 import { healthyMachine, machineProblemCases } from './machine-cases.ts';

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
-import type { RunSubprocess } from '../../source/base/run.ts';
+import type { RunSubprocess } from '../../source/base/process/run.ts';
 import { readStaleImages } from '../../source/platform/docker/deploy/drift.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 

@@ -1,7 +1,7 @@
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { DoctorEntry } from '../../source/systems/kit/check.ts';
-import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
+import type { DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import { alteredFacts, recordedMember, recordedStatusOf } from './healthy.ts';
 
 type DraftFacts = Parameters<Parameters<typeof alteredFacts>[0]>[0];

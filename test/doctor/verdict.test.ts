@@ -9,8 +9,8 @@ import { createObstacle, createReason } from '../../source/model/member-reasons.
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { mergeDiscovery } from '../../source/monitor/merge-discovery.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { createFinding } from '../../source/systems/kit/check.ts';
-import type { DoctorFacts } from '../../source/systems/kit/doctor-facts.ts';
+import { createFinding } from '../../source/systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import * as h from '../helpers/snapshots.ts';
 import { healthyMachine } from './machine-cases.ts';
 

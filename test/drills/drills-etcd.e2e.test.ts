@@ -5,7 +5,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport, projectArgs } from '../helpers/stack.ts';
-import { startTestDrill } from './journal/interrupted-drill.ts';
+import { startTestDrill } from '../journal/interrupted-drill.ts';
 
 beforeAll(ensureStack);
 

@@ -13,7 +13,7 @@ import {
 } from '../helpers/drill.ts';
 import { ensureStack, eventually, okReport, project, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
-import { findPausedContainer, startTestDrill } from './journal/interrupted-drill.ts';
+import { findPausedContainer, startTestDrill } from '../journal/interrupted-drill.ts';
 
 beforeAll(ensureStack);
 

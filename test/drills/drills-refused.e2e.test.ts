@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/plan/catalogue.ts';
-import type { DrillPlan } from '../../source/systems/kit/drills/types.ts';
+import type { DrillPlan } from '../../source/systems/contract/drills/types.ts';
 import { runCli } from '../helpers/cli.ts';
 import { drill, findDrillLeftovers } from '../helpers/drill.ts';
 import { containerOf, ensureStack, eventually, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';

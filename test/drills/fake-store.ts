@@ -1,4 +1,4 @@
-import type { LedgerConnection, LedgerStore, WriteOutcome } from '../../source/systems/kit/drills/ledger-store.ts';
+import type { LedgerConnection, LedgerStore, WriteOutcome } from '../../source/systems/contract/drills/ledger-store.ts';
 
 /** A fake store member: whether it reports being writable, and how it answers writes. Tests may change it while it is in use. */
 export type FakeMember = {

@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
-import { deleteTestWrites, openLedger } from '../../source/drills/observe/ledgers.ts';
-import { tallyWrites } from '../../source/drills/observe/tally.ts';
+import { deleteTestWrites, openLedger } from '../../source/ledger/ledgers.ts';
+import { tallyWrites } from '../../source/ledger/tally.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import { connectEngines } from '../../source/platform/docker/connect.ts';
 import type { ContainerPlatform } from '../../source/platform/platform.ts';

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { openLedger } from '../../source/drills/observe/ledgers.ts';
-import { tallyWrites } from '../../source/drills/observe/tally.ts';
+import { openLedger } from '../../source/ledger/ledgers.ts';
+import { tallyWrites } from '../../source/ledger/tally.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
-import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/systems/kit/drills/ledger-types.ts';
+import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/model/drills/ledger.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { eventually } from '../helpers/stack.ts';
 import { type ThrowAwayServer, throwAwayPostgres, throwAwayRedis } from './disposable-server.ts';

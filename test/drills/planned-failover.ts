@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { DrillReport } from '../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../source/model/drills/report.ts';
 import { resultOf } from '../helpers/drill.ts';
 import { checkSpeedGoal, expectWithinMs } from '../helpers/time-limits.ts';
 

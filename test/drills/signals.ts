@@ -1,5 +1,5 @@
 import type { Member } from '../../source/base/topology.ts';
-import type { FailoverSignal } from '../../source/systems/kit/drills/report-types.ts';
+import type { FailoverSignal } from '../../source/model/drills/report.ts';
 
 /** Collects signals, and lets a test wait for one. */
 export function collectSignals() {

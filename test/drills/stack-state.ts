@@ -3,7 +3,7 @@ import { planDrill } from '../../source/drills/plan/plan.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { StackState } from '../../source/model/view.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { Drill, DrillFacts, DrillPlan } from '../../source/systems/kit/drills/types.ts';
+import type { Drill, DrillFacts, DrillPlan } from '../../source/systems/contract/drills/types.ts';
 import type { PatroniSettings } from '../../source/systems/patroni/types.ts';
 import * as h from '../helpers/snapshots.ts';
 

@@ -3,7 +3,7 @@ import {
   predictionStep,
   predictNoDowntime,
   sumPredictionSteps,
-} from '../../source/systems/kit/drills/prediction-steps.ts';
+} from '../../source/systems/contract/drills/prediction-steps.ts';
 import type { System } from '../../source/systems/system.ts';
 import { cell } from '../../source/text/plain-table.ts';
 import { undiscoverable } from '../systems/find/undiscoverable.ts';

@@ -6,8 +6,8 @@ import { epochToMonotonicMs } from '../../source/drills/observe/recorder.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import { connectPlatform } from '../../source/platform/connect.ts';
 import { watchInjectionEvents } from '../../source/platform/docker/faults/injection-time.ts';
+import { openEtcdGateway } from '../../source/systems/clients/etcd-api/gateway.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
-import { openEtcdGateway } from '../../source/systems/kit/etcd-api/gateway.ts';
 import {
   fetchPatroniScope,
   readLeaderKey,

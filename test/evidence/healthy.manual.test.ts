@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import type { Diagnosis } from '../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../source/systems/contract/diagnosis/check.ts';
 import { isAboutStack } from '../doctor/examine.ts';
 import { runCli } from '../helpers/cli.ts';
 import { execInService } from '../helpers/drill.ts';

@@ -4,7 +4,7 @@ import { evaluateChecks } from '../../source/doctor/diagnose.ts';
 import { createStackInspection } from '../../source/evidence/inspect.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import type { SystemInspection } from '../../source/systems/kit/inspection.ts';
+import type { SystemInspection } from '../../source/systems/contract/diagnosis/inspection.ts';
 import { healthyMachine } from '../doctor/machine-cases.ts';
 import * as h from '../helpers/snapshots.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createTrendTracker } from '../../source/evidence/judge/limits.ts';
 import { toDiskGauge } from '../../source/evidence/observe/disk.ts';
-import { describeLosses } from '../../source/systems/kit/inspection.ts';
+import { describeLosses } from '../../source/systems/contract/diagnosis/inspection.ts';
 
 const MiB = 2 ** 20;
 const disk = (usedMiB: number, availableMiB: number) => ({

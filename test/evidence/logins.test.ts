@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { InspectionContext } from '../../source/systems/kit/inspection.ts';
+import type { InspectionContext } from '../../source/systems/contract/diagnosis/inspection.ts';
 import {
   findApplicationLogins,
   listPostgresPorts,

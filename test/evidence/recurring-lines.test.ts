@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { findRecurrences, recurringLineReasons } from '../../source/evidence/judge/recurring-lines.ts';
+import type { SystemInspection } from '../../source/systems/contract/diagnosis/inspection.ts';
 import { etcdInspection } from '../../source/systems/etcd/inspection.ts';
-import type { SystemInspection } from '../../source/systems/kit/inspection.ts';
 import { patroniInspection } from '../../source/systems/patroni/inspection/inspection.ts';
 import { redisInspection } from '../../source/systems/redis/inspection/inspection.ts';
 import { sentinelInspection } from '../../source/systems/redis/inspection/sentinel.ts';

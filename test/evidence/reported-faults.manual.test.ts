@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../source/model/report.ts';
-import type { Diagnosis } from '../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { ensureProfile, okReport, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
 import { type Change, rolesOf, runChange } from './changes.ts';

@@ -27,8 +27,8 @@ import type { ComposeFile } from '../../source/platform/compose/compose-file.ts'
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
-import type { JournalEntry } from '../../source/systems/kit/drills/types.ts';
-import type { Action, ActionTarget } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget } from '../../source/systems/contract/actions/types.ts';
+import type { JournalEntry } from '../../source/systems/contract/drills/types.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions/fake-dependencies.ts';
 import { fakePatroni } from '../actions/fake-patroni.ts';
 import { planProfile } from '../actions/profile/plan-profile.ts';

@@ -8,7 +8,7 @@ import { describeEngineStorage } from '../../source/platform/docker/storage.ts';
 import type { PodSpec } from '../../source/platform/kubernetes/objects.ts';
 import { describePodStorage } from '../../source/platform/kubernetes/storage.ts';
 import type { ContainerStorage } from '../../source/platform/storage.ts';
-import type { DataLocation } from '../../source/systems/kit/data-rules.ts';
+import type { DataLocation } from '../../source/systems/contract/data-rules.ts';
 import { container, pod } from '../platform/kubernetes/objects.ts';
 
 export const dataDirectory = '/srv/state/db';

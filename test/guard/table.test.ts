@@ -8,7 +8,7 @@ import type { Snapshot } from '../../source/model/snapshot.ts';
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { selectFaultOffer } from '../../source/platform/kubernetes/faults/kinds.ts';
-import type { Action, ActionTarget } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget } from '../../source/systems/contract/actions/types.ts';
 import { clusterTarget, fakeActionDependencies } from '../actions/fake-dependencies.ts';
 import { facts, stackStateOf } from '../drills/stack-state.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { DrillReport } from '../../source/systems/kit/drills/report-types.ts';
-import type { DrillPlan } from '../../source/systems/kit/drills/types.ts';
+import type { DrillReport } from '../../source/model/drills/report.ts';
+import type { DrillPlan } from '../../source/systems/contract/drills/types.ts';
 import { withActions } from '../helpers/action-driver.ts';
 import { runCli } from '../helpers/cli.ts';
 import { etcdCluster } from '../helpers/etcd-services.ts';

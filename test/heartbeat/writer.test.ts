@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from '../../source/heartbeat/writer.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
-import type { HeartbeatConnection, HeartbeatOutcome } from '../../source/systems/kit/heartbeat.ts';
+import type { HeartbeatConnection, HeartbeatOutcome } from '../../source/systems/contract/heartbeat.ts';
 
 /** The state of a fake server. */
 type Server = {

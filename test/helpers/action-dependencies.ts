@@ -3,8 +3,8 @@ import { startDrillMonitor } from '../../source/commands/drill/drill-context.ts'
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { connectPlatform } from '../../source/platform/connect.ts';
+import type { ActionDependencies } from '../../source/systems/contract/actions/types.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
-import type { ActionDependencies } from '../../source/systems/kit/types.ts';
 import { cli } from './pty.ts';
 import { project as ours } from './stack.ts';
 

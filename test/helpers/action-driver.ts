@@ -7,7 +7,7 @@ import type {
   ActionPreview,
   ActionProgress,
   ActionTarget,
-} from '../../source/systems/kit/types.ts';
+} from '../../source/systems/contract/actions/types.ts';
 import { withActionDependencies } from './action-dependencies.ts';
 import { eventually } from './stack.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { PushNotification } from '../../source/base/events.ts';
-import type { FailoverSignal } from '../../source/systems/kit/drills/report-types.ts';
+import type { FailoverSignal } from '../../source/model/drills/report.ts';
 
 const containing = (values: readonly string[]) =>
   expect.stringMatching(values.map((value) => value.replace(/[^\w\s]/g, '\\$&')).join('.*'));

@@ -1,4 +1,4 @@
-import type { Diagnosis } from '../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../source/systems/contract/diagnosis/check.ts';
 import { eventually } from './stack.ts';
 
 /**

@@ -1,11 +1,7 @@
 /** Sample drill reports modelled on the real stack, one for each kind of outcome. */
 
-import type { WriteHistogram } from '../../source/systems/kit/drills/ledger-types.ts';
-import type {
-  DowntimePrediction,
-  DrillReport,
-  SystemDrillResult,
-} from '../../source/systems/kit/drills/report-types.ts';
+import type { WriteHistogram } from '../../source/model/drills/ledger.ts';
+import type { DowntimePrediction, DrillReport, SystemDrillResult } from '../../source/model/drills/report.ts';
 
 type WriteOutcome = 'acked' | 'failed' | 'indeterminate';
 /** The outcome of the writes sent in a period. Times are relative to the injection. */

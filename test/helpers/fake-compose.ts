@@ -1,5 +1,5 @@
 /** A Compose that answers questions about a project whose containers match their files. */
-import type { RunSubprocess } from '../../source/base/run.ts';
+import type { RunSubprocess } from '../../source/base/process/run.ts';
 import type { ComposeProject } from '../../source/platform/compose/compose.ts';
 import type { ComposeFile } from '../../source/platform/compose/compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';

@@ -1,7 +1,7 @@
 import type { DrillEvidence, LedgerMeasurement } from '../../source/drills/judge/evidence.ts';
 import { judgeDrill } from '../../source/drills/judge/judge.ts';
-import type { DrillReport, SystemDrillResult } from '../../source/systems/kit/drills/report-types.ts';
-import type { DrillExpectation } from '../../source/systems/kit/drills/types.ts';
+import type { DrillReport, SystemDrillResult } from '../../source/model/drills/report.ts';
+import type { DrillExpectation } from '../../source/systems/contract/drills/types.ts';
 
 /** An injected fault that was healed, before anything is measured. */
 export const injectedEvidence = (healingMs: number | null = null, wasHealedExternally = false): DrillEvidence => ({

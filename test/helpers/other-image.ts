@@ -1,4 +1,4 @@
-import { createSubprocessRunner } from '../../source/base/run.ts';
+import { createSubprocessRunner } from '../../source/base/process/run.ts';
 import { shippedComposeDir } from '../../source/platform/compose/shipped.ts';
 import { appendSystemDirsToPath } from '../../source/platform/programs.ts';
 

@@ -3,7 +3,7 @@
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { StackState } from '../../source/model/view.ts';
-import type { ActionDependencies, SystemUndo } from '../../source/systems/kit/types.ts';
+import type { ActionDependencies, SystemUndo } from '../../source/systems/contract/actions/types.ts';
 import type { System } from '../../source/systems/system.ts';
 import { systems } from '../../source/systems/systems.ts';
 import { fakeActionDependencies, stateFromSnapshot } from '../actions/fake-dependencies.ts';

@@ -1,4 +1,4 @@
-import type { DrillReport } from '../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../source/model/drills/report.ts';
 
 /**
  * Asserts a limit that belongs to the behaviour under test: a documented deadline, or proof that a timeout was not

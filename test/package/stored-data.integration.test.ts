@@ -3,10 +3,10 @@ import { cpSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { formatDrillHistory } from '../../source/commands/drill/drill-runs-text.ts';
-import { openJournal } from '../../source/drills/journal/journal.ts';
 import { readDrillHistory } from '../../source/drills/report/history.ts';
-import { tempStateEnv } from '../drills/journal-entries.ts';
+import { openJournal } from '../../source/journal/journal.ts';
 import { runCli } from '../helpers/cli.ts';
+import { tempStateEnv } from '../journal/journal-entries.ts';
 import { openTestRecording } from '../monitor/recordings.ts';
 
 const releases = join(import.meta.dirname, '..', 'fixtures', 'releases');

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { RunSubprocess, SubprocessOptions } from '../../source/base/run.ts';
+import type { RunSubprocess, SubprocessOptions } from '../../source/base/process/run.ts';
 import { shippedComposeDir } from '../../source/platform/compose/shipped.ts';
 import { hashBuildContext } from '../../source/platform/docker/deploy/images-context.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';

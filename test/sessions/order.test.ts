@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { toBlockingTree } from '../../source/sessions/order.ts';
-import { type SessionRow, sessionKeyOf } from '../../source/systems/kit/sessions.ts';
+import { type SessionRow, sessionKeyOf } from '../../source/systems/contract/sessions.ts';
 import { session } from './session.ts';
 
 const drawn = (rows: readonly SessionRow[]) =>

@@ -2,7 +2,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toProblem } from '../../source/base/errors.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
-import type { Session } from '../../source/systems/kit/sessions.ts';
+import type { Session } from '../../source/systems/contract/sessions.ts';
 import { explainSessionQuery, fetchFullQueryText } from '../../source/systems/postgres/clients/explain.ts';
 import { openSessionsProbe } from '../../source/systems/postgres/clients/sessions.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';

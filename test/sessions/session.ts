@@ -1,4 +1,4 @@
-import { type SessionRow, sessionKeyOf } from '../../source/systems/kit/sessions.ts';
+import { type SessionRow, sessionKeyOf } from '../../source/systems/contract/sessions.ts';
 
 /** Builds an active session on patroni2. */
 export function session(id: string, parts: Partial<SessionRow> = {}): SessionRow {

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import { createSessionMonitor } from '../../source/sessions/sessions.ts';
-import type { SessionMonitor, SessionsState } from '../../source/systems/kit/sessions.ts';
+import type { SessionMonitor, SessionsState } from '../../source/systems/contract/sessions.ts';
 import { startRedis } from '../systems/fake-redis.ts';
 import { accessTo, startServer } from '../systems/fake-server.ts';
 

@@ -35,7 +35,7 @@ test.each([
   ['imitated failovers', 'drills/imitation/imitation.integration'],
   ['a hanging Redis', 'systems/redis/hang.integration'],
   ['fault commands', 'platform/commands/own-commands.integration'],
-  ['the undo after SIGKILL', 'drills/journal/watchdog.integration'],
+  ['the undo after SIGKILL', 'journal/watchdog.integration'],
   ['Kubernetes', 'platform/kubernetes/one-node.integration'],
   ['the installed package', 'package/package.e2e'],
   ['the data of earlier releases', 'package/stored-data.integration'],

@@ -11,9 +11,7 @@ type Suite = {
 
 const postgresSources = ['systems/postgres/', 'systems/patroni/', 'systems/pgbouncer/', 'systems/haproxy/'];
 const systemSources = [...postgresSources, 'systems/redis/', 'systems/etcd/'];
-const applicationFolders = ['app', 'attach', 'imitation', 'rehearsal', 'relay', 'trace'].map(
-  (name) => `drills/${name}/`,
-);
+const applicationFolders = ['application/', 'drills/imitation/', 'rehearsal/'];
 
 const suites: Readonly<Record<string, Suite>> = {
   advice: {
@@ -41,8 +39,8 @@ const suites: Readonly<Record<string, Suite>> = {
     sources: [...systemSources, 'platform/ssh/'],
   },
   drills: {
-    tests: ['drills/', 'guard/'],
-    sources: [...systemSources, 'drills/app/', 'drills/imitation/'],
+    tests: ['drills/', 'guard/', 'journal/', 'ledger/'],
+    sources: [...systemSources, 'application/', 'drills/imitation/'],
   },
   'included-stack': {
     tests: ['stack/'],
@@ -70,7 +68,7 @@ const suites: Readonly<Record<string, Suite>> = {
   },
   screen: {
     tests: ['ui/'],
-    sources: ['drills/attach/', 'keys/', 'logs/', 'sessions/', 'ui/'],
+    sources: ['rehearsal/attach/', 'keys/', 'logs/', 'sessions/', 'ui/'],
   },
   swarm: {
     tests: ['platform/swarm/'],
@@ -103,6 +101,12 @@ export const filesOutsideGate = [
   'actions/project/pulls.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',
   'alerts/alerts.e2e.test.ts',
+  'application/app.e2e.test.ts',
+  'application/correct-app.integration.test.ts',
+  'application/faulty-apps.integration.test.ts',
+  'application/reconnecting.integration.test.ts',
+  'application/stranded.integration.test.ts',
+  'application/workload/workload.integration.test.ts',
   'commands/advice/commands.integration.test.ts',
   'commands/completion.integration.test.ts',
   'commands/events/events.e2e.test.ts',
@@ -117,11 +121,6 @@ export const filesOutsideGate = [
   'doctor/follow-advice.e2e.test.ts',
   'doctor/misconfigurations.e2e.test.ts',
   'doctor/replaced-images.integration.test.ts',
-  'drills/app/app.e2e.test.ts',
-  'drills/app/correct-app.integration.test.ts',
-  'drills/app/faulty-apps.integration.test.ts',
-  'drills/app/reconnecting.integration.test.ts',
-  'drills/app/stranded.integration.test.ts',
   'drills/drills-etcd.e2e.test.ts',
   'drills/drills-loss.e2e.test.ts',
   'drills/measure/failovers.integration.test.ts',
@@ -130,7 +129,6 @@ export const filesOutsideGate = [
   'drills/report/report-html.integration.test.ts',
   'drills/unlogged-tables.integration.test.ts',
   'drills/watches.e2e.test.ts',
-  'drills/workload/workload.integration.test.ts',
   'evidence/corpus/probed-faults.e2e.test.ts',
   'evidence/links/namesakes.integration.test.ts',
   'evidence/prerequisites/patroni.integration.test.ts',

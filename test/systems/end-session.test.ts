@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { cancelChoice, cancelledMessage } from '../../source/systems/kit/preview.ts';
+import { cancelChoice, cancelledMessage } from '../../source/systems/contract/actions/preview.ts';
 import { createEndSessionAction } from '../../source/systems/postgres/actions/end-session.ts';
 import type { PostgresSystem } from '../../source/systems/postgres/servers.ts';
 import { redisEndSessionAction } from '../../source/systems/redis/actions/end-session.ts';

@@ -3,8 +3,8 @@ import { beforeAll, expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { startCountdown } from '../../source/base/wait.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
+import type { Probe } from '../../source/systems/clients/connection.ts';
 import { openEtcdGrpcProbe } from '../../source/systems/etcd/probes/client.ts';
-import type { Probe } from '../../source/systems/kit/connection.ts';
 import { accessTo, closedPort, startServer } from './fake-server.ts';
 
 const timeoutMs = 300;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { parseMemberRowKey } from '../../source/systems/kit/pane.ts';
+import { parseMemberRowKey } from '../../source/systems/contract/pane.ts';
 import { initialUiState } from '../../source/ui/layers.ts';
 import { buildPaneContent } from '../../source/ui/overview/page.ts';
 import { paneById } from '../../source/ui/overview/panes.ts';

@@ -2,7 +2,7 @@ import stringWidth from 'string-width';
 import { afterEach, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import type { StackView } from '../../source/model/view.ts';
-import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
+import type { DrillProgress } from '../../source/systems/contract/drills/types.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { initialUiState, type Layer, type UiState } from '../../source/ui/layers.ts';
 import { createLogsModel } from '../../source/ui/logs/LogView.tsx';

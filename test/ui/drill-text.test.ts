@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { maxFaultHoldMs, watchdogDelayMs, withAppWait } from '../../source/systems/kit/drills/durations.ts';
-import type { Fault } from '../../source/systems/kit/drills/types.ts';
+import { maxFaultHoldMs, watchdogDelayMs, withAppWait } from '../../source/systems/contract/drills/durations.ts';
+import type { Fault } from '../../source/systems/contract/drills/types.ts';
 import {
   describeFaults,
   describeHealing,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { WriteHistogram } from '../../source/systems/kit/drills/ledger-types.ts';
+import type { WriteHistogram } from '../../source/model/drills/ledger.ts';
 import type { Spans } from '../../source/text/spans.ts';
 import { drawTimeAxis, drawWriteChart, fitTimeAxis } from '../../source/ui/frame/write-chart.ts';
 import { lane } from './screens/fake-drills.ts';

@@ -2,8 +2,8 @@
 import { describeRemoval } from '../../guard/removal.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import type { StackState } from '../../model/view.ts';
-import { containerRowOfTarget } from '../../systems/kit/actions/targets.ts';
-import type { Action, ActionTarget } from '../../systems/kit/types.ts';
+import { containerRowOfTarget } from '../../systems/contract/actions/targets.ts';
+import type { Action, ActionTarget } from '../../systems/contract/actions/types.ts';
 import type { ProjectRequest } from './types.ts';
 
 const load = () => import('./run-action.ts');

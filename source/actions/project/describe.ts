@@ -4,7 +4,7 @@ import { dirname, relative } from 'node:path';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
-import type { PlanTable } from '../../systems/kit/types.ts';
+import type { PlanTable } from '../../systems/contract/actions/types.ts';
 import { type Draft as CallDraft, findImageWork } from './calls.ts';
 import type { Preview } from './preview.ts';
 import { exists } from './select.ts';

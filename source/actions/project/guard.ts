@@ -9,10 +9,10 @@ import type { ContainerChange, GuardAnswer, StackChange } from '../../model/guar
 import type { StackState } from '../../model/view.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { labelConfiguredMembers, loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { attachProcessLists, runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import type { ActionDependencies } from '../../systems/kit/types.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { describeReplacement } from './next-container.ts';
 import type { PreparedChange } from './prepare.ts';

@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { ActionDependencies } from '../../systems/kit/types.ts';
+import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { loadSystemOperations } from '../operable-systems.ts';
 import { moveLeadership } from './profile/move-leadership.ts';
 import { planLeadershipMoves } from './profile/plan-switchovers.ts';

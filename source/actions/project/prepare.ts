@@ -2,7 +2,7 @@
 
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
-import type { SubprocessResult } from '../../base/run.ts';
+import type { SubprocessResult } from '../../base/process/run.ts';
 import { retryOnce } from '../../base/wait.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { findPortConflicts, publishesOnThisMachine } from '../../platform/compose/preflight.ts';

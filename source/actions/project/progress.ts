@@ -1,7 +1,7 @@
 /** How a change reports to the terminal or to the screen. */
 import { type ErrorCode, StackError } from '../../base/errors.ts';
 import type { StepProgress } from '../../platform/deployment.ts';
-import type { ActionRunContext } from '../../systems/kit/types.ts';
+import type { ActionRunContext } from '../../systems/contract/actions/types.ts';
 
 export type ChangeProgress = Pick<StepProgress, 'note' | 'detail'> & { readonly signal?: AbortSignal | undefined };
 

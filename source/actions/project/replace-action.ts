@@ -1,9 +1,14 @@
 /** Recreate and Rebuild. Like a restart, they take one service down at a time, and the leader last. */
 
 import type { StackChange } from '../../model/guard.ts';
-import { containerRowOfTarget, formatTargetNames, memberOfTarget } from '../../systems/kit/actions/targets.ts';
-import { cancelChoice, refusedPreview } from '../../systems/kit/preview.ts';
-import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget } from '../../systems/kit/types.ts';
+import { cancelChoice, refusedPreview } from '../../systems/contract/actions/preview.ts';
+import { containerRowOfTarget, formatTargetNames, memberOfTarget } from '../../systems/contract/actions/targets.ts';
+import type {
+  ActionContext,
+  ActionPreview,
+  ActionRunContext,
+  ActionTarget,
+} from '../../systems/contract/actions/types.ts';
 import {
   type ContainerOperation,
   orderForShutdown,

@@ -1,8 +1,8 @@
 import { formatList } from '../../base/format.ts';
 import type { StackChange } from '../../model/guard.ts';
-import { containerRowOfTarget } from '../../systems/kit/actions/targets.ts';
-import { cancelChoice, createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
-import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
+import { cancelChoice, createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
+import { containerRowOfTarget } from '../../systems/contract/actions/targets.ts';
+import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
 import { formatCalls, summariseChanges } from './describe.ts';
 import { type Execution, executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';

@@ -11,8 +11,8 @@ import { formatPath, listOfferedFiles } from '../../platform/compose/project/adv
 import { selectProject } from '../../platform/compose/project/select.ts';
 import { requireCapability } from '../../platform/platform.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
-import { createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
-import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
+import { createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
+import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
 import { waitForStackHealthy } from '../stack-healthy.ts';
 import { defaultIncludedProfile } from './included/checks.ts';
 import { prepareIncludedStack } from './included/preparation.ts';

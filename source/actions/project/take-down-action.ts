@@ -1,7 +1,7 @@
 /** The screen's dialog for taking a project down. */
 import { StackError } from '../../base/errors.ts';
-import { createActionPreview, refusedPreview } from '../../systems/kit/preview.ts';
-import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/kit/types.ts';
+import { createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
+import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
 import { createActionProgress } from './progress.ts';
 import { createActionMover, createPlanStore } from './run-action.ts';
 import { formatCommands, planTakeDown, takeDown } from './take-down.ts';

@@ -2,7 +2,7 @@
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
-import { lastOutputLines } from '../../base/run.ts';
+import { lastOutputLines } from '../../base/process/run.ts';
 import { type ComposeProject, parseComposeProgressLine } from '../../platform/compose/compose.ts';
 import type { ProjectResources, RemovalOptions, ResourceRemover } from '../../platform/compose/engine.ts';
 import {

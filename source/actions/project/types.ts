@@ -10,7 +10,7 @@ import type { ValueChoice } from '../../platform/compose/project/compare.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
 import type { ValueOrigins } from '../../platform/compose/project/value-origins.ts';
-import type { PlanTable } from '../../systems/kit/types.ts';
+import type { PlanTable } from '../../systems/contract/actions/types.ts';
 
 export type ProjectRequest = {
   /** Null selects the services of the active profiles, and any other that has a container. */

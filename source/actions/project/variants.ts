@@ -3,8 +3,8 @@
 import { formatList } from '../../base/format.ts';
 import { traitsOf } from '../../platform/compose/project/traits.ts';
 import { isAnonymousVolume } from '../../platform/storage.ts';
-import { createActionPreview } from '../../systems/kit/preview.ts';
-import type { ActionChoice, ActionPreview } from '../../systems/kit/types.ts';
+import { createActionPreview } from '../../systems/contract/actions/preview.ts';
+import type { ActionChoice, ActionPreview } from '../../systems/contract/actions/types.ts';
 import { describeUnclearValue } from './describe.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ProjectRequest } from './types.ts';

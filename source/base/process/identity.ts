@@ -53,7 +53,7 @@ function isSameStartTime(a: string, b: string): boolean {
 async function readStartTime(pid: number): Promise<string | null> {
   if (process.platform === 'linux') return readStartTimeFromProc(pid);
 
-  const { createSubprocessRunner } = await import('../run.ts');
+  const { createSubprocessRunner } = await import('./run.ts');
   const run = createSubprocessRunner({ ...process.env, LC_ALL: 'C' });
   const result = await run(['ps', '-o', 'stat=,lstart=', '-p', String(pid)]);
   // Such as "Ss   Thu Dec 31 06:08:13 2026".

@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import process from 'node:process';
+import type { CommandExit } from '../../application/workload/process.ts';
 import { StackError, shellExitCodes, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { keepHeapSmall } from '../../base/low-memory.ts';
@@ -8,9 +9,8 @@ import { parseSingleFault } from '../../drills/file/single-fault.ts';
 import { startCommand } from '../../drills/measure/command.ts';
 import { unmetPreconditionsOf } from '../../drills/plan/plan.ts';
 import { holdFault, rejectIfBlocked } from '../../drills/run/held-fault.ts';
-import type { CommandExit } from '../../drills/workload/process.ts';
-import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
+import { formatFault } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { planWhenReady, readyTimeoutMs, waitForFirstState } from '../drill/drill.ts';
 import { createTerminalPrompt, promptToConfirmDrill } from '../drill/drill-confirm.ts';

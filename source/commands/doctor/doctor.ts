@@ -1,6 +1,6 @@
 import { shellExitCodes } from '../../base/errors.ts';
 import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
-import type { Diagnosis } from '../../systems/kit/check.ts';
+import type { Diagnosis } from '../../systems/contract/diagnosis/check.ts';
 import {
   type Colour,
   colourize,

@@ -3,8 +3,8 @@ import { evaluateChecks } from '../../doctor/diagnose.ts';
 import { readDoctorFacts } from '../../doctor/doctor-facts.ts';
 import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { Diagnosis } from '../../systems/kit/check.ts';
-import type { DoctorFacts } from '../../systems/kit/doctor-facts.ts';
+import type { Diagnosis } from '../../systems/contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../systems/contract/diagnosis/doctor-facts.ts';
 import type { Flags } from '../flags.ts';
 
 /** Connects to the engine and runs all checks. @throws StackError if the project file or an engine response is invalid */

@@ -1,10 +1,11 @@
 /** The flags that describe the user's application and workload, for `drill` and `measure`. */
+
+import type { WorkloadSettings } from '../../application/workload/workload.ts';
 import { type HealthCheckedApp, type IdRule, parseApps, requireIds } from '../../base/app.ts';
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import { listStartPasswords } from '../../config/start-address.ts';
 import { startupEnvVarNames } from '../../config/startup.ts';
-import type { WorkloadSettings } from '../../drills/workload/workload.ts';
 import { selectedEngineEnvVar } from '../../platform/state-dir.ts';
 import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
 

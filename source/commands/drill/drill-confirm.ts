@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { createInterface } from 'node:readline/promises';
 import { StackError } from '../../base/errors.ts';
-import type { DrillFacts, DrillPlan } from '../../systems/kit/drills/types.ts';
+import type { DrillFacts, DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { Flags } from '../flags.ts';
 
 /** A function that asks the user a question and returns the reply, or null if there is no terminal. */

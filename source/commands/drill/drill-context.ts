@@ -1,14 +1,14 @@
+import { discoverApps } from '../../application/discover-apps.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
-import { discoverApps } from '../../drills/app/discover-apps.ts';
 import { createDrillRunner, type DrillRunner, type DrillRunnerOptions } from '../../drills/runner.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Harm } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { connectPlatform } from '../../platform/connect.ts';
+import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { StackScope } from '../command-dependencies.ts';
 import { narrowStateToScope } from '../target/scope.ts';

@@ -1,12 +1,12 @@
 import { ignoreError } from '../../base/debug.ts';
 import type { DrillControllerDependencies } from '../../drills/controller.ts';
 import { drillSupportBySystem } from '../../drills/drill-support.ts';
-import { healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
-import { openJournal } from '../../drills/journal/journal.ts';
 import { createLeaseWatch } from '../../drills/observe/lease-watch.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
-import { formatDrillDuration } from '../../drills/report/format-durations.ts';
 import { readDrillHistory } from '../../drills/report/history.ts';
+import { healJournals, isAbandonedEntry } from '../../journal/heal.ts';
+import { openJournal } from '../../journal/journal.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
 import { createScopedDrills, type ScreenDrillOptions } from './scoped-drills.ts';
 

@@ -1,6 +1,6 @@
-import { proxyWriteSupportOf } from '../../drills/measured-systems.ts';
-import type { DrillLimits, LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
+import { proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import type { DrillLimits, LimitsBySystem } from '../../model/drills/report.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { parseTargets } from './suite.ts';
 

@@ -6,7 +6,7 @@ import { combineRuns, type StepProblem } from '../../drills/report/repeat.ts';
 import { formatMeasurementMarkdown } from '../../drills/report/report-markdown.ts';
 import { formatScorecardMarkdown } from '../../drills/suite/markup.ts';
 import { buildScorecard, type Scorecard, type SuiteSetup } from '../../drills/suite/scorecard.ts';
-import type { DrillReason, DrillReport, DrillVerdict } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReason, DrillReport, DrillVerdict } from '../../model/drills/report.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import type { Flags } from '../flags.ts';
 import { formatRepeatedRuns } from './drill-runs-text.ts';

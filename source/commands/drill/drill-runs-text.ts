@@ -1,12 +1,12 @@
+import { formatAppRecovery, isAppFailing } from '../../application/app-result.ts';
 import * as format from '../../base/format.ts';
 import { median } from '../../base/median.ts';
-import { formatAppRecovery, isAppFailing } from '../../drills/app/app-result.ts';
 import { drillCatalogue } from '../../drills/plan/catalogue.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
-import { formatDrillDuration } from '../../drills/report/format-durations.ts';
 import { readDrillHistory, readDrillReportsSince } from '../../drills/report/history.ts';
 import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/report/repeat.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import {
   type Cell,
   cell,

@@ -1,11 +1,9 @@
+import { formatRemedies } from '../../application/app-result.ts';
 import * as format from '../../base/format.ts';
-import { formatRemedies } from '../../drills/app/app-result.ts';
-import { proxyWriteSupportOf } from '../../drills/measured-systems.ts';
 import { overloadNotes } from '../../drills/observe/host-load.ts';
 import { type AppSection, listAppSections } from '../../drills/report/app-view.ts';
 import { describeLoss, listVerdictCaveats } from '../../drills/report/availability-view.ts';
 import { laneNames, listClientFacts, listOtherLanes } from '../../drills/report/client-view.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../drills/report/format-durations.ts';
 import { explainPredictions } from '../../drills/report/prediction-view.ts';
 import {
   describeWritable,
@@ -25,9 +23,11 @@ import {
   summarizeEntryPoints,
   withSystemTitle,
 } from '../../drills/report/summary-view.ts';
-import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
-import type { DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
+import { proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
+import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../model/drills/report.ts';
+import { formatFault } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import {
   cell,

@@ -1,4 +1,4 @@
-import type { JournalEntry } from '../../systems/kit/drills/types.ts';
+import type { JournalEntry } from '../../systems/contract/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { healFaultsAtStartup } from '../stack/heal.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';

@@ -1,5 +1,4 @@
 import { sanitizeLine } from '../../base/format.ts';
-import { formatDrillDuration } from '../../drills/report/format-durations.ts';
 import {
   formatOutcome,
   listHeadlines,
@@ -11,8 +10,9 @@ import {
   type TrialTable,
 } from '../../drills/report/rehearsal-view.ts';
 import { drillDurationMs } from '../../drills/report/result-view.ts';
-import type { RehearsalResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { RehearsalResult } from '../../model/drills/rehearsal.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { cell, formatTable, joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import { formatDrillVerdictLine, formatLabelledLines } from './drill-text.ts';
 

@@ -2,11 +2,11 @@
 
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { StackError } from '../../base/errors.ts';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { plural } from '../../base/format.ts';
 import { readText } from '../../config/text-file.ts';
 import type { DrillSequenceStep } from '../../drills/file/drill-file.ts';
 import { judgeCoverage } from '../../drills/judge/coverage.ts';
-import { measuredSystems, membersOf } from '../../drills/measured-systems.ts';
 import { applicableDrills } from '../../drills/plan/choose.ts';
 import { listAppSections } from '../../drills/report/app-view.ts';
 import { isDrillReport } from '../../drills/report/history.ts';
@@ -20,12 +20,12 @@ import {
   summarizeScorecard,
 } from '../../drills/suite/scorecard.ts';
 import { harmCodes } from '../../guard/guard.ts';
+import { measuredSystems, membersOf } from '../../ledger/measured-systems.ts';
+import type { DrillReason, DrillReport, DrillVerdict } from '../../model/drills/report.ts';
 import { drillProblemsOf } from '../../model/finding.ts';
 import type { StackState } from '../../model/view.ts';
-import { isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillReason, DrillReport, DrillVerdict } from '../../systems/kit/drills/report-types.ts';
-import type { Drill, DrillMonitor } from '../../systems/kit/drills/types.ts';
-import { isUnknownRecord } from '../../systems/kit/fields.ts';
+import { isImitation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { Drill, DrillMonitor } from '../../systems/contract/drills/types.ts';
 import {
   cell,
   formatTable,

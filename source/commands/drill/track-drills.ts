@@ -1,6 +1,6 @@
-import { createEventAttributor } from '../../drills/journal/attribution.ts';
-import { createFaultTracker } from '../../drills/journal/fault-log.ts';
-import { startDrillEventEmitter } from '../../drills/journal/follow-drills.ts';
+import { startDrillEventEmitter } from '../../drills/report/follow-drills.ts';
+import { createEventAttributor } from '../../journal/attribution.ts';
+import { createFaultTracker } from '../../journal/fault-log.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { systemOfMember } from '../../systems/by-system.ts';
 

@@ -4,8 +4,8 @@
  */
 import { displayWidth, pad, sanitizeLine } from '../../base/format.ts';
 import { classifySlices, type LaneCell, laneCells, listLegendEntries } from '../../drills/report/lane-view.ts';
-import type { WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
-import type { RecoveryPhases } from '../../systems/kit/drills/report-types.ts';
+import type { WriteHistogram } from '../../model/drills/ledger.ts';
+import type { RecoveryPhases } from '../../model/drills/report.ts';
 import { colourize, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 
 /** Null is a column outside the lane. */

@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import type { ClientEnvironment } from '../../systems/kit/connection-strings.ts';
+import type { ClientEnvironment } from '../../systems/clients/connection-strings.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { openConsoleDependencies } from '../console-dependencies.ts';

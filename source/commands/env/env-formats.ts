@@ -1,5 +1,5 @@
 import { quoteForShell } from '../../base/shell.ts';
-import type { ClientEnvironment } from '../../systems/kit/connection-strings.ts';
+import type { ClientEnvironment } from '../../systems/clients/connection-strings.ts';
 
 export type EnvironmentText = Pick<ClientEnvironment, 'notes'> & { readonly text: string };
 

@@ -1,12 +1,12 @@
 import { ignoreError } from '../../base/debug.ts';
 import type { EventInput } from '../../base/events.ts';
-import { isEntryOnEngine, openJournal } from '../../drills/journal/journal.ts';
 import { readDrillReportsSince } from '../../drills/report/history.ts';
+import { isEntryOnEngine, openJournal } from '../../journal/journal.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { reconstructPastEvents } from './events-history.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 

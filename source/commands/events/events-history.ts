@@ -1,10 +1,10 @@
 import type { EventInput } from '../../base/events.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { describeInitiator } from '../../drills/journal/fault-log.ts';
-import { drillOutcomeEvent, engineReportedFaults } from '../../drills/journal/follow-drills.ts';
-import { isAttachmentEntry, isLedgerCleanupEntry } from '../../drills/journal/journal-entry.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import type { JournalEntry } from '../../systems/kit/drills/types.ts';
+import { drillOutcomeEvent, engineReportedFaults } from '../../drills/report/follow-drills.ts';
+import { describeInitiator } from '../../journal/fault-log.ts';
+import { isAttachmentEntry, isLedgerCleanupEntry } from '../../journal/journal-entry.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
+import type { JournalEntry } from '../../systems/contract/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { type ContainerHistorySources, pastContainerEvents, pastTenseOfFault } from './events-containers.ts';

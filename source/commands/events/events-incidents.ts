@@ -1,7 +1,7 @@
 import type { StackComponent, StackEvent } from '../../base/events.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import type { Incident } from '../../model/incident.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import { describeInjectedFault } from './events-history.ts';
 
 /** Matching tolerance: the engine's event comes slightly before or after the drill's recorded injection time. */

@@ -1,9 +1,9 @@
 import type { ProgressOutput } from '../../actions/project/progress.ts';
+import type { AppProbe } from '../../application/probe.ts';
 import { clip } from '../../base/format.ts';
-import type { AppProbe } from '../../drills/app/probe.ts';
 import type { MeasuredClient } from '../../drills/measure/client.ts';
 import { connectionFateTexts, laneNames } from '../../drills/report/client-view.ts';
-import type { DrillProgress } from '../../systems/kit/drills/types.ts';
+import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { type TextOptions, toAsciiText } from '../../text/plain-table.ts';
 import { createProgressPrinter } from '../drill/drill.ts';
 import { formatLaneBand } from '../drill/write-timeline.ts';

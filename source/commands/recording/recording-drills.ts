@@ -1,6 +1,6 @@
 import { ignoreError } from '../../base/debug.ts';
 import { readDrillReportsSince } from '../../drills/report/history.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 
 const pollIntervalMs = 5_000;
 

@@ -1,9 +1,9 @@
 import { basename } from 'node:path';
 import { isDrillReport } from '../../drills/report/history.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { createPlayer, type PlayerOptions } from '../../monitor/recording/player.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { Monitor, TimeTravel } from '../../monitor/types.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 import type { Flags } from '../flags.ts';
 import { resolveRecordingPath } from '../recording-path.ts';
 import { parseRecordingTime } from './recording-at.ts';

@@ -1,7 +1,8 @@
 /** `paws-top rehearse --attach`. */
-import { planAttachments } from '../../drills/attach/plan.ts';
-import { type RehearsalRequest, rehearseAttached } from '../../drills/attach/rehearse.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+
+import type { DrillReport } from '../../model/drills/report.ts';
+import { planAttachments } from '../../rehearsal/attach/plan.ts';
+import { type RehearsalRequest, rehearseAttached } from '../../rehearsal/attach/rehearse.ts';
 import { openAttachContext, planAndConfirm } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { keepHeapSmall } from '../../base/low-memory.ts';
-import { listRelaySupport, openRelays } from '../../drills/relay/open.ts';
-import type { HostAndPort } from '../../systems/kit/relay/types.ts';
+import { listRelaySupport, openRelays } from '../../rehearsal/relay/open.ts';
+import type { HostAndPort } from '../../systems/contract/relay/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { invalidValueError } from '../flags.ts';
 

@@ -1,11 +1,11 @@
 import process from 'node:process';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { RehearsalRequest } from '../../drills/attach/rehearse.ts';
-import { createProcessLauncher } from '../../drills/rehearsal/launcher.ts';
-import { rehearsalId, reportRehearsal } from '../../drills/rehearsal/report.ts';
-import { buildRelayVariables } from '../../drills/relay/variables.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
+import type { RehearsalRequest } from '../../rehearsal/attach/rehearse.ts';
+import { createProcessLauncher } from '../../rehearsal/launcher.ts';
+import { buildRelayVariables } from '../../rehearsal/relay/variables.ts';
+import { rehearsalId, reportRehearsal } from '../../rehearsal/report.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { removeInternalVariables } from '../drill/app-flags.ts';
 import { drillExitCodes, printDrillResults } from '../drill/drill-results.ts';

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
-import type { RehearsalSettings } from '../../drills/rehearsal/state.ts';
+import type { RehearsalSettings } from '../../rehearsal/state.ts';
 import { projectFileIn } from '../../systems/find/project-config.ts';
 import { parseAppFlags } from '../drill/app-flags.ts';
 import { type Flags, invalidValueError } from '../flags.ts';

@@ -1,9 +1,9 @@
 import process from 'node:process';
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
+import { checkOutputPath, resolveUserPath } from '../../base/atomic-file.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
-import { backupScopeNote } from '../../systems/kit/actions/operations.ts';
-import { checkOutputPath, resolveUserPath } from '../../systems/kit/atomic-file.ts';
+import { backupScopeNote } from '../../systems/contract/actions/operations.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { createProgressReporter } from './progress.ts';

@@ -2,13 +2,13 @@ import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { sslEnvVariableNames } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import type { HealOptions } from '../../drills/journal/heal.ts';
-import { createUndoHandler } from '../../drills/journal/undo-dispatcher.ts';
+import type { HealOptions } from '../../journal/heal.ts';
+import { createUndoHandler } from '../../journal/undo-dispatcher.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { JournalEntry } from '../../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 /** Returns the dependencies for undoing faults. They connect only when used. */
 export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions, 'connect' | 'applyUndo'> {

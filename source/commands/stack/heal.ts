@@ -1,13 +1,13 @@
 import { StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { runAbandonedCleanups } from '../../drills/journal/cleanups.ts';
-import { type HealOptions, healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
-import { takeUndoRecords } from '../../drills/journal/healed-log.ts';
-import { isEntryOnEngine, type Journal, openAllJournals } from '../../drills/journal/journal.ts';
-import { isLedgerCleanupEntry } from '../../drills/journal/journal-entry.ts';
-import { hasJournalEntries } from '../../drills/journal/leftovers.ts';
-import type { JournalEntry } from '../../systems/kit/drills/types.ts';
+import { runAbandonedCleanups } from '../../journal/cleanups.ts';
+import { type HealOptions, healJournals, isAbandonedEntry } from '../../journal/heal.ts';
+import { takeUndoRecords } from '../../journal/healed-log.ts';
+import { isEntryOnEngine, type Journal, openAllJournals } from '../../journal/journal.ts';
+import { isLedgerCleanupEntry } from '../../journal/journal-entry.ts';
+import { hasJournalEntries } from '../../journal/leftovers.ts';
+import type { JournalEntry } from '../../systems/contract/drills/types.ts';
 import { announceProject } from '../target/announce.ts';
 
 export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'applyUndo'> & {

@@ -1,7 +1,7 @@
 import type { ActionDependenciesOpener } from '../../actions/project/leadership-mover.ts';
 import type { ProgressOutput } from '../../actions/project/progress.ts';
 import type { ReadinessCheck } from '../../actions/project/up/wait.ts';
-import type { RunSubprocess } from '../../base/run.ts';
+import type { RunSubprocess } from '../../base/process/run.ts';
 import type { connectPlatform } from '../../platform/connect.ts';
 import type { ProjectSelection } from './select-project.ts';
 

@@ -4,8 +4,8 @@ import { waitForUnblockedProfilePlan } from '../../actions/project/profile/ready
 import { runProfileChange } from '../../actions/project/profile/run.ts';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
-import type { ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
-import type { ActionDependencies } from '../../systems/kit/types.ts';
+import type { ProfileChangeStep } from '../../systems/contract/actions/scale-down.ts';
+import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';

@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
-import { inPlaceChoice } from '../../systems/kit/actions/operations.ts';
-import type { ActionContext, ActionDependencies } from '../../systems/kit/types.ts';
+import { inPlaceChoice } from '../../systems/contract/actions/operations.ts';
+import type { ActionContext, ActionDependencies } from '../../systems/contract/actions/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt, type TerminalPrompt } from '../drill/drill-confirm.ts';
 import { runUntilAborted } from '../until-aborted.ts';

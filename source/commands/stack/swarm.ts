@@ -3,7 +3,7 @@
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
-import type { RunSubprocess } from '../../base/run.ts';
+import type { RunSubprocess } from '../../base/process/run.ts';
 import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
 import { connectPlatform } from '../../platform/connect.ts';

@@ -5,7 +5,7 @@ import type { UpContext } from '../../actions/project/up/context.ts';
 import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
 import { retryOnce } from '../../base/wait.ts';
 import { applyAddressChoices, choosePorts } from '../../platform/compose/choose-addresses.ts';
 import {

@@ -4,7 +4,7 @@ import { startAddressPrefix } from '../../config/startup.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import type { ActionDependencies } from '../../systems/kit/types.ts';
+import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { openActionDependencies } from '../action-dependencies.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { announceProject } from '../target/announce.ts';

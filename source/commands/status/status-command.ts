@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { hasJournalEntries } from '../../drills/journal/leftovers.ts';
+import { hasJournalEntries } from '../../journal/leftovers.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { printLiveStatus } from './status.ts';
 
@@ -27,7 +27,7 @@ export async function statusCommand({ flags, stdout, stderr, env, openMonitor }:
 
   const stack = monitor.store.get()?.snapshot.stack;
   if (stack && hasJournalEntries(env, stack)) {
-    const { describeAttachments } = await import('../../drills/journal/attachments.ts');
+    const { describeAttachments } = await import('../../journal/attachments.ts');
     for (const note of await describeAttachments(env, stack)) stderr.write(`paws-top: ${note}\n`);
   }
 

@@ -5,7 +5,7 @@ import type { Report } from '../../model/report.ts';
 import { clustersIn } from '../../stack/clusters.ts';
 import { isKnownStopped } from '../../stack/project-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { StatusTableSpec } from '../../systems/kit/status.ts';
+import type { StatusTableSpec } from '../../systems/contract/status.ts';
 import { systems } from '../../systems/systems.ts';
 import { formatHeading, formatTable, joinBlocks, type TextOptions } from '../../text/plain-table.ts';
 import { evidenceBlocks } from './status-evidence.ts';

@@ -3,16 +3,16 @@
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import type { Container } from '../../base/topology.ts';
 import { quoteForMessage } from '../../config/files/document.ts';
-import { membersOf } from '../../drills/measured-systems.ts';
 import { faultCommandsHint } from '../../drills/plan/applicability.ts';
 import { systemOfMemberName } from '../../drills/plan/targets.ts';
+import { membersOf } from '../../ledger/measured-systems.ts';
 import { assertValidProjectFiles, isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import { hasNameOrId, isPublishedAt, parseHostAndPort } from '../../platform/container-reference.ts';
 import { isWaitingForAnswers, slowResponseMs } from '../../stack/late-members.ts';
+import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { listStacks } from '../../systems/find/choose-stack.ts';
-import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
 import type { CommandDependencies, StackScope } from '../command-dependencies.ts';
 import { waitForFirstState } from '../drill/drill.ts';
 import { runUntilAborted } from '../until-aborted.ts';

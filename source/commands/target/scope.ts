@@ -13,7 +13,7 @@ import {
   omitContainers,
 } from '../../stack/linked-containers.ts';
 import { splitIntoClusters, systemNames } from '../../systems/by-system.ts';
-import type { DrillTarget } from '../../systems/kit/drills/types.ts';
+import type { DrillTarget } from '../../systems/contract/drills/types.ts';
 import type { StackScope } from '../command-dependencies.ts';
 import type { Subjects } from './subjects.ts';
 

@@ -1,7 +1,7 @@
 /** Attaching, for the screen. */
-import { startLiveTrace } from '../../drills/attach/live-trace.ts';
-import { planAttachment, planAttachments } from '../../drills/attach/plan.ts';
-import type { AttachController } from '../../drills/attach/types.ts';
+import { startLiveTrace } from '../../rehearsal/attach/live-trace.ts';
+import { planAttachment, planAttachments } from '../../rehearsal/attach/plan.ts';
+import type { AttachController } from '../../rehearsal/attach/types.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { openAttachContext } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -27,7 +27,7 @@ export async function openAttachController(
     },
     canRehearse: async () => (await loadProjectFile())?.apps.some((app) => 'write' in app) === true,
     async rehearse({ client, containerId }, { onStep, onTrials }, signal) {
-      const { rehearseAttached } = await import('../../drills/attach/rehearse.ts');
+      const { rehearseAttached } = await import('../../rehearsal/attach/rehearse.ts');
       const { parseArguments } = await import('../arguments.ts');
       const { removeInternalVariables } = await import('../drill/app-flags.ts');
       const { parseRehearsalSettings } = await import('../rehearse/settings.ts');

@@ -2,9 +2,9 @@ import { errorCodeOf, type Problem, StackError, shellExitCodes, toProblem } from
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
-import { startLiveTrace } from '../../drills/attach/live-trace.ts';
-import { type AttachContext, type AttachTarget, planAttachment } from '../../drills/attach/plan.ts';
-import type { TraceListener } from '../../drills/attach/types.ts';
+import { startLiveTrace } from '../../rehearsal/attach/live-trace.ts';
+import { type AttachContext, type AttachTarget, planAttachment } from '../../rehearsal/attach/plan.ts';
+import type { TraceListener } from '../../rehearsal/attach/types.ts';
 import { openAttachContext, planAndConfirm } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { limitHealingAfterInterrupt } from '../drill/drill-safety.ts';

@@ -1,6 +1,6 @@
 /** The lines of `paws-top trace`. They have no value from any statement. */
 import { plural, sanitizeLine } from '../../base/format.ts';
-import type { LiveStatement } from '../../drills/attach/types.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 
 /** Holds statements until their transaction ends, so that each is printed once, and with its fate. */
 export function createStatementQueue() {

@@ -5,14 +5,20 @@ import { didYouMeanSuffix } from '../../base/nearest.ts';
 import { parseUserYaml, quoteForMessage, type YamlDocument, type YamlPath } from '../../config/files/document.ts';
 import { validateYamlDocument } from '../../config/files/validate.ts';
 import { readText } from '../../config/text-file.ts';
+import { findMeasuredSystem, measuredSystems, membersOf } from '../../ledger/measured-systems.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
+import type { DrillLimits, LimitsBySystem } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { imitatesFailover, traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
-import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
-import type { DrillLimits, LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
-import type { Drill, DrillExpectation, Fault, FaultInjection, TargetSelector } from '../../systems/kit/drills/types.ts';
+import { imitatesFailover, traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
+import type {
+  Drill,
+  DrillExpectation,
+  Fault,
+  FaultInjection,
+  TargetSelector,
+} from '../../systems/contract/drills/types.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
-import { findMeasuredSystem, measuredSystems, membersOf } from '../measured-systems.ts';
 import { buildExpectation, drillCatalogue } from '../plan/catalogue.ts';
 import { findDrill } from '../plan/choose.ts';
 import { emptyDrillFacts } from '../plan/facts.ts';

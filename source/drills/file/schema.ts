@@ -6,13 +6,13 @@ import { createAppsSchema } from '../../config/files/app-schema.ts';
 import { isMapping } from '../../config/files/document.ts';
 import { commandSchema } from '../../config/files/faults-schema.ts';
 import { unionChosenBy } from '../../config/files/validate.ts';
+import { measuredSystems, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
+import type { LimitsBySystem } from '../../model/drills/report.ts';
 import { faultTraits, platformFaultKinds } from '../../platform/faults/kinds.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
-import type { LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
-import type { Fault } from '../../systems/kit/drills/types.ts';
+import type { Fault } from '../../systems/contract/drills/types.ts';
 import { requestFaultNames } from '../inject/request-faults.ts';
-import { measuredSystems, proxyWriteSupportOf } from '../measured-systems.ts';
 import { drillCatalogue } from '../plan/catalogue.ts';
 import { roleSelectors } from '../plan/targets.ts';
 

@@ -3,7 +3,7 @@ import type * as z from 'zod';
 import { StackError } from '../../base/errors.ts';
 import { quoteForMessage, type YamlDocument } from '../../config/files/document.ts';
 import type { StackState } from '../../model/view.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import { toDrillSequence } from './drill-file.ts';
 import { faultOptions } from './schema.ts';
 

@@ -4,16 +4,16 @@
  * failover does, so the health checks end before it.
  */
 
+import type { CheckApp } from '../../application/app.ts';
+import { type AppProbe, endAppChecks, startAppProbe } from '../../application/probe.ts';
+import { proveAppWork } from '../../application/proof.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { pause } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import { appSteadyMs, maxFaultHoldMs } from '../../systems/kit/drills/durations.ts';
-import { isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
-import type { CheckApp } from '../app/app.ts';
-import { type AppProbe, endAppChecks, startAppProbe } from '../app/probe.ts';
-import { proveAppWork } from '../app/proof.ts';
+import { appSteadyMs, maxFaultHoldMs } from '../../systems/contract/drills/durations.ts';
+import { isImitation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { ConnectionHabits } from './connection-habits.ts';
 import { listOpenConnections } from './single-server.ts';
 

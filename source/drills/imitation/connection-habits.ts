@@ -2,12 +2,13 @@
  * Finds out, before an imitation, whether the applications keep connections or open one for each request. Such a
  * connection is rarely open when the server lists them, but the server counts it.
  */
+
+import { classifyConnectionUse } from '../../application/connection-use.ts';
+import type { AppProbe } from '../../application/probe.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import type { OpenConnections } from '../../systems/kit/drills/single-server.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
-import { classifyConnectionUse } from '../app/connection-use.ts';
-import type { AppProbe } from '../app/probe.ts';
+import type { OpenConnections } from '../../systems/contract/drills/single-server.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import { listOpenConnections, noOpenConnectionError } from './single-server.ts';
 
 export type ConnectionHabits = {

@@ -4,11 +4,11 @@
  */
 import { StackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import { imitatesFailover, isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import type { OpenConnections } from '../../systems/kit/drills/single-server.ts';
-import type { Drill, DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
+import { imitatesFailover, isImitation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { OpenConnections } from '../../systems/contract/drills/single-server.ts';
+import type { Drill, DrillTarget, Fault } from '../../systems/contract/drills/types.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
 import { resolveDrillTargets } from '../plan/targets.ts';

@@ -1,9 +1,9 @@
 import type { FaultRequest, PreparedFault } from '../../platform/faults/injector.ts';
 import { openFaultInjector } from '../../platform/faults/open-injector.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { type MemberRoute, toCommandTarget } from '../../systems/kit/drills/command-targets.ts';
-import { isPlatformFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/types.ts';
+import { type MemberRoute, toCommandTarget } from '../../systems/contract/drills/command-targets.ts';
+import { isPlatformFault } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillTarget, Fault, UndoStep } from '../../systems/contract/drills/types.ts';
 import { findPartitionPeers } from './partition-peers.ts';
 
 export type FaultContext = Pick<

@@ -1,19 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { Ledger } from '../../model/drills/ledger.ts';
 import type { StackState } from '../../model/view.ts';
 import type { PreparedFault } from '../../platform/faults/injector.ts';
-import { watchdogDelayMs } from '../../systems/kit/drills/durations.ts';
-import { faultedHostOf, formatFault, imitatesFailover } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
-import type { DrillContext, DrillPlan, DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/types.ts';
+import { watchdogDelayMs } from '../../systems/contract/drills/durations.ts';
+import { faultedHostOf, formatFault, imitatesFailover } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillContext, DrillPlan, DrillTarget, Fault, UndoStep } from '../../systems/contract/drills/types.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import type { ConnectionHabits } from '../imitation/connection-habits.ts';
 import { listOpenConnections, requireOpenConnections } from '../imitation/single-server.ts';
-import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import { type DrillRecorder, epochToMonotonicMs } from '../observe/recorder.ts';
 import { canCauseSplitBrain, leaderOf } from '../observe/recovery.ts';
+import type { DrillSafetyNet } from '../run/safety-net.ts';
 import { type FaultContext, prepareFault } from './faults.ts';
 import { prepareRequestFault } from './request-faults.ts';
 

@@ -5,7 +5,7 @@ import { hostOfAddress, isLoopback } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { PeerAddress } from '../../platform/faults/network-rules.ts';
-import type { DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
+import type { DrillTarget, Fault } from '../../systems/contract/drills/types.ts';
 
 /** Returns the addresses that a partition blocks. @throws StackError `precondition` if there are none */
 export function findPartitionPeers(

@@ -1,10 +1,10 @@
 import { StackError } from '../../base/errors.ts';
+import { systemsInDrillOrder } from '../../ledger/measured-systems.ts';
 import type { PreparedFault } from '../../platform/faults/injector.ts';
-import { traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/types.ts';
+import { traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillTarget, Fault, UndoStep } from '../../systems/contract/drills/types.ts';
 import type { System, SystemRequestContext, SystemRequestFault } from '../../systems/system.ts';
 import { systemByName, systems } from '../../systems/systems.ts';
-import { systemsInDrillOrder } from '../measured-systems.ts';
 
 /** Returns the names of all faults that are injected by sending a request to the system itself. */
 export const requestFaultNames = (): readonly string[] =>

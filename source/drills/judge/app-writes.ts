@@ -1,6 +1,6 @@
 /** The rules for the writes that were made through an application. It has promised each one that it acknowledged. */
 import { formatCount } from '../../base/format.ts';
-import type { AppDrillResult, DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { AppDrillResult, DrillReason } from '../../model/drills/report.ts';
 import { attachedText } from './attached.ts';
 import { reasonIf } from './reasons.ts';
 

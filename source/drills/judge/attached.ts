@@ -2,10 +2,11 @@
  * The rules for a drill beside an attached relay. The relay completes a client's handshakes and answers its keepalives
  * while the server is silent. So an application without a connect timeout may recover, and a correct one may hang.
  */
-import { causesPeerTimeouts } from '../../systems/kit/drills/fault-kinds.ts';
-import type { AppDrillResult } from '../../systems/kit/drills/report-types.ts';
-import type { Fault } from '../../systems/kit/drills/types.ts';
-import { isAppAtFault } from '../app/app-result.ts';
+
+import { isAppAtFault } from '../../application/app-result.ts';
+import type { AppDrillResult } from '../../model/drills/report.ts';
+import { causesPeerTimeouts } from '../../systems/contract/drills/fault-kinds.ts';
+import type { Fault } from '../../systems/contract/drills/types.ts';
 
 export const attachedText =
   'is not judged, because an attached relay changes how a client meets this fault; end the trace, and run the drill again';

@@ -1,5 +1,5 @@
 /** A suite decides whether CI passes, so it fails if it cannot check something that the user asked for. */
-import type { DrillReason, DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReason, DrillReport } from '../../model/drills/report.ts';
 import { drillCatalogue } from '../plan/catalogue.ts';
 import { hostCutId } from '../plan/host-drills.ts';
 import { podDrillIds } from '../plan/pod-drills.ts';

@@ -1,14 +1,9 @@
 /** Everything that the judge knows about a drill. It is plain data, so that a verdict can be reproduced. */
 
-import type { WorkloadResult } from '../../systems/kit/drills/app-types.ts';
-import type { ClientResult, CommandResult } from '../../systems/kit/drills/client-types.ts';
-import type {
-  AppDrillResult,
-  DrillReason,
-  LimitsBySystem,
-  SystemDrillResult,
-} from '../../systems/kit/drills/report-types.ts';
-import type { DrillExpectation } from '../../systems/kit/drills/types.ts';
+import type { WorkloadResult } from '../../model/drills/app.ts';
+import type { ClientResult, CommandResult } from '../../model/drills/client.ts';
+import type { AppDrillResult, DrillReason, LimitsBySystem, SystemDrillResult } from '../../model/drills/report.ts';
+import type { DrillExpectation } from '../../systems/contract/drills/types.ts';
 import type { RehearsedFault } from './rehearsal.ts';
 
 type MeasuredWrites = Pick<SystemDrillResult, 'system' | 'phases' | 'outageMs' | 'availability' | 'twoPrimariesMs'> & {

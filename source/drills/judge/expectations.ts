@@ -4,14 +4,14 @@
  */
 
 import { formatCount, plural } from '../../base/format.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import { describeDowntime } from '../report/client-view.ts';
 import {
   describeLostWrites,
   formatDrillDuration,
   formatPredictedRange,
   formatTimeLimit,
-} from '../report/format-durations.ts';
+} from '../../model/drills/format.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
+import { describeDowntime } from '../report/client-view.ts';
 import {
   type DrillEvidence,
   formatLedgerSubject,

@@ -1,7 +1,8 @@
 /** The rules for a failover that was only imitated on a single server. */
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import { isAppFailing } from '../app/app-result.ts';
-import { formatDrillDuration } from '../report/format-durations.ts';
+
+import { isAppFailing } from '../../application/app-result.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import type { DrillEvidence, ImitatedFault } from './evidence.ts';
 import { reasonIf } from './reasons.ts';
 

@@ -1,13 +1,13 @@
 /** The one place that decides whether a drill passed. */
 
+import { describeAppResult, isAppAtFault, isAppFailing } from '../../application/app-result.ts';
 import type {
   AppDrillResult,
   DrillReason,
   DrillReport,
   DrillVerdict,
   SystemDrillResult,
-} from '../../systems/kit/drills/report-types.ts';
-import { describeAppResult, isAppAtFault, isAppFailing } from '../app/app-result.ts';
+} from '../../model/drills/report.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from './app-writes.ts';
 import { discountAppResult } from './attached.ts';
 import { type DrillEvidence, type WriteMeasurement, wasHealedExternally } from './evidence.ts';

@@ -1,7 +1,7 @@
 /** Compares measurements with the user's limits and with a baseline. Either can only add failures. */
 import { formatCount, plural } from '../../base/format.ts';
-import type { AppDrillResult, DrillLimits, DrillReason } from '../../systems/kit/drills/report-types.ts';
-import { formatDrillDuration, formatTimeLimit } from '../report/format-durations.ts';
+import { formatDrillDuration, formatTimeLimit } from '../../model/drills/format.ts';
+import type { AppDrillResult, DrillLimits, DrillReason } from '../../model/drills/report.ts';
 import { type DrillEvidence, formatLedgerSubject, type WriteMeasurement } from './evidence.ts';
 
 /** `isComplete` is true if nothing about the drill is in doubt. Only then does an unknown value fail its limit. */

@@ -1,5 +1,5 @@
 /** The rules for times that paws-top's own trouble has blurred. Only what is certain can fail a drill, or pass it. */
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import { describeOwnTrouble } from '../report/availability-view.ts';
 import { type DrillEvidence, formatLedgerSubject, type WriteMeasurement } from './evidence.ts';
 import { findUnmetExpectations } from './expectations.ts';

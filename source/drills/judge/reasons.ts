@@ -1,4 +1,4 @@
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 
 export const notHealedReason: DrillReason = { code: 'drill.not-healed', text: 'The stack is not fully healed' };
 export const drillStoppedReason: DrillReason = {

@@ -1,7 +1,7 @@
 /** The rules for a whole rehearsal: its trials, and whatever kept it from testing the application's writes. */
 import { clip, formatList, formatSeconds, plural } from '../../base/format.ts';
-import type { Trial, TrialOutcome } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { Trial, TrialOutcome } from '../../model/drills/rehearsal.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import { reasonIf, reasonTexts } from './reasons.ts';
 import { type ClassifiedTrial, judgeTrial } from './trial.ts';
 

@@ -1,11 +1,6 @@
 /** One bug fails many trials. This groups them by their damage, so that it is confirmed and reported once. It is pure. */
-import type {
-  TrialOutcome,
-  TrialResult,
-  WriteComparison,
-  WriteDifference,
-} from '../../systems/kit/drills/rehearsal-types.ts';
-import { removeSchema } from '../../systems/kit/relay/rows.ts';
+import type { TrialOutcome, TrialResult, WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
+import { removeSchema } from '../../systems/contract/relay/rows.ts';
 
 /** A wrong amount or a silent loss is worse than an error that the user has seen. */
 const worstFirst: readonly TrialOutcome[] = [

@@ -7,9 +7,9 @@ import {
   type TrialOutcome,
   type TrialResult,
   type TrialSubject,
-} from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import { trialKinds } from '../../systems/kit/drills/trial-kinds.ts';
+} from '../../model/drills/rehearsal.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
+import { trialKinds } from '../../model/drills/trial-kinds.ts';
 import { systemTitle } from '../../systems/systems.ts';
 
 export type ClassifiedTrial = Omit<TrialResult, 'verdict'>;

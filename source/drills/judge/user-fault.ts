@@ -1,6 +1,6 @@
 /** The rules for a measurement whose fault the user brings. Nothing is expected of it, except that it ends well. */
 import { shellExitCodes } from '../../base/errors.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import type { DrillEvidence, UserFault } from './evidence.ts';
 import { reasonIf } from './reasons.ts';
 

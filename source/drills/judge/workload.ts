@@ -1,8 +1,8 @@
 /** The rules for `--workload`. Its exit code counts only if it was running and connected during the fault. */
 
-import type { WorkloadResult } from '../../systems/kit/drills/app-types.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import { describeExit } from '../app/app-result.ts';
+import { describeExit } from '../../application/app-result.ts';
+import type { WorkloadResult } from '../../model/drills/app.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import { attachedText } from './attached.ts';
 import type { DrillEvidence } from './evidence.ts';
 

@@ -5,9 +5,9 @@
  */
 import { setMaxListeners } from 'node:events';
 import { withTimeout } from '../../base/wait.ts';
-import type { ClientRoute, ServerIdentity } from '../../systems/kit/drills/client-route.ts';
-import type { WriteOutcome } from '../../systems/kit/drills/ledger-store.ts';
-import { createWriteAttemptLog, type WriteAttemptLog } from '../observe/ledger-attempts.ts';
+import { createWriteAttemptLog, type WriteAttemptLog } from '../../ledger/ledger-attempts.ts';
+import type { ClientRoute, ServerIdentity } from '../../systems/contract/drills/client-route.ts';
+import type { WriteOutcome } from '../../systems/contract/drills/ledger-store.ts';
 import { maxAttempts } from '../run/session.ts';
 import { type Connected, connectToWritableServer } from './connect.ts';
 import { createRequestLane } from './request-lane.ts';

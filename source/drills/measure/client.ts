@@ -3,20 +3,20 @@
 import { StackError, toProblem } from '../../base/errors.ts';
 import { formatDuration, plural } from '../../base/format.ts';
 import { waitUntil } from '../../base/wait.ts';
-import { withReservedConnections } from '../../systems/kit/connection-budget.ts';
-import type { ServerIdentity, TestData } from '../../systems/kit/drills/client-route.ts';
-import { ledgerRequestTimeoutMs } from '../../systems/kit/drills/ledger-store.ts';
-import type { WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
-import type { LossUnknown } from '../../systems/kit/drills/outage-types.ts';
-import { explainMissingWrites } from '../observe/missing-writes.ts';
+import { explainMissingWrites } from '../../ledger/missing-writes.ts';
+import type { MeasuredRoute } from '../../ledger/routes.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { WriteAttempt } from '../../model/drills/ledger.ts';
+import type { LossUnknown } from '../../model/drills/outage.ts';
+import { withReservedConnections } from '../../systems/clients/connection-budget.ts';
+import type { ServerIdentity, TestData } from '../../systems/contract/drills/client-route.ts';
+import { ledgerRequestTimeoutMs } from '../../systems/contract/drills/ledger-store.ts';
 import type { DrillRecorder } from '../observe/recorder.ts';
 import { connectionFateTexts } from '../report/client-view.ts';
-import { formatDrillDuration } from '../report/format-durations.ts';
 import { ClientWriter, noAnswerText, serverKeyOf } from './client-writer.ts';
 import { type Connected, connectToWritableServer } from './connect.ts';
 import { type NameChange, watchName } from './name-watch.ts';
 import { followOpenConnection } from './open-connection.ts';
-import type { MeasuredRoute } from './routes.ts';
 
 /**
  * A server whose connections acknowledged writes from `firstAt` to `lastAt`, in monotonic ms. It is known to have run only until

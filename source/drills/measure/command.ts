@@ -2,10 +2,10 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { redactedAppName } from '../../application/app.ts';
+import type { CommandExit } from '../../application/workload/process.ts';
 import { StackError } from '../../base/errors.ts';
 import { whenAborted, withTimeout } from '../../base/wait.ts';
-import { redactedAppName } from '../app/app.ts';
-import type { CommandExit } from '../workload/process.ts';
 
 export type UserCommand = {
   readonly argv: readonly string[];

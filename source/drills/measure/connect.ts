@@ -1,10 +1,10 @@
 import { sanitizeLine } from '../../base/format.ts';
 import { startCountdown } from '../../base/wait.ts';
+import type { OwnTrouble } from '../../model/drills/outage.ts';
+import { AbandonedError } from '../../systems/clients/connection-budget.ts';
+import { errorMessageOf, systemErrorCodeOf } from '../../systems/clients/failures.ts';
+import type { ClientConnection, ClientRoute, ServerIdentity } from '../../systems/contract/drills/client-route.ts';
 import { findLoginTrouble } from '../../systems/find/login-backoff.ts';
-import { AbandonedError } from '../../systems/kit/connection-budget.ts';
-import type { ClientConnection, ClientRoute, ServerIdentity } from '../../systems/kit/drills/client-route.ts';
-import type { OwnTrouble } from '../../systems/kit/drills/outage-types.ts';
-import { errorMessageOf, systemErrorCodeOf } from '../../systems/kit/failures.ts';
 
 /** The server identified itself after `askedAt`, in monotonic ms. */
 export type Connected = Readonly<{

@@ -1,13 +1,6 @@
 /** One measurement: a drill whose fault the user brings. Start writing, run the command, wait, read back, judge once. */
 import { randomBytes } from 'node:crypto';
-import type { HealthCheckedApp } from '../../base/app.ts';
-import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
-import { waitUntil } from '../../base/wait.ts';
-import type { MemberAccess } from '../../model/access.ts';
-import { topologyOf } from '../../stack/topology/topology.ts';
-import type { DrillReport, LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
-import type { DrillMonitor, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
-import { describeExit } from '../app/app-result.ts';
+import { describeExit } from '../../application/app-result.ts';
 import {
   type AppProbe,
   endAppChecks,
@@ -16,22 +9,29 @@ import {
   startAppProbe,
   waitForAppRecovery,
   waitForHealthyApps,
-} from '../app/probe.ts';
-import { openJournal } from '../journal/journal.ts';
-import { type SafetyNetContext, startSafetyNet } from '../journal/safety-net.ts';
+} from '../../application/probe.ts';
+import { startWorkload, type WorkloadSettings } from '../../application/workload/workload.ts';
+import type { HealthCheckedApp } from '../../base/app.ts';
+import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
+import { waitUntil } from '../../base/wait.ts';
+import { openJournal } from '../../journal/journal.ts';
+import { type MeasuredRoute, splitRoutesByShard } from '../../ledger/routes.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import { formatTimeLimit } from '../../model/drills/format.ts';
+import type { DrillReport, LimitsBySystem } from '../../model/drills/report.ts';
+import { topologyOf } from '../../stack/topology/topology.ts';
+import type { DrillMonitor, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
 import { joinSentences } from '../judge/reasons.ts';
 import { openFailoverWatches } from '../observe/failover-watches.ts';
 import { startHostLoadSampling } from '../observe/host-load.ts';
 import { createDrillRecorder, type DrillRecorder } from '../observe/recorder.ts';
 import { buildAbortedReport, toAbortReason } from '../observe/results.ts';
 import { trackTopology } from '../observe/topology-history.ts';
-import { formatTimeLimit } from '../report/format-durations.ts';
+import { type SafetyNetContext, startSafetyNet } from '../run/safety-net.ts';
 import { buildUnusedWorkloadReport } from '../run/unused-workload.ts';
-import { startWorkload, type WorkloadSettings } from '../workload/workload.ts';
 import { type MeasuredClient, startClient } from './client.ts';
 import { formatProgramName, startCommand, type UserCommand } from './command.ts';
 import { buildMeasurementReport } from './report.ts';
-import { type MeasuredRoute, splitRoutesByShard } from './routes.ts';
 import { journalTestData } from './test-data.ts';
 
 export const measurementId = 'measure';

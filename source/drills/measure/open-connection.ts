@@ -1,7 +1,7 @@
 /** Follows one connection that was open before the fault, as in an application's pool. It has no timeout and never reconnects. */
 import { pause } from '../../base/wait.ts';
-import type { ServerIdentity } from '../../systems/kit/drills/client-route.ts';
-import type { ConnectionFate } from '../../systems/kit/drills/client-types.ts';
+import type { ConnectionFate } from '../../model/drills/client.ts';
+import type { ServerIdentity } from '../../systems/contract/drills/client-route.ts';
 import { type Connected, describeError } from './connect.ts';
 import { createRequestLane } from './request-lane.ts';
 

@@ -1,18 +1,12 @@
 /** Turns a client's records into periods. Pure. Input times are monotonic ms. */
 
 import { median } from '../../base/median.ts';
-import type { ServerIdentity } from '../../systems/kit/drills/client-route.ts';
-import type {
-  ClientResult,
-  ConnectionPeriod,
-  Gap,
-  Period,
-  ServerChange,
-} from '../../systems/kit/drills/client-types.ts';
-import type { WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
-import type { TimedAttempt } from '../../systems/kit/drills/outage-types.ts';
-import { assessAvailability, type Interval, lengthOf } from '../observe/outages.ts';
-import { chooseOutageRules, toGap } from '../observe/tally.ts';
+import { assessAvailability, type Interval, lengthOf } from '../../ledger/outages.ts';
+import { chooseOutageRules, toGap } from '../../ledger/tally.ts';
+import type { ClientResult, ConnectionPeriod, Gap, Period, ServerChange } from '../../model/drills/client.ts';
+import type { WriteAttempt } from '../../model/drills/ledger.ts';
+import type { TimedAttempt } from '../../model/drills/outage.ts';
+import type { ServerIdentity } from '../../systems/contract/drills/client-route.ts';
 import type { ServerSighting } from './client.ts';
 import { serverKeyOf } from './client-writer.ts';
 import type { ConnectionState } from './open-connection.ts';

@@ -1,20 +1,20 @@
-import type { ClientResult, CommandResult } from '../../systems/kit/drills/client-types.ts';
+import { type AppProbe, measureAppDowntime } from '../../application/probe.ts';
+import type { CommandExit } from '../../application/workload/process.ts';
+import type { Workload } from '../../application/workload/workload.ts';
+import { markLostWrites, tallyWrites, type WriteTally } from '../../ledger/tally.ts';
+import type { ClientResult, CommandResult } from '../../model/drills/client.ts';
 import type {
   AppDrillResult,
   DowntimePrediction,
   DrillReport,
   LimitsBySystem,
   SystemDrillResult,
-} from '../../systems/kit/drills/report-types.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
-import { type AppProbe, measureAppDowntime } from '../app/probe.ts';
+} from '../../model/drills/report.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { ClientMeasurement } from '../judge/evidence.ts';
 import { judgeDrill } from '../judge/judge.ts';
 import { type DrillRecorder, monotonicToEpochMs } from '../observe/recorder.ts';
 import { listLostWrites, reportHeader } from '../observe/results.ts';
-import { markLostWrites, tallyWrites, type WriteTally } from '../observe/tally.ts';
-import type { CommandExit } from '../workload/process.ts';
-import type { Workload } from '../workload/workload.ts';
 import type { FinalRead, MeasuredClient } from './client.ts';
 import { connectIntervalMs } from './client-writer.ts';
 import { formatProgramName, type UserCommand } from './command.ts';

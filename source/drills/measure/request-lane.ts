@@ -1,4 +1,4 @@
-import type { WriteAttempt, WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
+import type { WriteAttempt, WriteHistogram } from '../../model/drills/ledger.ts';
 
 type Outcome = NonNullable<WriteAttempt['outcome']>;
 export type LaneWindow = Readonly<{ from: number; to: number; sliceMs: number; injectedAt: number }>;

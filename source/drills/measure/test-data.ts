@@ -1,8 +1,8 @@
 import { StackError, toProblem } from '../../base/errors.ts';
-import { withReservedConnections } from '../../systems/kit/connection-budget.ts';
-import type { DrillSafetyNet } from '../journal/safety-net.ts';
+import type { MeasuredRoute } from '../../ledger/routes.ts';
+import { withReservedConnections } from '../../systems/clients/connection-budget.ts';
 import { joinSentences } from '../judge/reasons.ts';
-import type { MeasuredRoute } from './routes.ts';
+import type { DrillSafetyNet } from '../run/safety-net.ts';
 
 /** Other processes remove the test writes after this time, which would look like data loss. A command may run for long. */
 const cleanupDeadlineMs = 7 * 86_400_000;

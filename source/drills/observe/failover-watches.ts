@@ -1,7 +1,7 @@
 import type { PushNotification } from '../../base/events.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
-import type { FailoverSignal } from '../../systems/kit/drills/report-types.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
+import type { FailoverSignal } from '../../model/drills/report.ts';
 import { systemByName } from '../../systems/systems.ts';
 
 export type FailoverWatchOptions = {

@@ -1,9 +1,9 @@
 import { cpus, loadavg } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { minStallMs, watchOwnStalls } from '../../ledger/own-stalls.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { HostLoad } from '../../model/drills/report.ts';
 import { readTextOrNull } from '../../platform/address.ts';
-import type { HostLoad } from '../../systems/kit/drills/report-types.ts';
-import { formatDrillDuration } from '../report/format-durations.ts';
-import { minStallMs, watchOwnStalls } from './own-stalls.ts';
 
 const sampleMs = 500;
 /** Load is averaged over this many ms, because starting a container briefly keeps every core busy. */

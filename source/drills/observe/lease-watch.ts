@@ -1,5 +1,5 @@
 import { ignoreError } from '../../base/debug.ts';
-import type { LeaseReading } from '../../systems/kit/drills/types.ts';
+import type { LeaseReading } from '../../systems/contract/drills/types.ts';
 
 const intervalMs = 3_000;
 /** A failover that has not begun by then is stuck, and no lease explains that. */

@@ -2,7 +2,7 @@ import { isTunnel } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { unreachableHostsOf } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
-import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
+import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 
 /** The longest delay that setTimeout accepts. */
 const noTimeoutMs = 2 ** 31 - 1;

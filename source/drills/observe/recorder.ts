@@ -1,13 +1,8 @@
-import type { Ledger, MeasuredSystem, WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
-import type {
-  DrillReport,
-  DrillTimelineEvent,
-  FailoverSignal,
-  RecoveryPhases,
-} from '../../systems/kit/drills/report-types.ts';
-import type { DrillPlan, DrillProgress, DrillStage } from '../../systems/kit/drills/types.ts';
-import { findBackendSystem } from '../measured-systems.ts';
-import { buildWriteHistogram, tallyWrites } from './tally.ts';
+import { findBackendSystem } from '../../ledger/measured-systems.ts';
+import { buildWriteHistogram, tallyWrites } from '../../ledger/tally.ts';
+import type { Ledger, MeasuredSystem, WriteAttempt } from '../../model/drills/ledger.ts';
+import type { DrillReport, DrillTimelineEvent, FailoverSignal, RecoveryPhases } from '../../model/drills/report.ts';
+import type { DrillPlan, DrillProgress, DrillStage } from '../../systems/contract/drills/types.ts';
 
 const liveSliceMs = 250;
 /** The live chart of writes shows at most the last two minutes. */

@@ -6,20 +6,25 @@
 import { StackError, toProblem } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { pause, waitUntil } from '../../base/wait.ts';
+import {
+  findBackendSystem,
+  findMeasuredSystem,
+  proxyWriteSupportOf,
+  systemReportOf,
+} from '../../ledger/measured-systems.ts';
+import { tallyWrites } from '../../ledger/tally.ts';
+import type { Ledger, MeasuredSystem, WriteAttempt } from '../../model/drills/ledger.ts';
+import type { LossUnknown } from '../../model/drills/outage.ts';
 import { drillProblemsOf, serverProblemsOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import type { StackState } from '../../model/view.ts';
-import { maxRecoveryWaitMs } from '../../systems/kit/drills/durations.ts';
-import { causesPeerTimeouts } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Ledger, MeasuredSystem, WriteAttempt } from '../../systems/kit/drills/ledger-types.ts';
-import type { LossUnknown } from '../../systems/kit/drills/outage-types.ts';
-import type { DrillMonitor, DrillPlan, Fault } from '../../systems/kit/drills/types.ts';
+import { maxRecoveryWaitMs } from '../../systems/contract/drills/durations.ts';
+import { causesPeerTimeouts } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillMonitor, DrillPlan, Fault } from '../../systems/contract/drills/types.ts';
 import { systems } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
-import { findBackendSystem, findMeasuredSystem, proxyWriteSupportOf, systemReportOf } from '../measured-systems.ts';
 import type { DrillRecorder } from './recorder.ts';
-import { tallyWrites } from './tally.ts';
 
 /** Whether the old primary may keep acknowledging writes that will be lost. */
 export const canCauseSplitBrain = (fault: Fault): boolean =>

@@ -1,8 +1,9 @@
+import { type AppProbe, measureAppDowntime } from '../../application/probe.ts';
 import { errorCodeOf, toProblem } from '../../base/errors.ts';
-import type { StackState } from '../../model/view.ts';
-import { formatFault, isImitation, isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
-import type { LossUnknown } from '../../systems/kit/drills/outage-types.ts';
+import { findMainDatabase } from '../../ledger/measured-systems.ts';
+import { buildWriteHistogram, markLostWrites, tallyWrites, type WriteTally } from '../../ledger/tally.ts';
+import type { Ledger } from '../../model/drills/ledger.ts';
+import type { LossUnknown } from '../../model/drills/outage.ts';
 import type {
   AppDrillResult,
   DowntimePrediction,
@@ -10,17 +11,16 @@ import type {
   DrillReport,
   ServiceDrillResult,
   SystemDrillResult,
-} from '../../systems/kit/drills/report-types.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
-import { type AppProbe, measureAppDowntime } from '../app/probe.ts';
+} from '../../model/drills/report.ts';
+import type { StackState } from '../../model/view.ts';
+import { formatFault, isImitation, isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { ImitationOutcome } from '../imitation/await-recovery.ts';
 import type { DrillEvidence, LedgerMeasurement } from '../judge/evidence.ts';
 import { judgeDrill, judgeUnmeasured } from '../judge/judge.ts';
 import { drillStoppedReason, joinSentences, reasonCodes, reasonTexts } from '../judge/reasons.ts';
-import { findMainDatabase } from '../measured-systems.ts';
 import { type DrillRecorder, monotonicToEpochMs } from './recorder.ts';
 import { leaderOf } from './recovery.ts';
-import { buildWriteHistogram, markLostWrites, tallyWrites, type WriteTally } from './tally.ts';
 
 export type LedgerObservations = Pick<LedgerMeasurement, 'service' | 'stopsByMs' | 'isLedgerFull'> & {
   readonly ledger: Ledger;

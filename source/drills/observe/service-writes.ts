@@ -1,16 +1,16 @@
 /** Test writes through a platform's Services. They take the clients' path, which a connection to a member bypasses. */
 
 import { StackError } from '../../base/errors.ts';
+import { findReachableMembers, maxRunIdLength, openIndirectLedger } from '../../ledger/ledgers.ts';
+import { proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { Ledger, LedgerOptions } from '../../model/drills/ledger.ts';
 import type { StackState } from '../../model/view.ts';
 import { openFaultInjector } from '../../platform/faults/open-injector.ts';
 import type { ServiceRelay } from '../../platform/orchestrator.ts';
 import type { Endpoint } from '../../platform/platform.ts';
-import type { Ledger, LedgerOptions } from '../../systems/kit/drills/ledger-types.ts';
-import type { DrillContext, DrillPlan, UndoStep } from '../../systems/kit/drills/types.ts';
-import type { DrillSafetyNet } from '../journal/safety-net.ts';
-import { proxyWriteSupportOf } from '../measured-systems.ts';
-import { findReachableMembers, maxRunIdLength, openIndirectLedger } from './ledgers.ts';
+import type { DrillContext, DrillPlan, UndoStep } from '../../systems/contract/drills/types.ts';
+import type { DrillSafetyNet } from '../run/safety-net.ts';
 import type { DrillRecorder } from './recorder.ts';
 import { leaderOf } from './recovery.ts';
 

@@ -1,8 +1,8 @@
+import type { DrillReport } from '../../model/drills/report.ts';
 import type { Topology } from '../../model/topology.ts';
 import type { StackState } from '../../model/view.ts';
 import { groupsWithSystems, topologyOf } from '../../stack/topology/topology.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import type { DrillMonitor, DrillPlan } from '../../systems/kit/drills/types.ts';
+import type { DrillMonitor, DrillPlan } from '../../systems/contract/drills/types.ts';
 
 /** Returns the part of the stack's topology that a drill breaks or measures. */
 export const selectDrillTopology = ({ drill, breaks }: DrillPlan, state: StackState): Topology =>

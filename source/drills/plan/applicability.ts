@@ -1,15 +1,15 @@
 /** Whether a drill can ever run on this stack and platform, whatever their health. */
 
 import { formatList } from '../../base/format.ts';
+import { findMeasuredSystem, measuredSystems, membersOf, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import { isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
-import { isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import type { Drill, Fault } from '../../systems/kit/drills/types.ts';
+import { isImitation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { Drill, Fault } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { findImitationObstacle } from '../imitation/single-server.ts';
 import { findRequestFault, needsContainer } from '../inject/request-faults.ts';
-import { findMeasuredSystem, measuredSystems, membersOf, proxyWriteSupportOf } from '../measured-systems.ts';
 import { isCrossHostMemberPartition } from './host-drills.ts';
 import { faultOfferOf, isFaultSupported, isInjectedByCommand } from './offer.ts';
 import { findRoleDefinition } from './targets.ts';

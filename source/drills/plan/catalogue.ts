@@ -1,17 +1,17 @@
 import { formatList } from '../../base/format.ts';
+import { measuredSystems, systemsInDrillOrder, writeSupportOf } from '../../ledger/measured-systems.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
 import { relatedSystemNames } from '../../systems/by-system.ts';
 import {
   type DrillDefinition,
   type ExpectationOverrides,
   expectNewLeader,
   holdUntilRecovered,
-} from '../../systems/kit/drills/drill-support.ts';
-import { isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
-import type { Drill, DrillExpectation, TargetSelector } from '../../systems/kit/drills/types.ts';
+} from '../../systems/contract/drills/drill-support.ts';
+import { isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { Drill, DrillExpectation, TargetSelector } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
-import { measuredSystems, systemsInDrillOrder, writeSupportOf } from '../measured-systems.ts';
 
 /** Returns a system's default expectation with `overrides` applied. By default, it must recover within its target time. */
 export function buildExpectation(system: MeasuredSystem, overrides: ExpectationOverrides): DrillExpectation {

@@ -1,9 +1,9 @@
 import { StackError } from '../../base/errors.ts';
+import { findMeasuredSystem, membersOf } from '../../ledger/measured-systems.ts';
 import type { StackState } from '../../model/view.ts';
-import { isImitation, isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
+import { isImitation, isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import { systems } from '../../systems/systems.ts';
-import { findMeasuredSystem, membersOf } from '../measured-systems.ts';
 import { findInapplicableReason } from './applicability.ts';
 import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { hostPartitionDrills } from './host-drills.ts';

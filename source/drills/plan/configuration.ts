@@ -1,12 +1,12 @@
 /** Identifies a cluster's configuration, so that a drill's result is only applied to the configuration that it tested. */
 import { createHash } from 'node:crypto';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { redactShellCommand } from '../../base/redact/arguments.ts';
 import { mentionsSecret } from '../../base/redact/secret-words.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { StackState } from '../../model/view.ts';
 import { clustersIn } from '../../stack/clusters.ts';
-import { isUnknownRecord } from '../../systems/kit/fields.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 

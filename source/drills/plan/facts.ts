@@ -2,16 +2,16 @@ import process from 'node:process';
 import { doPartsOverlap } from '../../base/process/lock.ts';
 import { readCrashLosses } from '../../guard/crash-losses.ts';
 import { readStackStorage } from '../../guard/storage.ts';
+import { isAbandonedEntry } from '../../journal/heal.ts';
+import { isEntryOnEngine, type Journal } from '../../journal/journal.ts';
+import { isAttachmentEntry, isLedgerCleanupEntry } from '../../journal/journal-entry.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { toCommandTarget } from '../../systems/kit/drills/command-targets.ts';
-import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../../systems/kit/drills/types.ts';
+import { toCommandTarget } from '../../systems/contract/drills/command-targets.ts';
+import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../../systems/contract/drills/types.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import { findRequestFault, requestFaultNames } from '../inject/request-faults.ts';
-import { isAbandonedEntry } from '../journal/heal.ts';
-import { isEntryOnEngine, type Journal } from '../journal/journal.ts';
-import { isAttachmentEntry, isLedgerCleanupEntry } from '../journal/journal-entry.ts';
 import { checkServersAreLocal } from './local-servers.ts';
 
 /** `activeEntries` are the journal entries of the drills and actions that are running. */

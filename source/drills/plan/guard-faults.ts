@@ -1,10 +1,10 @@
 import { storageKeyOf } from '../../base/topology.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import type { ContainerChange } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
-import { makesMemberUnavailable, traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import type { DrillFacts, DrillPlan, Fault } from '../../systems/kit/drills/types.ts';
+import { makesMemberUnavailable, traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillFacts, DrillPlan, Fault } from '../../systems/contract/drills/types.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
 
 /** Whether a running member loses its peers. To a failover manager, a network that is slow enough looks the same. */

@@ -1,9 +1,9 @@
 import { withoutHostSuffix } from '../../base/topology.ts';
+import { measuredSystems, membersOf, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
 import type { StackState } from '../../model/view.ts';
 import { relatedSystemNames, systemNames } from '../../systems/by-system.ts';
-import { holdUntilRecovered } from '../../systems/kit/drills/drill-support.ts';
-import type { Drill, Fault } from '../../systems/kit/drills/types.ts';
-import { measuredSystems, membersOf, proxyWriteSupportOf } from '../measured-systems.ts';
+import { holdUntilRecovered } from '../../systems/contract/drills/drill-support.ts';
+import type { Drill, Fault } from '../../systems/contract/drills/types.ts';
 import { leaderOf } from '../observe/recovery.ts';
 import { buildExpectation } from './catalogue.ts';
 

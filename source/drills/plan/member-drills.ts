@@ -1,7 +1,8 @@
 /** What can be done to one member: the drills that target it now, and the faults that can be held on it. */
+
+import { findMeasuredSystem } from '../../ledger/measured-systems.ts';
 import type { StackState } from '../../model/view.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
-import { findMeasuredSystem } from '../measured-systems.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import { findInapplicableReason } from './applicability.ts';
 import { buildExpectation } from './catalogue.ts';
 import { listMenuDrills } from './choose.ts';

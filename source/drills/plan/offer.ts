@@ -2,8 +2,8 @@
 
 import type { StackState } from '../../model/view.ts';
 import { containerEngineOffer, type FaultOffer } from '../../platform/faults/kinds.ts';
-import { isPlatformFault, traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Drill, Fault } from '../../systems/kit/drills/types.ts';
+import { isPlatformFault, traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
+import type { Drill, Fault } from '../../systems/contract/drills/types.ts';
 import { asPlatformFault } from '../inject/request-faults.ts';
 
 /** If the platform lists no faults, plans assume those of a container engine, and then report that the engine is missing. */

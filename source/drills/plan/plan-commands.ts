@@ -1,11 +1,11 @@
 /** The commands that a drill would run, so that the user sees them first. */
 import { StackError } from '../../base/errors.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
 import { describeCommands, maxEffectDelayMs } from '../../platform/commands/command-fault.ts';
 import { describeSharedCommand, resolveFaultCommands } from '../../platform/commands/resolve.ts';
-import { isPlatformFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import type { DrillFacts, DrillPlan } from '../../systems/kit/drills/types.ts';
+import { isPlatformFault } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillFacts, DrillPlan } from '../../systems/contract/drills/types.ts';
 import { isInjectedByCommand } from './offer.ts';
 
 type PlannedCommands = {

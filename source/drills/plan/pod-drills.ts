@@ -1,12 +1,12 @@
 /** The drills that only a platform with pods makes possible. */
 
+import { measuredSystems } from '../../ledger/measured-systems.ts';
 import type { StackState } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { nothingToUndo } from '../../systems/kit/drills/drill-support.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
+import { nothingToUndo } from '../../systems/contract/drills/drill-support.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
-import { measuredSystems } from '../measured-systems.ts';
 import { buildDrill, buildExpectation } from './catalogue.ts';
 import { buildHostDrill } from './host-drills.ts';
 import { faultOfferOf } from './offer.ts';

@@ -1,10 +1,11 @@
 import { formatList, plural } from '../../base/format.ts';
+import { membersOf, systemReportOf, systemsNeededForFailover } from '../../ledger/measured-systems.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import { problemsOf, serverProblemsOf } from '../../model/finding.ts';
 import { platformTitleOf } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
-import { makesMemberUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
+import { makesMemberUnavailable } from '../../systems/contract/drills/fault-kinds.ts';
 import type {
   Drill,
   DrillFacts,
@@ -12,12 +13,11 @@ import type {
   DrillTarget,
   Fault,
   TargetSelector,
-} from '../../systems/kit/drills/types.ts';
+} from '../../systems/contract/drills/types.ts';
 import { systemByName, systems, systemTitle } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
 import { asPlatformFault, findRequestFault, needsContainer } from '../inject/request-faults.ts';
 import { reasonIf } from '../judge/reasons.ts';
-import { membersOf, systemReportOf, systemsNeededForFailover } from '../measured-systems.ts';
 import { measureHint } from './applicability.ts';
 import { faultOfferOf, isInjectedByCommand } from './offer.ts';
 import { findRoleDefinition, systemOfMemberName } from './targets.ts';

@@ -1,11 +1,11 @@
 import type { SystemName } from '../../base/topology.ts';
+import { findBackendSystem, measuredSystems } from '../../ledger/measured-systems.ts';
+import type { DowntimePrediction } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import { isImitation, traitsOf } from '../../systems/kit/drills/fault-kinds.ts';
-import { type PredictionInput, predictNoDowntime } from '../../systems/kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../../systems/kit/drills/report-types.ts';
-import type { Drill, DrillFacts, DrillPlan } from '../../systems/kit/drills/types.ts';
+import { isImitation, traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
+import { type PredictionInput, predictNoDowntime } from '../../systems/contract/drills/prediction-steps.ts';
+import type { Drill, DrillFacts, DrillPlan } from '../../systems/contract/drills/types.ts';
 import { drillSupportBySystem, predictorsByProxy } from '../drill-support.ts';
-import { findBackendSystem, measuredSystems } from '../measured-systems.ts';
 import { equivalentFault } from './offer.ts';
 
 /** Shifts a prediction for staggered faults: the last fault determines recovery, but times count from the first. */

@@ -1,5 +1,5 @@
-import { isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
+import { isImitation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 
 /**
  * Picks random drills from a seed. The same seed and set of drills, in any order, give the same list on every machine.

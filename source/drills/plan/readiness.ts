@@ -1,6 +1,6 @@
 import type { StackState } from '../../model/view.ts';
 import { isWaitingForAnswers, maxLateAnswerMs, slowResponseMs } from '../../stack/late-members.ts';
-import type { DrillMonitor, DrillPlan } from '../../systems/kit/drills/types.ts';
+import type { DrillMonitor, DrillPlan } from '../../systems/contract/drills/types.ts';
 import { involvedSystems } from './precondition.ts';
 
 /**

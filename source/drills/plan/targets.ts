@@ -1,11 +1,11 @@
 import type { Member, SystemName } from '../../base/topology.ts';
+import { membersOf, systemsInDrillOrder } from '../../ledger/measured-systems.ts';
 import type { StackState } from '../../model/view.ts';
 import { hasNameOrId } from '../../platform/container-reference.ts';
 import { systemOfMember } from '../../systems/by-system.ts';
-import type { DrillTarget, TargetSelector } from '../../systems/kit/drills/types.ts';
+import type { DrillTarget, TargetSelector } from '../../systems/contract/drills/types.ts';
 import { systems } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
-import { membersOf, systemsInDrillOrder } from '../measured-systems.ts';
 
 /** Returns all role selectors, in the form `system.role`. */
 export const roleSelectors = (): readonly Extract<TargetSelector, string>[] =>

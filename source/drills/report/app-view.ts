@@ -1,8 +1,9 @@
 /** What the application's writes and the workload show, in every format. */
+
+import { describeExit } from '../../application/app-result.ts';
 import { formatCount } from '../../base/format.ts';
-import type { AppWrites, WorkloadResult } from '../../systems/kit/drills/app-types.ts';
-import type { AppDrillResult, DrillReason, DrillReport } from '../../systems/kit/drills/report-types.ts';
-import { describeExit } from '../app/app-result.ts';
+import type { AppWrites, WorkloadResult } from '../../model/drills/app.ts';
+import type { AppDrillResult, DrillReason, DrillReport } from '../../model/drills/report.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from '../judge/app-writes.ts';
 import { judgeWorkload } from '../judge/workload.ts';
 

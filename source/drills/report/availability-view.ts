@@ -1,6 +1,7 @@
 /** Describes time without service, lost writes and paws-top's own trouble, for drills and `measure` alike. */
-import type { DrillReport, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
-import { describeLostWrites, formatDrillDuration } from './format-durations.ts';
+
+import { describeLostWrites, formatDrillDuration } from '../../model/drills/format.ts';
+import type { DrillReport, SystemDrillResult } from '../../model/drills/report.ts';
 
 type Figures = Pick<SystemDrillResult, 'availability' | 'outageMs'>;
 

@@ -1,15 +1,9 @@
 /** What the result of `paws-top measure` shows, in every format. */
 import { plural } from '../../base/format.ts';
-import type {
-  ClientResult,
-  ConnectionFate,
-  ConnectionPeriod,
-  Gap,
-  Outage,
-} from '../../systems/kit/drills/client-types.ts';
-import type { SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
+import type { ClientResult, ConnectionFate, ConnectionPeriod, Gap, Outage } from '../../model/drills/client.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { SystemDrillResult } from '../../model/drills/report.ts';
 import { describeOwnTrouble, formatBounds } from './availability-view.ts';
-import { formatDrillDuration } from './format-durations.ts';
 
 export const laneNames = { writes: 'writes', reads: 'reads', open: 'open connection' } as const;
 

@@ -1,8 +1,8 @@
 import { median } from '../../base/median.ts';
-import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import { measuredSystems } from '../measured-systems.ts';
-import { formatDrillDuration } from './format-durations.ts';
+import { measuredSystems } from '../../ledger/measured-systems.ts';
+import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { type DrillMetric, findWorstMetric } from './repeat.ts';
 
 /** How one metric of a drill's newest run compares with the earlier runs. */

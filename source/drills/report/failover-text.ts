@@ -1,6 +1,6 @@
 import { formatDuration } from '../../base/format.ts';
+import { describeLostWrites, formatDrillDuration } from '../../model/drills/format.ts';
 import type { FailoverRow } from '../../model/evidence.ts';
-import { describeLostWrites, formatDrillDuration } from './format-durations.ts';
 
 export function describeFailoverTest(row: FailoverRow, now: number, { isBrief = false } = {}): string {
   const { result, drill, at } = row;

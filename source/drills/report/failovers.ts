@@ -3,11 +3,15 @@
 import type { EventInput } from '../../base/events.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
+import type { DrillReport, SystemDrillResult } from '../../model/drills/report.ts';
 import type { FailoverRow } from '../../model/evidence.ts';
 import { clustersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { DrillReport, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
-import { expensiveCheckIntervalMs, type InspectionContext, probeTimeoutMs } from '../../systems/kit/inspection.ts';
+import {
+  expensiveCheckIntervalMs,
+  type InspectionContext,
+  probeTimeoutMs,
+} from '../../systems/contract/diagnosis/inspection.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isUnplannedFault } from '../inject/request-faults.ts';

@@ -1,8 +1,8 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { projectStateDir, stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
 
 const maxReportsPerDrill = 200;
 

@@ -1,5 +1,5 @@
 /** The symbols and words of a lane, which is one row of requests over time, for the screen and the command line. */
-import type { WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
+import type { WriteHistogram } from '../../model/drills/ledger.ts';
 
 export const laneCells = {
   acked: { symbol: '█', label: 'acknowledged', tone: 'good' },

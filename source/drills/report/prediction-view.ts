@@ -1,7 +1,7 @@
-import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
-import type { DowntimePrediction } from '../../systems/kit/drills/report-types.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
-import { measuredSystems, proxyWriteSupportOf } from '../measured-systems.ts';
+import { measuredSystems, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
+import type { DowntimePrediction } from '../../model/drills/report.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 
 export type ExplainedPrediction = {
   readonly system: MeasuredSystem;

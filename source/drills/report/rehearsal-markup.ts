@@ -1,7 +1,7 @@
 /** The scorecard of a rehearsal in Markdown and HTML. */
 import { sanitizeLine } from '../../base/format.ts';
-import type { RehearsalResult, TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { RehearsalResult, TrialResult } from '../../model/drills/rehearsal.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { escapeMarkdown, escapeMarkup } from './markup.ts';
 import { formatOutcome, listHeadlines, listRemarks, listTrialProblems, listTrialTables } from './rehearsal-view.ts';
 

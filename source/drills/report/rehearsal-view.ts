@@ -9,8 +9,8 @@ import {
   type TrialOutcome,
   type TrialResult,
   type WriteDifference,
-} from '../../systems/kit/drills/rehearsal-types.ts';
-import { listTrialKinds, trialKinds } from '../../systems/kit/drills/trial-kinds.ts';
+} from '../../model/drills/rehearsal.ts';
+import { listTrialKinds, trialKinds } from '../../model/drills/trial-kinds.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { joinSentences } from '../judge/reasons.ts';
 import { classifyData, describeTrial, isFailure, nameStatement } from '../judge/trial.ts';

@@ -1,7 +1,7 @@
 import { median } from '../../base/median.ts';
-import type { MeasuredSystem } from '../../systems/kit/drills/ledger-types.ts';
-import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
-import { measuredSystems } from '../measured-systems.ts';
+import { measuredSystems } from '../../ledger/measured-systems.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
+import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../model/drills/report.ts';
 
 /** A system's metrics that are compared across runs, in the order they occur during recovery. Times are in ms. */
 export const drillMetricGetters = {

@@ -1,8 +1,8 @@
-import type { ClientResult } from '../../systems/kit/drills/client-types.ts';
-import type { WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
-import type { SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
+import type { ClientResult } from '../../model/drills/client.ts';
+import { formatDrillDuration, formatPredictedRange } from '../../model/drills/format.ts';
+import type { WriteHistogram } from '../../model/drills/ledger.ts';
+import type { SystemDrillResult } from '../../model/drills/report.ts';
 import { describeDowntime, listOtherLanes } from './client-view.ts';
-import { formatDrillDuration, formatPredictedRange } from './format-durations.ts';
 import { escapeMarkup } from './markup.ts';
 
 /** The time range of a chart, in ms since the injection. */

@@ -1,8 +1,8 @@
 import { formatCount, missingValue } from '../../base/format.ts';
-import type { ClientResult } from '../../systems/kit/drills/client-types.ts';
-import type { SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
+import type { ClientResult } from '../../model/drills/client.ts';
+import { formatDrillDuration, formatPredictedRange } from '../../model/drills/format.ts';
+import type { SystemDrillResult } from '../../model/drills/report.ts';
 import { listClientFacts } from './client-view.ts';
-import { formatDrillDuration, formatPredictedRange } from './format-durations.ts';
 import { escapeMarkup } from './markup.ts';
 import { buildTimeRows, type TimeRow } from './result-view.ts';
 

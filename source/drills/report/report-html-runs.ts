@@ -1,7 +1,7 @@
 import { formatCount, missingValue, plural } from '../../base/format.ts';
-import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/report-types.ts';
-import { formatWriteTargetTitle } from '../measured-systems.ts';
-import { describeLostWrites, formatDrillDuration, formatPredictedRange } from './format-durations.ts';
+import { formatWriteTargetTitle } from '../../ledger/measured-systems.ts';
+import { describeLostWrites, formatDrillDuration, formatPredictedRange } from '../../model/drills/format.ts';
+import type { DrillReport, DrillVerdict } from '../../model/drills/report.ts';
 import { escapeMarkup } from './markup.ts';
 import { drillMetricGetters, drillMetricLabels, type MetricSpread, type RunsSummary, summarizeRuns } from './repeat.ts';
 

@@ -1,15 +1,20 @@
+import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '../../application/app-result.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import {
+  formatDrillDuration,
+  formatLostWrites,
+  formatPredictedRange,
+  formatTimeLimit,
+} from '../../model/drills/format.ts';
+import type { WriteCounts } from '../../model/drills/ledger.ts';
+import type { TrialResult } from '../../model/drills/rehearsal.ts';
+import type { AppDrillResult, DrillReport, SystemDrillResult } from '../../model/drills/report.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
-import type { WriteCounts } from '../../systems/kit/drills/ledger-types.ts';
-import type { TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { AppDrillResult, DrillReport, SystemDrillResult } from '../../systems/kit/drills/report-types.ts';
-import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '../app/app-result.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
 import { notHealedReason } from '../judge/reasons.ts';
 import { overloadNotes } from '../observe/host-load.ts';
 import { type AppSection, formatAppFact, listAppSections } from './app-view.ts';
 import { listClientFacts } from './client-view.ts';
-import { formatDrillDuration, formatLostWrites, formatPredictedRange, formatTimeLimit } from './format-durations.ts';
 import { escapeMarkup } from './markup.ts';
 import { formatOutcome, toTrialProblem } from './rehearsal-view.ts';
 import { findWorstMetric, type StepProblem } from './repeat.ts';

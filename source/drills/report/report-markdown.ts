@@ -1,5 +1,5 @@
 import { sanitizeLine } from '../../base/format.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import { overloadNotes } from '../observe/host-load.ts';
 import { type AppSection, listAppSections } from './app-view.ts';
 import { describeLoss, listVerdictCaveats } from './availability-view.ts';

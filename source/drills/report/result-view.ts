@@ -1,14 +1,10 @@
 /** What a drill result shows, for the terminal, the screen and the reports. They decide only how it looks. */
+
+import { formatAppRecovery, formatOpenDowntime } from '../../application/app-result.ts';
 import { formatCount } from '../../base/format.ts';
-import type {
-  AppDrillResult,
-  DrillReport,
-  DrillVerdict,
-  SystemDrillResult,
-} from '../../systems/kit/drills/report-types.ts';
-import { formatAppRecovery, formatOpenDowntime } from '../app/app-result.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
+import type { AppDrillResult, DrillReport, DrillVerdict, SystemDrillResult } from '../../model/drills/report.ts';
 import { describeDowntime } from './client-view.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from './format-durations.ts';
 
 export const formatVerdictLabel = (verdict: DrillVerdict): string => verdict.toUpperCase().replace('-', ' ');
 

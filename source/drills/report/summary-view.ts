@@ -1,20 +1,16 @@
 /** What a drill's result leads with, on the screen and in the terminal: one row for each entry point, and each other fact once. */
+
+import { appFailures, describeAppResult, formatOpenDowntime, isAppFailing } from '../../application/app-result.ts';
 import { formatCount, formatList, missingValue, plural } from '../../base/format.ts';
-import type {
-  AppDrillResult,
-  DrillReport,
-  ServiceDrillResult,
-  SystemDrillResult,
-} from '../../systems/kit/drills/report-types.ts';
-import type { DrillProgress } from '../../systems/kit/drills/types.ts';
+import { measuredSystems, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
+import type { AppDrillResult, DrillReport, ServiceDrillResult, SystemDrillResult } from '../../model/drills/report.ts';
+import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { appFailures, describeAppResult, formatOpenDowntime, isAppFailing } from '../app/app-result.ts';
 import { findAppWriteDoubts, findAppWriteFailures } from '../judge/app-writes.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
-import { measuredSystems, proxyWriteSupportOf } from '../measured-systems.ts';
 import type { AppFact } from './app-view.ts';
 import { describeDowntimeParts, describeOwnTrouble, formatBounds } from './availability-view.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from './format-durations.ts';
 import { describeWritable, formatAppFigures } from './result-view.ts';
 
 type Mark = NonNullable<AppFact['mark']>;

@@ -1,13 +1,12 @@
 /** A fault without test writes or a verdict: it stays in place while the caller does something. */
 import { type ErrorCode, StackError, toProblem } from '../../base/errors.ts';
 import { pause, retryOnce, waitUntil, whenAborted } from '../../base/wait.ts';
+import { type Journal, openJournal } from '../../journal/journal.ts';
+import type { DrillReason } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import type { DrillReason } from '../../systems/kit/drills/report-types.ts';
-import type { DrillMonitor, DrillPlan } from '../../systems/kit/drills/types.ts';
+import type { DrillMonitor, DrillPlan } from '../../systems/contract/drills/types.ts';
 import { endsByItself } from '../file/drill-file.ts';
 import { injectFaults } from '../inject/inject-faults.ts';
-import { type Journal, openJournal } from '../journal/journal.ts';
-import { type DrillSafetyNet, startSafetyNet } from '../journal/safety-net.ts';
 import { reasonTexts } from '../judge/reasons.ts';
 import { createDrillRecorder, type DrillRecorder } from '../observe/recorder.ts';
 import { trackRedundancy, waitForRedundancy } from '../observe/recovery.ts';
@@ -16,6 +15,7 @@ import { findStalePlanReasons, planDrill } from '../plan/plan.ts';
 import { waitUntilReady } from '../plan/readiness.ts';
 import type { DrillRunner, DrillRunnerOptions } from '../runner.ts';
 import { createRunId, requireState } from './run.ts';
+import { type DrillSafetyNet, startSafetyNet } from './safety-net.ts';
 import { lockStack } from './stack-lock.ts';
 
 export type HoldOptions = DrillRunnerOptions & {

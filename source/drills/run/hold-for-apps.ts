@@ -1,10 +1,11 @@
 /** Keeps a real fault in place after the databases have failed over, until the applications have followed them. */
+
+import type { AppProbe } from '../../application/probe.ts';
+import { proveAppWork } from '../../application/proof.ts';
 import { whenAborted, withTimeout } from '../../base/wait.ts';
-import { appLimitMs } from '../../systems/kit/drills/durations.ts';
-import { isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { AppProbe } from '../app/probe.ts';
-import { proveAppWork } from '../app/proof.ts';
-import { assessAvailability } from '../observe/outages.ts';
+import { assessAvailability } from '../../ledger/outages.ts';
+import { appLimitMs } from '../../systems/contract/drills/durations.ts';
+import { isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
 import type { WritingSession } from './session.ts';
 
 /** A fault of fixed length raises a doubt about an application that is this far behind its databases at the end. */

@@ -1,13 +1,12 @@
+import { endAppChecks, readBackAppWrites, waitForAppRecovery } from '../../application/probe.ts';
+import { addRemediesToReport } from '../../application/remedies.ts';
+import { addStrandedClientsToReport } from '../../application/stranded.ts';
 import { fallbackOnStackError, toProblem } from '../../base/errors.ts';
+import { describeAttachments } from '../../journal/attachments.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import { endAppChecks, readBackAppWrites, waitForAppRecovery } from '../app/probe.ts';
-import { addRemediesToReport } from '../app/remedies.ts';
-import { addStrandedClientsToReport } from '../app/stranded.ts';
 import { prepareImitationHold } from '../imitation/await-recovery.ts';
 import { injectFaults } from '../inject/inject-faults.ts';
-import { describeAttachments } from '../journal/attachments.ts';
-import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import { isChangedByRelay } from '../judge/attached.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
 import { watchForLostConnection } from '../observe/lost-connection.ts';
@@ -24,6 +23,7 @@ import { buildDrillReport, type LedgerObservations } from '../observe/results.ts
 import { selectDrillTopology, trackTopology } from '../observe/topology-history.ts';
 import { writeStopDeadlineMs } from '../plan/prediction.ts';
 import { holdFaultForApps } from './hold-for-apps.ts';
+import type { DrillSafetyNet } from './safety-net.ts';
 import { maxAttempts, type Writer, type WritingSession } from './session.ts';
 
 /** Injects the faults, holds and heals them, and reads the test writes back. What is added after the verdict only explains it. */

@@ -3,26 +3,26 @@
  * one system and records their outcomes. The safety net journals how to undo each change, so that a watchdog process
  * can clean up if paws-top dies.
  */
+
+import { type AppProbe, proveAppReads, waitForHealthyApps } from '../../application/probe.ts';
+import { startWorkload } from '../../application/workload/workload.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { preferShortPauses } from '../../base/low-memory.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
+import { openLedgers } from '../../ledger/ledgers.ts';
+import type { Ledger } from '../../model/drills/ledger.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import { watchdogDelayMs, withAppWait } from '../../systems/kit/drills/durations.ts';
-import { isImitation } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import type { DrillMonitor } from '../../systems/kit/drills/types.ts';
-import { type AppProbe, proveAppReads, waitForHealthyApps } from '../app/probe.ts';
+import { watchdogDelayMs, withAppWait } from '../../systems/contract/drills/durations.ts';
+import { isImitation } from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { startProbeFor } from '../imitation/await-recovery.ts';
 import { observeConnectionHabits } from '../imitation/connection-habits.ts';
 import { checkFaults } from '../inject/inject-faults.ts';
-import { journalLedgerCleanup, stopAndCleanLedgers } from '../journal/ledger-cleanup.ts';
-import { startSafetyNet } from '../journal/safety-net.ts';
 import { joinSentences, reasonIf } from '../judge/reasons.ts';
 import { openFailoverWatches } from '../observe/failover-watches.ts';
 import { startHostLoadSampling } from '../observe/host-load.ts';
-import { openLedgers } from '../observe/ledgers.ts';
 import { createDrillRecorder } from '../observe/recorder.ts';
 import { waitForSteadyWrites } from '../observe/recovery.ts';
 import { buildAbortedReport, buildNotRunReport, toAbortReason } from '../observe/results.ts';
@@ -31,8 +31,9 @@ import { captureStateBeforeDrill } from '../observe/state-loss.ts';
 import { readPreInjectionFacts } from '../plan/facts.ts';
 import { findStalePlanReasons, unmetPreconditionsOf } from '../plan/plan.ts';
 import { waitUntilReady } from '../plan/readiness.ts';
-import { startWorkload } from '../workload/workload.ts';
 import { healFaults, injectAndMeasure } from './inject-and-observe.ts';
+import { journalLedgerCleanup, stopAndCleanLedgers } from './ledger-cleanup.ts';
+import { startSafetyNet } from './safety-net.ts';
 import { type DrillRunOptions, type DrillSession, maxAttempts, type Writer, type WritingSession } from './session.ts';
 import { lockStack } from './stack-lock.ts';
 import { buildUnusedWorkloadReport } from './unused-workload.ts';

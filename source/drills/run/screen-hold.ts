@@ -1,8 +1,8 @@
 /** Holds a fault for the screen. It reports progress as a drill does, so quitting and healing treat both alike. */
 import { toProblem } from '../../base/errors.ts';
 import { whenAborted } from '../../base/wait.ts';
-import { maxFaultHoldMs } from '../../systems/kit/drills/durations.ts';
-import type { DrillProgress } from '../../systems/kit/drills/types.ts';
+import { maxFaultHoldMs } from '../../systems/contract/drills/durations.ts';
+import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { type HoldOptions, holdFault } from './held-fault.ts';
 
 export type ScreenHold = Pick<HoldOptions, 'plan' | 'signal'> & {

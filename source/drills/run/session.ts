@@ -1,21 +1,22 @@
 /** What the steps of one drill share. */
+
+import type { AppProbe } from '../../application/probe.ts';
+import type { Workload, WorkloadSettings } from '../../application/workload/workload.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
+import type { Journal } from '../../journal/journal.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { Ledger } from '../../model/drills/ledger.ts';
 import type { StackState } from '../../model/view.ts';
-import type { Ledger } from '../../systems/kit/drills/ledger-types.ts';
 import type {
   DrillContext,
   DrillFacts,
   DrillMonitor,
   DrillPlan,
   DrillProgress,
-} from '../../systems/kit/drills/types.ts';
-import type { AppProbe } from '../app/probe.ts';
+} from '../../systems/contract/drills/types.ts';
 import type { ConnectionHabits } from '../imitation/connection-habits.ts';
-import type { Journal } from '../journal/journal.ts';
-import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import type { DrillRecorder } from '../observe/recorder.ts';
-import type { Workload, WorkloadSettings } from '../workload/workload.ts';
+import type { DrillSafetyNet } from './safety-net.ts';
 
 export type DrillRunOptions = {
   readonly plan: DrillPlan;

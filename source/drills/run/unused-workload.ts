@@ -1,9 +1,9 @@
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import type { DrillContext, DrillPlan } from '../../systems/kit/drills/types.ts';
+import type { Workload } from '../../application/workload/workload.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
+import type { DrillContext, DrillPlan } from '../../systems/contract/drills/types.ts';
 import { judgeUnmeasured } from '../judge/judge.ts';
 import type { DrillRecorder } from '../observe/recorder.ts';
 import { buildNotRunReport } from '../observe/results.ts';
-import type { Workload } from '../workload/workload.ts';
 
 type Session = Readonly<{ plan: DrillPlan; context: Pick<DrillContext, 'project'>; recorder: DrillRecorder }>;
 

@@ -1,10 +1,10 @@
 /** The limits of a suite's drills: the user's targets, and apart from them, what a baseline allows. */
 
 import { median } from '../../base/median.ts';
-import type { DrillLimits, DrillReport, LimitsBySystem } from '../../systems/kit/drills/report-types.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
+import { findBackendSystem, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
+import type { DrillLimits, DrillReport, LimitsBySystem } from '../../model/drills/report.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import { formatLedgerSubject } from '../judge/evidence.ts';
-import { findBackendSystem, proxyWriteSupportOf } from '../measured-systems.ts';
 
 /** `system` is null for a target that applies to every database. `text` is the target as typed, with its flag. */
 export type SuiteTarget = { readonly system: string | null; readonly limits: DrillLimits; readonly text: string };

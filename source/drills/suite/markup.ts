@@ -1,4 +1,4 @@
-import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/report-types.ts';
+import type { DrillReport, DrillVerdict } from '../../model/drills/report.ts';
 import { listAppSections } from '../report/app-view.ts';
 import { escapeMarkdown, escapeMarkup } from '../report/markup.ts';
 import { formatAppSectionMarkdown } from '../report/report-markdown.ts';

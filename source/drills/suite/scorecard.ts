@@ -1,16 +1,11 @@
 /** What the scorecard of a suite shows, for the terminal, Markdown, HTML and JSON. They decide only how it looks. */
 import { formatCount, formatList, missingValue } from '../../base/format.ts';
 import { median } from '../../base/median.ts';
-import type {
-  DominantSetting,
-  DrillReport,
-  DrillVerdict,
-  SystemDrillResult,
-} from '../../systems/kit/drills/report-types.ts';
-import type { Drill } from '../../systems/kit/drills/types.ts';
+import { formatDrillDuration, formatTimeLimit } from '../../model/drills/format.ts';
+import type { DominantSetting, DrillReport, DrillVerdict, SystemDrillResult } from '../../model/drills/report.ts';
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { drillSupportBySystem } from '../drill-support.ts';
-import { formatDrillDuration, formatTimeLimit } from '../report/format-durations.ts';
 import { selectBaselineRuns } from './limits.ts';
 
 /** The inputs of a suite that its reports do not contain. */

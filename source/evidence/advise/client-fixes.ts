@@ -6,8 +6,8 @@ import type { Evidence, Explanation } from '../../model/evidence.ts';
 import type { Link } from '../../model/link.ts';
 import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
-import { classifyError } from '../../systems/kit/client-errors/classify.ts';
-import { listServingSystems } from '../../systems/kit/client-errors/servers.ts';
+import { classifyError } from '../../systems/advice/client-errors/classify.ts';
+import { listServingSystems } from '../../systems/advice/client-errors/servers.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { findLeaderOf } from '../leaders.ts';
 

@@ -1,7 +1,7 @@
 import type { Explanation } from '../../model/evidence.ts';
 import { toAdvice } from '../../model/finding.ts';
-import { findCopySource } from '../../systems/kit/copy-source.ts';
-import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/kit/restart-causes.ts';
+import { findCopySource } from '../../systems/advice/copy-source.ts';
+import { findCrashCause, findStalePidFix, knownCrashCauses } from '../../systems/advice/restart-causes.ts';
 import type { ExplainInput, Source } from '../explain/scope.ts';
 
 /** Returns the fix for a quoted error, if it is known. Another container may run any program, so the servers' fixes do not apply. */

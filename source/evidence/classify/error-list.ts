@@ -3,7 +3,7 @@
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { redactSql } from '../../base/redact/sql.ts';
 import type { ErrorRow } from '../../model/errors.ts';
-import { classifyError, isRoutineError } from '../../systems/kit/client-errors/classify.ts';
+import { classifyError, isRoutineError } from '../../systems/advice/client-errors/classify.ts';
 import type { Occurrence } from './occurrences.ts';
 import { isLongRun, isOverdue, maxPauseMs, measureRun, minSeconds, minSpanMs } from './recurrence.ts';
 

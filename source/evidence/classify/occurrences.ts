@@ -4,11 +4,11 @@ import { sanitizeLine } from '../../base/format.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
+import { classifyError, guessProtocol } from '../../systems/advice/client-errors/classify.ts';
+import { allAddressesRefused, findAddress } from '../../systems/advice/client-errors/network.ts';
+import { classifySqlState, findSqlState } from '../../systems/advice/client-errors/sql-states.ts';
+import { isOwnStatement } from '../../systems/clients/own-statements.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
-import { classifyError, guessProtocol } from '../../systems/kit/client-errors/classify.ts';
-import { allAddressesRefused, findAddress } from '../../systems/kit/client-errors/network.ts';
-import { classifySqlState, findSqlState } from '../../systems/kit/client-errors/sql-states.ts';
-import { isOwnStatement } from '../../systems/kit/own-statements.ts';
 import { parseServerRecord, type ServerRecord } from './server-records.ts';
 
 /** One error at one time. Its texts are not redacted. */

@@ -1,5 +1,5 @@
 /** Reduces a log to its distinct messages, each with the times at which it was logged. */
-import type { LogRules } from '../../systems/kit/inspection.ts';
+import type { LogRules } from '../../systems/contract/diagnosis/inspection.ts';
 import { assembleEntries, type LogEntry, toLineTemplate } from '../classify/log-entries.ts';
 import type { RecentLog } from '../observe/log-source.ts';
 import type { ExplainInput, Source } from './scope.ts';

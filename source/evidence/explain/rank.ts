@@ -1,6 +1,6 @@
 /** Ranks the messages of a log by how much they stand out. Nothing here knows a particular fault. */
 import type { LogLevel } from '../../logs/types.ts';
-import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
+import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { measureRun } from '../classify/recurrence.ts';
 import type { Message, MessageLog } from './messages.ts';
 import { startupMs } from './scope.ts';

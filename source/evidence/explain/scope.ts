@@ -6,9 +6,9 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import { clusterAround, kindOf, serversBehind } from '../../stack/causes.ts';
 import { coordinatorsOf } from '../../stack/components.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
+import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
-import type { InspectionContext } from '../../systems/kit/inspection.ts';
+import type { InspectionContext } from '../../systems/contract/diagnosis/inspection.ts';
 import type { ReadLog } from '../observe/log-source.ts';
 import type { Wording } from './wording.ts';
 

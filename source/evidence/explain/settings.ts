@@ -1,9 +1,10 @@
 /** Reads the settings of a member, to compare them with those of its peers. The values are not redacted. */
+
+import { isUnknownRecord } from '../../base/fields.ts';
 import { formatBytes } from '../../base/format.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { readCurrentConfig } from '../../systems/clients/read-prerequisites.ts';
 import type { MemberConfig } from '../../systems/find/discovery-types.ts';
-import { isUnknownRecord } from '../../systems/kit/fields.ts';
-import { readCurrentConfig } from '../../systems/kit/prerequisites/facts.ts';
 import { systems } from '../../systems/systems.ts';
 import type { ExplainInput, Source } from './scope.ts';
 

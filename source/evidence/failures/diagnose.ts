@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { type Listeners, readListeners } from '../../platform/sockets.ts';
-import { isNameOf } from '../../systems/kit/addresses.ts';
+import { isNameOf } from '../../systems/clients/addresses.ts';
 import type { ExplainInput } from '../explain/scope.ts';
 import { judgeAddress } from './judge-address.ts';
 import { judgeFile } from './judge-file.ts';

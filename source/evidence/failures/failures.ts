@@ -6,7 +6,7 @@ import { adviseOnFailure } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { findContainer, idOf } from '../../stack/causes.ts';
 import { upCommandOf } from '../../stack/project-rules.ts';
-import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
+import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { findEngineError, signalExitCodes } from '../explain/exits.ts';
 import { logTimeoutMs } from '../explain/messages.ts';
 import { createRedactor, toQuotedText } from '../explain/quotes.ts';

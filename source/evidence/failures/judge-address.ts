@@ -5,7 +5,7 @@ import { isLoopback } from '../../base/members.ts';
 import { closestMatch } from '../../base/nearest.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Listeners } from '../../platform/sockets.ts';
-import { isNameOf } from '../../systems/kit/addresses.ts';
+import { isNameOf } from '../../systems/clients/addresses.ts';
 import { formatRestart, thenApply, thenBuild } from './steps.ts';
 import type { Diagnosis, ErrorLine, FailingService, NetworkSubject } from './types.ts';
 

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { quoteForShell } from '../../base/shell.ts';
 import { isOpaquePath } from '../../platform/host-paths.ts';
 import { isAnonymousVolume, isWithinFolder } from '../../platform/storage.ts';
-import { containersRiskyFixes } from '../../systems/kit/risky-fixes/containers.ts';
+import { containersRiskyFixes } from '../../systems/advice/risky-fixes/containers.ts';
 import { type FileFacts, type FoundFile, findMount, type Mount, type UserIds } from './observe-file.ts';
 import { formatRecreate, formatRestart, thenApply, thenBuild } from './steps.ts';
 import type { Diagnosis, ErrorLine, FailingService, FileSubject } from './types.ts';

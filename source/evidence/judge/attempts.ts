@@ -1,6 +1,6 @@
 import type { TimedLine } from '../../platform/log-lines.ts';
-import type { LogRules } from '../../systems/kit/inspection.ts';
-import { type Attempts, minRepeatedAttempts } from '../../systems/kit/prerequisites/backlogs.ts';
+import { type Attempts, minRepeatedAttempts } from '../../systems/advice/backlogs.ts';
+import type { LogRules } from '../../systems/contract/diagnosis/inspection.ts';
 
 /** Counts how often a member's log shows the same work beginning. Such lines are no errors, and are often minutes apart. */
 export function findRepeatedAttempts(

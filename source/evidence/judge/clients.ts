@@ -10,10 +10,10 @@ import { createReason } from '../../model/member-reasons.ts';
 import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
-import { isConnectionError, isRoutineError, isSetupError } from '../../systems/kit/client-errors/classify.ts';
-import { listServers, listServingSystems } from '../../systems/kit/client-errors/servers.ts';
-import { isAnswerState } from '../../systems/kit/client-errors/sql-states.ts';
-import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
+import { isConnectionError, isRoutineError, isSetupError } from '../../systems/advice/client-errors/classify.ts';
+import { listServers, listServingSystems } from '../../systems/advice/client-errors/servers.ts';
+import { isAnswerState } from '../../systems/advice/client-errors/sql-states.ts';
+import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import {
   type ClientContext,
   explainExit,

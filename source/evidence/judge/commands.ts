@@ -1,7 +1,7 @@
 /** Finds the commands that keep failing and never succeed, on a server that only counts its errors. */
 import { formatDuration } from '../../base/format.ts';
 import type { ErrorRow } from '../../model/errors.ts';
-import { classifyErrorCounter } from '../../systems/kit/client-errors/classify.ts';
+import { classifyErrorCounter } from '../../systems/advice/client-errors/classify.ts';
 import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
 import type { CommandSeries } from '../observe/work.ts';
 import { hasStalled } from './outcome.ts';

@@ -5,7 +5,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { RecurringLogLine } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { StackState } from '../../model/view.ts';
-import type { SystemInspection } from '../../systems/kit/inspection.ts';
+import type { SystemInspection } from '../../systems/contract/diagnosis/inspection.ts';
 
 const keyOf = ({ code, member, cluster }: Finding): string => JSON.stringify([code, member, cluster]);
 

@@ -4,8 +4,8 @@ import type { ErrorRow } from '../../model/errors.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Link } from '../../model/link.ts';
 import { createReason } from '../../model/member-reasons.ts';
+import type { ProxyRoute } from '../../systems/clients/connection-strings.ts';
 import { parseAddressPort } from '../../systems/find/ports.ts';
-import type { ProxyRoute } from '../../systems/kit/connection-strings.ts';
 import type { LinkStack } from '../links/stack.ts';
 
 /** A failover closes connections in one burst, whereas a timeout goes on closing them. */

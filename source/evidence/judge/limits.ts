@@ -1,6 +1,6 @@
 import type { SystemName } from '../../base/topology.ts';
 import type { LimitRow } from '../../model/evidence.ts';
-import type { Gauge } from '../../systems/kit/inspection.ts';
+import type { Gauge } from '../../systems/contract/diagnosis/inspection.ts';
 
 export type SystemGauge = Gauge & { readonly system: SystemName };
 type Sample = { readonly at: number; readonly used: number };

@@ -3,7 +3,7 @@ import type { EntryPointRow } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Link } from '../../model/link.ts';
 import { createReason } from '../../model/member-reasons.ts';
-import { classifyError } from '../../systems/kit/client-errors/classify.ts';
+import { classifyError } from '../../systems/advice/client-errors/classify.ts';
 import type { JudgedLink } from '../links/applications.ts';
 
 const recreateText = 'Apply a change to the Compose file with: docker compose up -d';

@@ -13,7 +13,7 @@
  */
 import { formatDuration, plural, sanitizeLine } from '../../base/format.ts';
 import type { ErrorOutcome } from '../../model/errors.ts';
-import { isAnswerState, isInvalidStatementState } from '../../systems/kit/client-errors/sql-states.ts';
+import { isAnswerState, isInvalidStatementState } from '../../systems/advice/client-errors/sql-states.ts';
 import type { ErrorGroup } from '../classify/error-list.ts';
 import { minSeconds } from '../classify/recurrence.ts';
 import {

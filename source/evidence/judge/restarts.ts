@@ -9,7 +9,7 @@ import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { listServers, listServingSystems } from '../../systems/kit/client-errors/servers.ts';
+import { listServers, listServingSystems } from '../../systems/advice/client-errors/servers.ts';
 import { systemByName } from '../../systems/systems.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { hasExitedWith } from '../classify/collector.ts';

@@ -9,10 +9,10 @@ import { connectionErrorKinds, type ErrorKind, type ErrorRow } from '../../model
 import type { Link, LinkStep } from '../../model/link.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
+import { isConnectionError, isSetupError } from '../../systems/advice/client-errors/classify.ts';
+import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
+import type { LinkCheck } from '../../systems/contract/diagnosis/links.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
-import { isConnectionError, isSetupError } from '../../systems/kit/client-errors/classify.ts';
-import { isCrashLooping } from '../../systems/kit/facts-logs.ts';
-import type { LinkCheck } from '../../systems/kit/links.ts';
 import type { Connections } from './connections.ts';
 import { findRoute, type Route } from './route.ts';
 import { hasAddress, type LinkStack, type Server } from './stack.ts';

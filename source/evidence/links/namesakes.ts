@@ -10,8 +10,8 @@ import { createReason } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { parseTcpConnections, readTcpSocketTables } from '../../platform/processes.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
-import { isNameOf } from '../../systems/kit/addresses.ts';
-import { adviseSetting } from '../../systems/kit/links.ts';
+import { isNameOf } from '../../systems/clients/addresses.ts';
+import { adviseSetting } from '../../systems/contract/diagnosis/links.ts';
 import { listTargets } from './applications.ts';
 import { hasAddress, type LinkStack } from './stack.ts';
 

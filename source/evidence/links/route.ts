@@ -9,9 +9,9 @@ import type { LinkProblem } from '../../model/link.ts';
 import { namespaceOf } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assessServices } from '../../stack/orchestrator.ts';
+import { isNameOf } from '../../systems/clients/addresses.ts';
+import { adviseSetting } from '../../systems/contract/diagnosis/links.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
-import { isNameOf } from '../../systems/kit/addresses.ts';
-import { adviseSetting } from '../../systems/kit/links.ts';
 import { findPublishedPort, isOnHostNetwork, type LinkStack, type Server } from './stack.ts';
 
 export type Route = {

@@ -6,11 +6,11 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import { kindOf } from '../../stack/causes.ts';
 import { clustersIn } from '../../stack/clusters.ts';
+import type { ExaminedMember } from '../../systems/clients/connection.ts';
+import type { ProxyRoute } from '../../systems/clients/connection-strings.ts';
+import { resolveClientPort } from '../../systems/clients/listening.ts';
+import type { InspectionContext } from '../../systems/contract/diagnosis/inspection.ts';
 import { createSharedNetworkResolver } from '../../systems/find/aliases.ts';
-import type { ExaminedMember } from '../../systems/kit/connection.ts';
-import type { ProxyRoute } from '../../systems/kit/connection-strings.ts';
-import type { InspectionContext } from '../../systems/kit/inspection.ts';
-import { resolveClientPort } from '../../systems/kit/listening.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 

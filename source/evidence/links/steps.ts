@@ -7,7 +7,12 @@ import type { ErrorRow } from '../../model/errors.ts';
 import type { LinkProblem } from '../../model/link.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { parseListeningPorts, readTcpSocketTables } from '../../platform/processes.ts';
-import { adviseSetting, findSourceAddress, type LinkAttempt, type LinkCheck } from '../../systems/kit/links.ts';
+import {
+  adviseSetting,
+  findSourceAddress,
+  type LinkAttempt,
+  type LinkCheck,
+} from '../../systems/contract/diagnosis/links.ts';
 import { adviseAddress, findRoute, type Route, sharesLoopback } from './route.ts';
 import { findPublishedPort, type LinkStack, type Server } from './stack.ts';
 

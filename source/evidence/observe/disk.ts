@@ -4,8 +4,8 @@ import { judgeLimit, nearLimitRatio } from '../../model/limits.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { requireCapability } from '../../platform/platform.ts';
-import { systemErrorCodeOf } from '../../systems/kit/failures.ts';
-import type { Gauge } from '../../systems/kit/inspection.ts';
+import { systemErrorCodeOf } from '../../systems/clients/failures.ts';
+import type { Gauge } from '../../systems/contract/diagnosis/inspection.ts';
 
 export type DiskSpace = { readonly usedBytes: number; readonly availableBytes: number };
 

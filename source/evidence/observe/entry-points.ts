@@ -14,7 +14,7 @@ import {
   notProbed,
   type ProbeOutcome,
   probeFailed,
-} from '../../systems/kit/inspection.ts';
+} from '../../systems/contract/diagnosis/inspection.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 

@@ -11,9 +11,9 @@ import type { EntryPointRow } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { classifyError, isRoutineError } from '../../systems/advice/client-errors/classify.ts';
+import { expensiveCheckIntervalMs, notProbed } from '../../systems/contract/diagnosis/inspection.ts';
 import { isRecentlyStarted } from '../../systems/find/start-cache.ts';
-import { classifyError, isRoutineError } from '../../systems/kit/client-errors/classify.ts';
-import { expensiveCheckIntervalMs, notProbed } from '../../systems/kit/inspection.ts';
 import { describeStack, type LinkContext } from '../links/stack.ts';
 import { probeEntryPoint } from './entry-points.ts';
 

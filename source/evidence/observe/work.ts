@@ -2,15 +2,15 @@
 
 import { toProblem } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import { findStatementTarget } from '../../systems/kit/client-errors/statement-target.ts';
-import type { SystemInspection } from '../../systems/kit/inspection.ts';
+import { findStatementTarget } from '../../systems/advice/client-errors/statement-target.ts';
+import type { SystemInspection } from '../../systems/contract/diagnosis/inspection.ts';
 import type {
   CatalogCause,
   CommandCounts,
   FailedStatement,
   StatementTarget,
   WorkReading,
-} from '../../systems/kit/work.ts';
+} from '../../systems/contract/diagnosis/work.ts';
 
 const keptSampleMs = 90_000;
 

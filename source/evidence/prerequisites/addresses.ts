@@ -4,9 +4,9 @@ import { isIP } from 'node:net';
 import { isLoopback } from '../../base/members.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createObstacle } from '../../model/member-reasons.ts';
-import { haveSeparateLoopbacks, isNameOf } from '../../systems/kit/addresses.ts';
-import type { ExaminedMember } from '../../systems/kit/connection.ts';
-import type { AdvertisedAddress } from '../../systems/kit/prerequisites/types.ts';
+import { haveSeparateLoopbacks, isNameOf } from '../../systems/clients/addresses.ts';
+import type { ExaminedMember } from '../../systems/clients/connection.ts';
+import type { AdvertisedAddress } from '../../systems/contract/diagnosis/prerequisites.ts';
 import { findDisconnected } from '../lost-networks.ts';
 
 const hostNamePattern = /^\w[\w.-]*$/;

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { type Platform, requireCapability } from '../../platform/platform.ts';
-import type { MemberFiles, ProgramDefect } from '../../systems/kit/prerequisites/types.ts';
+import type { MemberFiles, ProgramDefect } from '../../systems/contract/diagnosis/prerequisites.ts';
 
 /** A start script may have extended the server's PATH, so a name is also looked up wherever programs are usually installed. */
 const usualFolders =

@@ -3,7 +3,7 @@ import { formatDuration, sanitizeLine } from '../../base/format.ts';
 import type { Member } from '../../base/topology.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
-import type { CertificateFile, ExpiringPassword } from '../../systems/kit/prerequisites/types.ts';
+import type { CertificateFile, ExpiringPassword } from '../../systems/contract/diagnosis/prerequisites.ts';
 
 /** The certificates of one file, or without `file` of one handshake. */
 export type CertificateSource = { readonly file?: CertificateFile; readonly certificates: readonly X509Certificate[] };

@@ -4,23 +4,23 @@ import { sanitizeLine } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createObstacle, createReason } from '../../model/member-reasons.ts';
-import { parseCertificates } from '../../systems/find/ssl-policy.ts';
-import type { ExaminedMember } from '../../systems/kit/connection.ts';
+import type { ExaminedMember } from '../../systems/clients/connection.ts';
+import { watchHandshakes } from '../../systems/clients/handshakes.ts';
+import { createReadFailureCollector } from '../../systems/clients/read-failures.ts';
 import {
   expensiveCheckIntervalMs,
   type InspectionContext,
   probeTimeoutMs,
   type SystemInspection,
-} from '../../systems/kit/inspection.ts';
-import { watchHandshakes } from '../../systems/kit/prerequisites/handshakes.ts';
+} from '../../systems/contract/diagnosis/inspection.ts';
 import type {
   CertificateFile,
   ExpiringPassword,
   MemberFiles,
   Prerequisites,
   RequiredProgram,
-} from '../../systems/kit/prerequisites/types.ts';
-import { createReadFailureCollector } from '../../systems/kit/read-failures.ts';
+} from '../../systems/contract/diagnosis/prerequisites.ts';
+import { parseCertificates } from '../../systems/find/ssl-policy.ts';
 import { findAddressObstacle } from './addresses.ts';
 import { judgeClocks, type MemberClock } from './clocks.ts';
 import { openContainerFiles } from './container-files.ts';

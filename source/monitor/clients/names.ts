@@ -5,7 +5,7 @@ import { displayName } from '../../base/replicas.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
-import type { Session } from '../../systems/kit/sessions.ts';
+import type { Session } from '../../systems/contract/sessions.ts';
 import type { ProgramSocket } from './programs.ts';
 
 /** Maps IP addresses to container display names. */

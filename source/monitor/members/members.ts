@@ -5,7 +5,7 @@ import type { MemberAccess } from '../../model/access.ts';
 import type { MembersBySystem } from '../../model/by-system.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { listProbeKeys } from '../../systems/by-system.ts';
-import type { PollHints, Probe } from '../../systems/kit/connection.ts';
+import type { PollHints, Probe } from '../../systems/clients/connection.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import type { SkippedTime } from '../idle-polling.ts';

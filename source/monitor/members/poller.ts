@@ -3,7 +3,7 @@ import type { LastProbeResult } from '../../base/reading.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { type PlatformConnectionStatus, platformTitleOf, unreachableHostsOf } from '../../model/snapshot.ts';
-import type { PollHints, Probe } from '../../systems/kit/connection.ts';
+import type { PollHints, Probe } from '../../systems/clients/connection.ts';
 
 /** Polls one member, and remembers its last successful response and its last failure. */
 export type Poller<T> = {

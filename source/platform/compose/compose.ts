@@ -8,7 +8,7 @@ import {
   type RunSubprocess,
   type SubprocessOptions,
   type SubprocessResult,
-} from '../../base/run.ts';
+} from '../../base/process/run.ts';
 import { findYamlErrorLine, parseYamlMapping } from '../../config/yaml.ts';
 import { type ComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
 import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';

@@ -1,6 +1,6 @@
 /** What a Compose project needs from the engine that runs it, beyond `Platform` and Compose itself. */
 
-import type { RunSubprocess } from '../../base/run.ts';
+import type { RunSubprocess } from '../../base/process/run.ts';
 import type { StepProgress } from '../deployment.ts';
 import type { EngineWithTools } from '../engine-cli.ts';
 import type { Platform } from '../platform.ts';

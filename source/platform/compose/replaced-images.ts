@@ -1,4 +1,4 @@
-import type { RunSubprocess } from '../../base/run.ts';
+import type { RunSubprocess } from '../../base/process/run.ts';
 import type { ContainerDetails } from '../container.ts';
 
 type ImagePlatform = { readonly os?: string; readonly architecture?: string; readonly variant?: string };

@@ -1,6 +1,6 @@
 /** Queries and commands of the docker CLI that depend on Docker's labels and inspect fields. */
 import { StackError } from '../../base/errors.ts';
-import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
 import { requireZeroExitCode } from '../compose/compose.ts';
 
 /** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */

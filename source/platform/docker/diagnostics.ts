@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { StackError, shellExitCodes, toProblem } from '../../base/errors.ts';
-import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
 import { findCompose } from '../compose/compose.ts';
 import { servicesInProfile } from '../compose/compose-file.ts';
 import { findContainerPublishingPort, isPortFree, publishesOnThisMachine } from '../compose/preflight.ts';

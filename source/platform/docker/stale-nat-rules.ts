@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { lastOutputLines, type RunSubprocess } from '../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
 import { readTextOrNull } from '../address.ts';
 import { cidrsOverlap } from '../networks.ts';
 

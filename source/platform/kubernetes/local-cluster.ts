@@ -2,7 +2,7 @@
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { hostOfAddress, isLoopback } from '../../base/members.ts';
-import { createSubprocessRunner, lastOutputLines } from '../../base/run.ts';
+import { createSubprocessRunner, lastOutputLines } from '../../base/process/run.ts';
 import { isRecord } from '../../config/yaml.ts';
 import type { DeployOptions, WithBuiltImages } from '../deployment.ts';
 import type { Env, Target } from './client/kubeconfig.ts';

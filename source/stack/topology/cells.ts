@@ -1,6 +1,6 @@
 /** The pieces that both forms of the topology diagram are made of. */
 import type { TopologyCluster, TopologyLink, TopologyNode } from '../../model/topology.ts';
-import { levelMark } from '../../systems/kit/pane.ts';
+import { levelMark } from '../../systems/contract/pane.ts';
 import { span, spansWidth, type TextSpan } from '../../text/spans.ts';
 import { truncateEnd, widthOf } from '../../text/text.ts';
 

@@ -1,5 +1,5 @@
 import type { OperatorSettings } from '../../platform/container.ts';
-import { governedBy, type PredictionStep, predictionStep } from '../kit/drills/prediction-steps.ts';
+import { governedBy, type PredictionStep, predictionStep } from '../contract/drills/prediction-steps.ts';
 import type { ManagerStatus, PostgresManager } from '../postgres/index.ts';
 
 const name = 'CloudNativePG';

@@ -1,5 +1,5 @@
 import type { Snapshot } from '../../model/snapshot.ts';
-import { type Cluster, firstSortedName, mergeOverlappingGroups } from '../kit/clusters.ts';
+import { type Cluster, firstSortedName, mergeOverlappingGroups } from '../contract/clusters.ts';
 import { findMemberForEtcdPeer } from './rules.ts';
 
 /** Groups members into clusters by their member lists. A member that no list mentions goes into the first cluster. */

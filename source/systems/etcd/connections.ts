@@ -10,8 +10,8 @@ import {
   listNetworkMemberAddresses,
   type MemberAddress,
   type PasswordFormatter,
-} from '../kit/connection-strings.ts';
-import type { ConnectionString } from '../kit/console-types.ts';
+} from '../clients/connection-strings.ts';
+import type { ConnectionString } from '../contract/actions/console-types.ts';
 
 export const buildEtcdConnectionStrings: ConnectionStringsBuilder = (connections) => {
   const members = connectionsOfSystem('etcd', connections);

@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
+import type { DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import type { DataRules } from '../kit/data-rules.ts';
 import { etcdDiscovery, etcdSetting } from './discovery.ts';
 import type { EtcdReport } from './types.ts';
 

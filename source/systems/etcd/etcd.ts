@@ -1,6 +1,6 @@
 import type { ChangeEvent, Fact } from '../../base/events.ts';
-import { createChangeEvent, eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
-import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import { createChangeEvent, eventFactFields, formatTransition, pairRowsByName } from '../contract/changes.ts';
+import { latencyMetric, MiB, type RowMetric, rowMetric } from '../contract/metrics.ts';
 import type { FactInterpretation, System } from '../system.ts';
 import { splitEtcdClusters } from './clusters.ts';
 import { etcdDiscovery } from './discovery.ts';

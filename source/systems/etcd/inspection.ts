@@ -1,9 +1,9 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { judgeLimit } from '../../model/limits.ts';
+import type { ExaminedMember } from '../clients/connection.ts';
+import type { Gauge, InspectionContext, SystemInspection } from '../contract/diagnosis/inspection.ts';
 import { readMemberConfig } from '../find/config.ts';
-import type { ExaminedMember } from '../kit/connection.ts';
-import type { Gauge, InspectionContext, SystemInspection } from '../kit/inspection.ts';
 import { etcdDiscovery, etcdSetting } from './discovery.ts';
 import { readQuota } from './doctor/examine.ts';
 import { readEtcdClock, readEtcdPrerequisites } from './prerequisites.ts';

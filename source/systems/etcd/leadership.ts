@@ -1,5 +1,5 @@
 import type { StackState } from '../../model/view.ts';
-import { describeDowntimeEnd, type LeadershipOperations } from '../kit/actions/operations.ts';
+import { describeDowntimeEnd, type LeadershipOperations } from '../contract/actions/operations.ts';
 
 export const etcdLeadership: LeadershipOperations = {
   leader: ({ etcd }) => etcd?.leader ?? null,

@@ -1,10 +1,10 @@
 import { formatList } from '../../base/format.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { buildCommandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
-import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
-import { redundancyWarnings, type ScaleDownRules } from '../kit/actions/scale-down.ts';
-import { resolveContainerPort } from '../kit/connection-strings.ts';
+import { resolveContainerPort } from '../clients/connection-strings.ts';
+import { buildCommandsThenShell, type SystemConsole } from '../contract/actions/console.ts';
+import { describeToleratedLoss, type SystemOperations } from '../contract/actions/operations.ts';
+import { redundancyWarnings, type ScaleDownRules } from '../contract/actions/scale-down.ts';
 import { etcdActions } from './actions/actions.ts';
 import { buildEtcdConnectionStrings } from './connections.ts';
 import { etcdLeadership } from './leadership.ts';

@@ -12,7 +12,7 @@ import {
   type PeerReport,
   roleCell,
   type SystemPane,
-} from '../kit/pane.ts';
+} from '../contract/pane.ts';
 import type { EtcdPeer, EtcdRow } from './types.ts';
 
 export const etcdPane: SystemPane = {

@@ -1,11 +1,11 @@
 import { hostOfAddress } from '../../base/members.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
+import { formatMemberWithAddress } from '../clients/connection.ts';
+import { toSocketError } from '../clients/failures.ts';
+import { openMemberHttpClient } from '../clients/http.ts';
+import { findDifferingPort, listCertificateFiles, measureClock } from '../clients/read-prerequisites.ts';
+import { type PrerequisiteReader, probeTimeoutMs } from '../contract/diagnosis/inspection.ts';
 import { readMemberConfig } from '../find/config.ts';
-import { formatMemberWithAddress } from '../kit/connection.ts';
-import { toSocketError } from '../kit/failures.ts';
-import { openMemberHttpClient } from '../kit/http.ts';
-import { type PrerequisiteReader, probeTimeoutMs } from '../kit/inspection.ts';
-import { findDifferingPort, listCertificateFiles, measureClock } from '../kit/prerequisites/facts.ts';
 import { etcdDiscovery, etcdSetting } from './discovery.ts';
 
 const certificateSettings = {

@@ -13,7 +13,7 @@ import {
   type MemberWithAvailability,
 } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { etcdRiskyFixes } from '../kit/risky-fixes/etcd.ts';
+import { etcdRiskyFixes } from '../advice/risky-fixes/etcd.ts';
 import type { EtcdAlarm, EtcdPeer, EtcdProbeResult, EtcdReport, EtcdRow } from './types.ts';
 
 type EtcdMember = ProbedMember<EtcdProbeResult>;

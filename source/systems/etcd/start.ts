@@ -1,10 +1,10 @@
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../base/fields.ts';
+import { firstAnswer } from '../../base/first-answer.ts';
 import { hostOfAddress, isLoopback, resolveAdvertisedHost } from '../../base/members.ts';
 import type { ListedMember } from '../../config/project-file.ts';
+import { openEtcdGateway } from '../clients/etcd-api/gateway.ts';
+import { toSocketError } from '../clients/failures.ts';
 import type { FindCluster } from '../find/discovery-types.ts';
-import { openEtcdGateway } from '../kit/etcd-api/gateway.ts';
-import { toSocketError } from '../kit/failures.ts';
-import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
-import { firstAnswer } from '../kit/first-answer.ts';
 
 const timeoutMs = 1_000;
 

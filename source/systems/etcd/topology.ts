@@ -1,4 +1,4 @@
-import type { DescribeTopology } from '../kit/topology.ts';
+import type { DescribeTopology } from '../contract/topology.ts';
 import type { EtcdReport } from './types.ts';
 
 export const describeTopology: DescribeTopology<EtcdReport> = ({ quorum: { healthy, needed, size }, members }) => ({

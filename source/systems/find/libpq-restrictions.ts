@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIgnoredError } from '../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { omitNullish } from '../../base/fields.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { type AuthMethod, authMethods, type LibpqRestrictions, tlsVersions } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
@@ -13,7 +14,6 @@ import {
   unsupportedOptionError,
 } from '../../config/libpq-options.ts';
 import { readText } from '../../config/text-file.ts';
-import { omitNullish } from '../kit/fields.ts';
 
 /** Reads the file that an option names. @throws StackError */
 export type ReadOptionFile = (path: string, option: string) => Promise<string>;

@@ -3,9 +3,9 @@
 import { createHash } from 'node:crypto';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Credentials } from '../../model/access.ts';
+import type { OwnTrouble } from '../../model/drills/outage.ts';
 import type { Endpoint } from '../../platform/platform.ts';
-import type { ConnectionPurpose } from '../kit/connection-budget.ts';
-import type { OwnTrouble } from '../kit/drills/outage-types.ts';
+import type { ConnectionPurpose } from '../clients/connection-budget.ts';
 
 /** The pause doubles from `first` up to `longest`. The monitor's starts short, because a new server may still be creating its roles. */
 const pausesMs = {

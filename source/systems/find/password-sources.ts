@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts';
 import { startAddressPrefix } from '../../config/startup.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { parseMembersFileAddress } from '../../platform/address.ts';
-import type { Probe } from '../kit/connection.ts';
+import type { Probe } from '../clients/connection.ts';
 
 const libpqSources = 'set PGPASSWORD, or add it to ~/.pgpass';
 

@@ -1,11 +1,11 @@
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
+import { omitNullish } from '../../base/fields.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
 import { readComposeFileLabels } from '../../platform/compose/compose-files.ts';
 import type { ContainerDetails, ContainerProcess } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { omitNullish } from '../kit/fields.ts';
 import { chooseStack, plainStackName } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { logMembers } from './describe.ts';

@@ -2,14 +2,14 @@
 
 import { debug } from '../../base/debug.ts';
 import { errorCodeOf, type Problem, type StackError, toProblem } from '../../base/errors.ts';
+import { recordOrEmpty, stringOrNull } from '../../base/fields.ts';
 import type { Reading } from '../../base/reading.ts';
 import type { Member } from '../../base/topology.ts';
 import type { StartAddress } from '../../config/start-address.ts';
 import type { Credentials, DiscoveredStack, MemberAccess } from '../../model/access.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { listProbeKeys, systemNames } from '../by-system.ts';
-import type { PasswordQuestion } from '../kit/console-types.ts';
-import { recordOrEmpty, stringOrNull } from '../kit/fields.ts';
+import type { PasswordQuestion } from '../contract/actions/console-types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { joinHostPort } from './ports.ts';

@@ -1,9 +1,9 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import { undoIfStillRunning } from '../kit/actions/rollback.ts';
-import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
-import type { SystemUndo } from '../kit/types.ts';
+import { createPersistentProbe, formatMemberWithAddress } from '../clients/connection.ts';
+import { undoIfStillRunning } from '../contract/actions/rollback.ts';
+import type { SystemUndo } from '../contract/actions/types.ts';
 import type { BackendServerName } from './drains.ts';
 import { type AdminState, adminStateOf, type HaproxyServer, isAdminStateHidden } from './stats.ts';
 import { isStatsPageReadOnlyError, openStatsPage, type StatsPageClient } from './stats-page.ts';

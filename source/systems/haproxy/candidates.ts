@@ -7,8 +7,8 @@ import { findMemberByAddress } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createObstacle } from '../../model/member-reasons.ts';
-import type { ExaminedMember } from '../kit/connection.ts';
-import { type InspectionContext, probeTimeoutMs } from '../kit/inspection.ts';
+import type { ExaminedMember } from '../clients/connection.ts';
+import { type InspectionContext, probeTimeoutMs } from '../contract/diagnosis/inspection.ts';
 import type { HaproxyServer, HaproxyStatus } from './stats.ts';
 import { openHaproxyProbe } from './stats-page.ts';
 

@@ -2,11 +2,11 @@
 import { StackError } from '../../base/errors.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';
+import type { ExaminedMember } from '../clients/connection.ts';
+import { createContainerFileReader } from '../clients/read-prerequisites.ts';
+import type { Cause, CauseContext, CauseSearch } from '../contract/diagnosis/cause-search.ts';
 import { readMemberConfig } from '../find/config.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
-import type { Cause, CauseContext, CauseSearch } from '../kit/cause-search.ts';
-import type { ExaminedMember } from '../kit/connection.ts';
-import { createContainerFileReader } from '../kit/prerequisites/facts.ts';
 import { readHaproxyConfigText } from './configuration.ts';
 import { directiveArguments, type HaproxyConfigLine, parseProxySections } from './sections.ts';
 import { type HaproxyBackend, listActiveServers } from './stats.ts';

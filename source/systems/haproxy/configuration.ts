@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
+import type { ProxyRoute } from '../clients/connection-strings.ts';
+import type { CertificateFile } from '../contract/diagnosis/prerequisites.ts';
 import { readFirstExisting } from '../find/config.ts';
 import type { ReadContainerFile, ServerTlsFiles } from '../find/discovery-types.ts';
-import type { ProxyRoute } from '../kit/connection-strings.ts';
-import type { CertificateFile } from '../kit/prerequisites/types.ts';
 import { maxTimeToMarkUpMs, parseDurationMs, roleSelectedByHealthCheck } from './health-checks.ts';
 import { type HaproxyListener, isCheckOnly, listAlternatives, listenersLeadingTo } from './listeners.ts';
 import {

@@ -1,9 +1,9 @@
 import { formatDuration, sanitizeLine } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
+import { listProbeResults } from '../advice/facts-state.ts';
+import { createFinding, type DoctorCheck } from '../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../contract/diagnosis/doctor-facts.ts';
 import type { DiscoveryRules } from '../find/discovery-types.ts';
-import { createFinding, type DoctorCheck } from '../kit/check.ts';
-import type { DoctorFacts } from '../kit/doctor-facts.ts';
-import { listProbeResults } from '../kit/facts-state.ts';
 import type { SystemDoctor } from '../system.ts';
 import { createCheckLoginSearch } from './check-login.ts';
 

@@ -3,7 +3,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { MemberAccess } from '../../model/access.ts';
 import { stackStateDir, writePrivateFile } from '../../platform/state-dir.ts';
-import { systemErrorCodeOf } from '../kit/failures.ts';
+import { systemErrorCodeOf } from '../clients/failures.ts';
 import { adminStateOf, type HaproxyServer, type HaproxyStatus, isAdminStateHidden } from './stats.ts';
 
 export type BackendServerName = { readonly backend: string; readonly server: string };

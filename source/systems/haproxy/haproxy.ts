@@ -1,8 +1,8 @@
 import type { ChangeEvent } from '../../base/events.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
+import { createChangeEvent, eventFactFields, pairRowsByName } from '../contract/changes.ts';
+import { latencyMetric, type RowMetric, rowMetric } from '../contract/metrics.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
-import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
-import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import { postgresSystemNames } from '../postgres/index.ts';
 import type { System } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';

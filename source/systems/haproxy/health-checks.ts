@@ -1,4 +1,4 @@
-import type { ProxyRoute } from '../kit/connection-strings.ts';
+import type { ProxyRoute } from '../clients/connection-strings.ts';
 import { directiveArguments, type HaproxyConfigLine, lastOptionValue } from './sections.ts';
 
 export type BackendRole = ProxyRoute['role'];

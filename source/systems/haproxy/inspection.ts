@@ -1,18 +1,18 @@
 import { plural } from '../../base/format.ts';
 import { judgeLimit } from '../../model/limits.ts';
 import { isSameFinding } from '../../model/member-reasons.ts';
-import type { DiscoveryRules } from '../find/discovery-types.ts';
-import { withProxySslPolicy } from '../find/ssl-policy.ts';
-import type { ExaminedMember } from '../kit/connection.ts';
+import type { ExaminedMember } from '../clients/connection.ts';
+import { leadsTo, type MemberPort, resolveClientPort } from '../clients/listening.ts';
+import { readCurrentConfig } from '../clients/read-prerequisites.ts';
 import {
   type EntryPoint,
   type Gauge,
   type InspectionContext,
   notProbed,
   type SystemInspection,
-} from '../kit/inspection.ts';
-import { leadsTo, type MemberPort, resolveClientPort } from '../kit/listening.ts';
-import { readCurrentConfig } from '../kit/prerequisites/facts.ts';
+} from '../contract/diagnosis/inspection.ts';
+import type { DiscoveryRules } from '../find/discovery-types.ts';
+import { withProxySslPolicy } from '../find/ssl-policy.ts';
 import { type Login, loadPostgresClientProbe, loadPostgresLogins } from '../postgres/index.ts';
 import { findRoutingObstacles } from './candidates.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';

@@ -2,7 +2,7 @@ import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { type Column, leftAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
+import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../contract/pane.ts';
 import { describeRoutes, describeWriteTargets, type HaproxyRow, noWriteTargetText } from './rules.ts';
 
 export const haproxyPane: SystemPane = {

@@ -1,4 +1,4 @@
-import { createProbeError } from '../kit/failures.ts';
+import { createProbeError } from '../clients/failures.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
 import type { HaproxyStatus } from './stats.ts';
 

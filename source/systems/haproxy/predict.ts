@@ -1,3 +1,4 @@
+import type { DowntimePrediction } from '../../model/drills/report.ts';
 import {
   formatSecondsRange,
   governedBy,
@@ -5,8 +6,7 @@ import {
   predictionStep,
   sumPredictionSteps,
   upstreamStep,
-} from '../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../kit/drills/report-types.ts';
+} from '../contract/drills/prediction-steps.ts';
 
 /** Adds the time that a new primary needs to pass HAProxy's health checks before it gets traffic. */
 export function predictHaproxyDowntime(

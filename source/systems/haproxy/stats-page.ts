@@ -1,8 +1,13 @@
 import { StackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeConnection } from '../kit/connection.ts';
-import { createProbeError, noEndpointError, toSocketError } from '../kit/failures.ts';
-import { basicAuthorization, openMemberHttpClient } from '../kit/http.ts';
+import {
+  createPersistentProbe,
+  formatMemberWithAddress,
+  type Probe,
+  type ProbeConnection,
+} from '../clients/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../clients/failures.ts';
+import { basicAuthorization, openMemberHttpClient } from '../clients/http.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrainTracker } from './drains.ts';
 import { parseHaproxyStats } from './parse-stats.ts';

@@ -1,5 +1,5 @@
 import { plural } from '../../base/format.ts';
-import type { DescribedMember, DescribeTopology } from '../kit/topology.ts';
+import type { DescribedMember, DescribeTopology } from '../contract/topology.ts';
 import { type HaproxyReport, type HaproxyRow, listHaproxyServers, noWriteTargetText } from './rules.ts';
 
 export const describeTopology: DescribeTopology<HaproxyReport> = ({ members }, { snapshot }) => ({

@@ -1,6 +1,6 @@
 import type { MemberAccess } from '../../model/access.ts';
+import type { RunningMember } from '../clients/connection.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
-import type { RunningMember } from '../kit/connection.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
 /** Returns PostgreSQL connections through each proxy's write port, as an application would use it. */

@@ -1,7 +1,7 @@
 import type { ChangeEvent, EventInput } from '../../base/events.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { eventFactFields, pairRowsByName } from '../kit/changes.ts';
+import { eventFactFields, pairRowsByName } from '../contract/changes.ts';
 import { primaryChanges, streamingChanges } from '../postgres/index.ts';
 import { isSyncRole } from './rows.ts';
 import type { PatroniHistoryEntry, PatroniReport } from './types.ts';

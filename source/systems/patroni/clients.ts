@@ -1,6 +1,6 @@
 import { findMemberByAddress } from '../../base/members.ts';
 import { readLogLines } from '../../platform/log-lines.ts';
-import type { ClientQueries } from '../kit/sessions.ts';
+import type { ClientQueries } from '../contract/sessions.ts';
 import { loadPostgresSessions } from '../postgres/index.ts';
 
 const { postgresClientQueries } = await loadPostgresSessions();

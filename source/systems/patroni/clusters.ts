@@ -1,5 +1,5 @@
 import type { Snapshot } from '../../model/snapshot.ts';
-import { type Cluster, dropOtherClustersHeartbeat } from '../kit/clusters.ts';
+import { type Cluster, dropOtherClustersHeartbeat } from '../contract/clusters.ts';
 
 type PatroniSnapshotRow = NonNullable<Snapshot['patroni']>[number];
 

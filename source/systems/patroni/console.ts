@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { buildCommandsThenShell, type SystemConsole } from '../contract/actions/console.ts';
 import { extractCommands } from '../find/command.ts';
-import { buildCommandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { loadPostgresConsole } from '../postgres/index.ts';
 
 const { libpqEnv } = await loadPostgresConsole();

@@ -1,11 +1,11 @@
 /** Checks whether Patroni could copy a replica from the leader (patroni/postgresql/bootstrap.py, create_replica). */
 import { fallbackOnStackError } from '../../base/errors.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../base/fields.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { ExaminedMember } from '../clients/connection.ts';
+import { listPrograms, readCurrentConfig } from '../clients/read-prerequisites.ts';
 import { stringAtPath, stringsAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import type { ExaminedMember } from '../kit/connection.ts';
-import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
-import { listPrograms, readCurrentConfig } from '../kit/prerequisites/facts.ts';
 import { loadBaseBackupCheck } from '../postgres/index.ts';
 import { fetchPatroniJson } from './actions/rest.ts';
 import { patroniDiscovery } from './discovery.ts';

@@ -1,7 +1,7 @@
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { DataRules } from '../contract/data-rules.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
-import type { DataRules } from '../kit/data-rules.ts';
 import { loadPostgresData, loadUnloggedTables } from '../postgres/index.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniReport } from './types.ts';

@@ -8,7 +8,7 @@ import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import type { Advice, Finding } from '../../model/finding.ts';
 import { createReason, noCandidateReasons } from '../../model/member-reasons.ts';
 import { isKnownDown } from '../../model/presence.ts';
-import { patroniRiskyFixes } from '../kit/risky-fixes/patroni.ts';
+import { patroniRiskyFixes } from '../advice/risky-fixes/patroni.ts';
 import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { isCutOffFromDcs, type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';

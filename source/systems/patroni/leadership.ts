@@ -5,8 +5,8 @@ import {
   describeToleratedLoss,
   type LeadershipOperations,
   type MemberOutage,
-} from '../kit/actions/operations.ts';
-import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
+} from '../contract/actions/operations.ts';
+import { takeoverTimeoutMs } from '../contract/actions/switchover.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { hasNofailoverTag } from './failover-candidates.ts';
 import { effectivePatroniSettings } from './probes/settings.ts';

@@ -1,5 +1,5 @@
 import { formatDuration } from '../../base/format.ts';
-import type { SystemOperations } from '../kit/actions/operations.ts';
+import type { SystemOperations } from '../contract/actions/operations.ts';
 import { loadPostgresOperations } from '../postgres/index.ts';
 import { editPatroniSettingAction } from './actions/edit-setting.ts';
 import { maintenanceModeActions } from './actions/maintenance-mode.ts';

@@ -15,7 +15,7 @@ import {
   roleCell,
   type SystemPane,
   sparklineColumn,
-} from '../kit/pane.ts';
+} from '../contract/pane.ts';
 import { isSyncRole } from './rows.ts';
 import type { PatroniReport, PatroniRow } from './types.ts';
 

@@ -11,7 +11,7 @@ import {
   MiB,
   type RowMetric,
   rowMetric,
-} from '../kit/metrics.ts';
+} from '../contract/metrics.ts';
 import type { PostgresProbeResult } from '../postgres/index.ts';
 import {
   findSessionToEnd,

@@ -5,10 +5,10 @@
  */
 
 import { readingAgeMs } from '../../base/reading.ts';
+import { isOlderVersion } from '../../base/version.ts';
 import { commonRowFields, isKnownDown, rowErrorFields } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { patroniRiskyFixes } from '../kit/risky-fixes/patroni.ts';
-import { isOlderVersion } from '../kit/version.ts';
+import { patroniRiskyFixes } from '../advice/risky-fixes/patroni.ts';
 import { describeRefusals, findPostgresClientProblems } from '../postgres/index.ts';
 import {
   findPatroniNode,

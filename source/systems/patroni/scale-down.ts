@@ -15,8 +15,8 @@ import {
   type ScaleDownContext,
   type ScaleDownRules,
   type SwitchoverDependencies,
-} from '../kit/actions/scale-down.ts';
-import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
+} from '../contract/actions/scale-down.ts';
+import { takeoverTimeoutMs } from '../contract/actions/switchover.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { switchOverWithRetry } from './actions/switchover.ts';
 import {

@@ -1,10 +1,11 @@
 /** Patroni's local configuration overrides the dynamic one, which edit-config changes (manual, "Patroni configuration"). */
+
+import { recordOrEmpty } from '../../base/fields.ts';
 import { formatList } from '../../base/format.ts';
 import type { LocalSettings } from '../../base/topology.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import type { SettingPlace } from '../advice/setting-places.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import { recordOrEmpty } from '../kit/fields.ts';
-import type { SettingPlace } from '../kit/setting-places.ts';
 import { alterSystem } from '../postgres/index.ts';
 
 /** Patroni ignores local values of these, and passes them on the command line (postgresql/config.py, CMDLINE_OPTIONS). */

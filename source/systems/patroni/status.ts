@@ -1,6 +1,6 @@
 import * as format from '../../base/format.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
-import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
+import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../contract/status.ts';
 import type { PatroniReport } from './types.ts';
 
 const numericTitles = ['TL', 'LAG', 'TPS', 'CONN'];

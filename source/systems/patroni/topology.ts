@@ -1,7 +1,7 @@
 import { roleDisplayName } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import { isLoginFailure } from '../../model/presence.ts';
-import { type DescribedMember, type DescribeTopology, lagFacts, rateFacts, syncModeOf } from '../kit/topology.ts';
+import { type DescribedMember, type DescribeTopology, lagFacts, rateFacts, syncModeOf } from '../contract/topology.ts';
 import { dcsTitleOf, findNonEtcdDcs } from './dcs/assess.ts';
 import type { PatroniReport, PatroniRow } from './types.ts';
 

@@ -1,5 +1,5 @@
-import { predictionStep } from '../kit/drills/prediction-steps.ts';
-import { recordOrEmpty, stringOrNull } from '../kit/fields.ts';
+import { recordOrEmpty, stringOrNull } from '../../base/fields.ts';
+import { predictionStep } from '../contract/drills/prediction-steps.ts';
 import type { ManagerStatus, PostgresManager } from '../postgres/index.ts';
 
 /** From pg_autoctl(5), with the default settings. The monitor decides alone, so one standby is enough. */

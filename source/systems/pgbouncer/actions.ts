@@ -1,11 +1,11 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { StackState } from '../../model/view.ts';
-import type { SystemOperations } from '../kit/actions/operations.ts';
-import { undoLeftoverChanges, waitUntilChangeIsShown, withRollback } from '../kit/actions/rollback.ts';
-import { findMemberAccess } from '../kit/actions/targets.ts';
-import { createActionPreview, refusedPreview } from '../kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget, SystemUndo } from '../kit/types.ts';
+import type { SystemOperations } from '../contract/actions/operations.ts';
+import { createActionPreview, refusedPreview } from '../contract/actions/preview.ts';
+import { undoLeftoverChanges, waitUntilChangeIsShown, withRollback } from '../contract/actions/rollback.ts';
+import { findMemberAccess } from '../contract/actions/targets.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget, SystemUndo } from '../contract/actions/types.ts';
 import { type AdminConsole, readPgbouncerStatus, withAdminConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 import {

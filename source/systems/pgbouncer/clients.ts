@@ -1,6 +1,6 @@
-import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
-import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
-import type { ClientQueries, Session } from '../kit/sessions.ts';
+import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../../base/fields.ts';
+import { createPersistentProbe, formatMemberWithAddress } from '../clients/connection.ts';
+import type { ClientQueries, Session } from '../contract/sessions.ts';
 import { loadPostgresClient } from '../postgres/index.ts';
 import { adminConsoleDatabase, currentTimeIn, parseTime } from './parse-status.ts';
 

@@ -1,10 +1,15 @@
 import { StackError } from '../../base/errors.ts';
+import { stringOrEmpty, type UnknownRecord } from '../../base/fields.ts';
+import { withMemberTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeConnection } from '../kit/connection.ts';
-import { noEndpointError, toSocketError } from '../kit/failures.ts';
-import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
-import { withMemberTimeout } from '../kit/timeout.ts';
+import {
+  createPersistentProbe,
+  formatMemberWithAddress,
+  type Probe,
+  type ProbeConnection,
+} from '../clients/connection.ts';
+import { noEndpointError, toSocketError } from '../clients/failures.ts';
 import { loadPostgresClient } from '../postgres/index.ts';
 import { adminConsoleDatabase, hasContention, type PgbouncerStatus, parsePgbouncerStatus } from './parse-status.ts';
 

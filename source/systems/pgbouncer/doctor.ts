@@ -1,6 +1,6 @@
 import { formatDuration, plural } from '../../base/format.ts';
-import { createFinding, type DoctorCheck } from '../kit/check.ts';
-import { listProbeResults } from '../kit/facts-state.ts';
+import { listProbeResults } from '../advice/facts-state.ts';
+import { createFinding, type DoctorCheck } from '../contract/diagnosis/check.ts';
 import { postgresServersIn } from '../postgres/index.ts';
 import type { SystemDoctor } from '../system.ts';
 

@@ -1,8 +1,9 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { formatDuration } from '../../base/format.ts';
 import { judgeLimit } from '../../model/limits.ts';
-import { readMemberConfig, stringAtPath } from '../find/config.ts';
-import type { ExaminedMember } from '../kit/connection.ts';
+import type { ExaminedMember } from '../clients/connection.ts';
+import { resolveClientPort } from '../clients/listening.ts';
+import { listCertificateFiles, readCurrentConfig } from '../clients/read-prerequisites.ts';
 import {
   type EntryPoint,
   type Gauge,
@@ -11,10 +12,9 @@ import {
   type ProbeOutcome,
   probeFailed,
   type SystemInspection,
-} from '../kit/inspection.ts';
-import { resolveClientPort } from '../kit/listening.ts';
-import { listCertificateFiles, readCurrentConfig } from '../kit/prerequisites/facts.ts';
-import type { Prerequisites } from '../kit/prerequisites/types.ts';
+} from '../contract/diagnosis/inspection.ts';
+import type { Prerequisites } from '../contract/diagnosis/prerequisites.ts';
+import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import { type Login, loadPostgresClientProbe, loadPostgresLogins, postgresSystemNames } from '../postgres/index.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { pgbouncerDiscovery } from './discovery.ts';

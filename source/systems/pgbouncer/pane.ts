@@ -3,7 +3,7 @@ import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { type Column, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
+import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../contract/pane.ts';
 import type { PgbouncerRow } from './rules.ts';
 
 export const pgbouncerPane: SystemPane = {

@@ -3,7 +3,7 @@
  * columns count the connections from clients, and its `sv_` columns those to the PostgreSQL server.
  */
 
-import { numberOrZero, stringOrEmpty, stringOrNull, type UnknownRecord } from '../kit/fields.ts';
+import { numberOrZero, stringOrEmpty, stringOrNull, type UnknownRecord } from '../../base/fields.ts';
 
 export type PgbouncerPool = {
   readonly database: string;

@@ -1,9 +1,9 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import { undoIfStillRunning } from '../kit/actions/rollback.ts';
-import { quoteIdentifier } from '../kit/sql-identifier.ts';
-import type { SystemUndo } from '../kit/types.ts';
+import { quoteIdentifier } from '../clients/sql-identifier.ts';
+import { undoIfStillRunning } from '../contract/actions/rollback.ts';
+import type { SystemUndo } from '../contract/actions/types.ts';
 import { readPgbouncerStatus, withAdminConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 

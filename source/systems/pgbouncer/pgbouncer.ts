@@ -1,6 +1,6 @@
 import type { ChangeEvent } from '../../base/events.ts';
-import { createChangeEvent, pairRowsByName } from '../kit/changes.ts';
-import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import { createChangeEvent, pairRowsByName } from '../contract/changes.ts';
+import { latencyMetric, type RowMetric, rowMetric } from '../contract/metrics.ts';
 import { postgresSystemNames } from '../postgres/index.ts';
 import type { System } from '../system.ts';
 import { pgbouncerDiscovery } from './discovery.ts';

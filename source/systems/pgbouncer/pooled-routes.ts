@@ -6,11 +6,11 @@
 
 import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { withMemberTimeout } from '../../base/timeout.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';
+import type { RunningMember } from '../clients/connection.ts';
+import { noEndpointError, toSocketError } from '../clients/failures.ts';
 import { readMemberConfig } from '../find/config.ts';
-import type { RunningMember } from '../kit/connection.ts';
-import { noEndpointError, toSocketError } from '../kit/failures.ts';
-import { withMemberTimeout } from '../kit/timeout.ts';
 import { loadPostgresClient } from '../postgres/index.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { readPgbouncerStatus } from './console.ts';

@@ -1,4 +1,5 @@
 import { findMemberByAddress } from '../../base/members.ts';
+import type { DowntimePrediction } from '../../model/drills/report.ts';
 import {
   formatSecondsRange,
   governedBy,
@@ -6,8 +7,7 @@ import {
   predictionStep,
   sumPredictionSteps,
   upstreamStep,
-} from '../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../kit/drills/report-types.ts';
+} from '../contract/drills/prediction-steps.ts';
 import { postgresServersIn } from '../postgres/index.ts';
 import type { ReconnectSettings } from './parse-status.ts';
 

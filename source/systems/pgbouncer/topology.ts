@@ -1,6 +1,6 @@
 import { plural } from '../../base/format.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import type { DescribeTopology } from '../kit/topology.ts';
+import type { DescribeTopology } from '../contract/topology.ts';
 import { postgresServersIn } from '../postgres/index.ts';
 import { listConfiguredHosts, type PgbouncerReport } from './rules.ts';
 

@@ -1,7 +1,7 @@
 import type { ChangeEvent, Fact } from '../../base/events.ts';
 import { maxOrNull } from '../../base/members.ts';
 import type { MemberRowBase } from '../../model/report.ts';
-import { createChangeEvent, eventFactFields, formatTransition } from '../kit/changes.ts';
+import { createChangeEvent, eventFactFields, formatTransition } from '../contract/changes.ts';
 import type { FactInterpretation } from '../system.ts';
 import type { PostgresSystemName } from './servers.ts';
 

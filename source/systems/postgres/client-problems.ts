@@ -1,7 +1,7 @@
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { Fix } from '../../model/finding.ts';
 import { conditionOf } from '../../model/finding.ts';
-import { postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
+import { postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
 import type {
   Blockage,
   BlockingSession,

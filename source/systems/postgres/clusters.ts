@@ -1,7 +1,12 @@
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import {
+  type Cluster,
+  dropOtherClustersHeartbeat,
+  firstSortedName,
+  mergeOverlappingGroups,
+} from '../contract/clusters.ts';
 import { joinHostPort } from '../find/ports.ts';
-import { type Cluster, dropOtherClustersHeartbeat, firstSortedName, mergeOverlappingGroups } from '../kit/clusters.ts';
 
 export type PostgresMember = NonNullable<Snapshot['postgres']>[number];
 

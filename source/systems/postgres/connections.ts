@@ -6,7 +6,6 @@
 import { requiresTls, verifiesCertificate } from '../../base/ssl-modes.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { noCredentials } from '../find/discovery-types.ts';
 import {
   buildConnectionString,
   type ClientEnvironment,
@@ -24,8 +23,9 @@ import {
   passwordLiteral,
   percentEncode,
   toStringLiteral,
-} from '../kit/connection-strings.ts';
-import type { ClientName, ConnectionString } from '../kit/console-types.ts';
+} from '../clients/connection-strings.ts';
+import type { ClientName, ConnectionString } from '../contract/actions/console-types.ts';
+import { noCredentials } from '../find/discovery-types.ts';
 import type { PostgresSystemName } from './servers.ts';
 
 export const createConnectionStrings =

@@ -1,9 +1,9 @@
 import { requiresTls } from '../../base/ssl-modes.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { resolveContainerPort } from '../clients/connection-strings.ts';
+import type { SystemConsole } from '../contract/actions/console.ts';
 import { noCredentials } from '../find/discovery-types.ts';
-import type { SystemConsole } from '../kit/actions/console.ts';
-import { resolveContainerPort } from '../kit/connection-strings.ts';
 
 const exitHint = '\\q or Ctrl+D';
 

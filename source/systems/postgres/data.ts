@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
-import type { DataLocation, DataRules, LocatedMember, ServerSettings } from '../kit/data-rules.ts';
+import type { DataLocation, DataRules, LocatedMember, ServerSettings } from '../contract/data-rules.ts';
 import { queryPostgresOnce } from './query-once.ts';
 import type { PostgresReport } from './types.ts';
 import { describeUnloggedTables } from './unlogged-tables.ts';

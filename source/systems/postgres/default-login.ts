@@ -2,7 +2,7 @@ import { userInfo } from 'node:os';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
 import type { LibpqSettings } from '../../config/libpq-options.ts';
-import { systemErrorCodeOf } from '../kit/failures.ts';
+import { systemErrorCodeOf } from '../clients/failures.ts';
 
 /** A missing field means `postgres`. */
 export type LoginDefaults = { readonly user?: string; readonly dbname?: string };

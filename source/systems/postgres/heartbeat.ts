@@ -3,7 +3,7 @@ import type {
   HeartbeatOutcome,
   OpenHeartbeatConnection,
   OpenWriteTest,
-} from '../kit/heartbeat.ts';
+} from '../contract/heartbeat.ts';
 import type { PostgresClient } from './client.ts';
 import { openMemberPostgresClient } from './drills/ledger.ts';
 import { dropLegacyTable } from './drills/marker-storage.ts';

@@ -3,9 +3,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loginVariables, securityVariables } from '../../config/libpq-options.ts';
 import type { SslPolicy } from '../../platform/platform.ts';
-import type { LocalClientContext, LocalClientSetup } from '../kit/actions/console.ts';
-import { noEndpointError } from '../kit/failures.ts';
-import { expandCa } from '../kit/tls.ts';
+import { noEndpointError } from '../clients/failures.ts';
+import { expandCa } from '../clients/tls.ts';
+import type { LocalClientContext, LocalClientSetup } from '../contract/actions/console.ts';
 
 type Options = Readonly<Record<string, string | undefined>>;
 

@@ -10,8 +10,8 @@
  */
 
 import { StackError } from '../../base/errors.ts';
-import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
-import { errorMessageOf, systemErrorCodeOf } from '../kit/failures.ts';
+import { errorMessageOf, systemErrorCodeOf } from '../clients/failures.ts';
+import type { WriteOutcome } from '../contract/drills/ledger-store.ts';
 import type { PostgresClient } from './client.ts';
 import { providerSection } from './probes/providers.ts';
 

@@ -6,8 +6,8 @@ import {
   type MemberOutage,
   type RestoreSettings,
   type SystemOperations,
-} from '../kit/actions/operations.ts';
-import type { Action } from '../kit/types.ts';
+} from '../contract/actions/operations.ts';
+import type { Action } from '../contract/actions/types.ts';
 import { createPostgresOperations } from './actions/operations.ts';
 import { findUpstreamMember, splitPostgresClusters } from './clusters.ts';
 import { wouldCommitsWait } from './rules.ts';

@@ -14,7 +14,7 @@ import {
   roleCell,
   type SystemPane,
   sparklineColumn,
-} from '../kit/pane.ts';
+} from '../contract/pane.ts';
 import { describeFailover } from './rows.ts';
 import type { PostgresReport, PostgresRow } from './types.ts';
 

@@ -1,6 +1,6 @@
-import { pairRowsByName } from '../kit/changes.ts';
-import type { OpenProbe } from '../kit/connection.ts';
-import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
+import type { OpenProbe } from '../clients/connection.ts';
+import { pairRowsByName } from '../contract/changes.ts';
+import { latencyMetric, MiB, type RowMetric, rowMetric } from '../contract/metrics.ts';
 import type { System } from '../system.ts';
 import { interpretPrimaryFact, primaryChanges, streamingChanges } from './changes.ts';
 import { findSessionToEnd } from './client-problems.ts';

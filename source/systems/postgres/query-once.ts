@@ -1,8 +1,8 @@
 import { StackError } from '../../base/errors.ts';
+import { withMemberTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import { formatMemberWithAddress } from '../kit/connection.ts';
-import { noEndpointError, toSocketError } from '../kit/failures.ts';
-import { withMemberTimeout } from '../kit/timeout.ts';
+import { formatMemberWithAddress } from '../clients/connection.ts';
+import { noEndpointError, toSocketError } from '../clients/failures.ts';
 import type { PostgresClient } from './client.ts';
 import type { PeerAccess } from './login/monitoring-client.ts';
 import { querySections, type Sections } from './probes/sections.ts';

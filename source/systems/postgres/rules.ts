@@ -22,8 +22,8 @@ import {
 } from '../../model/member-reasons.ts';
 import { addMemberAvailability, isKnownDown } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
+import { type PrimaryUse, postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
 import { joinHostPort } from '../find/ports.ts';
-import { type PrimaryUse, postgresRiskyFixes } from '../kit/risky-fixes/postgres.ts';
 import { findPostgresClientProblems, formatClientName } from './client-problems.ts';
 import { findUpstreamMember } from './clusters.ts';
 import {

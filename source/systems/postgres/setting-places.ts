@@ -1,5 +1,5 @@
 import type { Snapshot } from '../../model/snapshot.ts';
-import { locateCommandLineSettings, type SettingPlace } from '../kit/setting-places.ts';
+import { locateCommandLineSettings, type SettingPlace } from '../advice/setting-places.ts';
 
 /** Captures the setting and, unless it is reset, the value. */
 export const alterSystem =

@@ -1,14 +1,14 @@
 import { lookup } from 'node:dns/promises';
 import { debug, ignoreError } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
+import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty } from '../../base/fields.ts';
+import { firstAnswer } from '../../base/first-answer.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { networkHostOf, resolveAdvertisedHost } from '../../base/members.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { ListedMember } from '../../config/project-file.ts';
+import type { OpenProbe } from '../clients/connection.ts';
 import type { ClusterSearch, ListedCluster } from '../find/discovery-types.ts';
-import type { OpenProbe } from '../kit/connection.ts';
-import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty } from '../kit/fields.ts';
-import { firstAnswer } from '../kit/first-answer.ts';
 import { resolveStartLogins, toListedMember } from './libpq.ts';
 import { querySectionsOnce } from './query-once.ts';
 import type { PostgresServerStatus, ServerAddress } from './types.ts';

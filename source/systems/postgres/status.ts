@@ -1,6 +1,6 @@
 import { formatCount, formatLag, formatRate, missingValue, roleDisplayName } from '../../base/format.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
-import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
+import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../contract/status.ts';
 import { describeFailover } from './rows.ts';
 import type { PostgresReport } from './types.ts';
 

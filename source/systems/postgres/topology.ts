@@ -1,5 +1,5 @@
 import { roleDisplayName } from '../../base/format.ts';
-import { type DescribeTopology, lagFacts, rateFacts, syncModeOf } from '../kit/topology.ts';
+import { type DescribeTopology, lagFacts, rateFacts, syncModeOf } from '../contract/topology.ts';
 import { describeFailover } from './rows.ts';
 import type { PostgresReport } from './types.ts';
 

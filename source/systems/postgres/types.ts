@@ -1,8 +1,8 @@
 import type { Level } from '../../base/levels.ts';
 import type { MemberRowBase } from '../../model/report.ts';
-import type { OpenProbe } from '../kit/connection.ts';
-import type { PredictionStep } from '../kit/drills/prediction-steps.ts';
-import type { AdvertisedAddress, RequiredProgram } from '../kit/prerequisites/types.ts';
+import type { OpenProbe } from '../clients/connection.ts';
+import type { AdvertisedAddress, RequiredProgram } from '../contract/diagnosis/prerequisites.ts';
+import type { PredictionStep } from '../contract/drills/prediction-steps.ts';
 
 /** What a PostgreSQL server reports about itself, unmodified, and its part of the report. Sizes are bytes and times are in ms. */
 

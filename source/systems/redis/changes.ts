@@ -1,6 +1,6 @@
 import type { ChangeEvent, Fact } from '../../base/events.ts';
 import { formatList } from '../../base/format.ts';
-import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
+import { createChangeEvent, eventFactFields, pairRowsByName } from '../contract/changes.ts';
 import type { FactInterpretation } from '../system.ts';
 import { masterChangedEvent } from './sentinel/event-builders.ts';
 import type { RedisReport } from './types.ts';

@@ -1,6 +1,6 @@
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { type Cluster, dropOtherClustersHeartbeat, firstSortedName } from '../kit/clusters.ts';
+import { type Cluster, dropOtherClustersHeartbeat, firstSortedName } from '../contract/clusters.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import type { SentinelMaster } from './sentinel/types.ts';
 

@@ -19,8 +19,8 @@ import {
   percentEncode,
   resolveContainerPort,
   toStringLiteral,
-} from '../kit/connection-strings.ts';
-import type { ConnectionString } from '../kit/console-types.ts';
+} from '../clients/connection-strings.ts';
+import type { ConnectionString } from '../contract/actions/console-types.ts';
 import type { RedisReport } from './types.ts';
 
 /** Builds connection strings for Redis and for its Sentinels, which clients use to find the master. */

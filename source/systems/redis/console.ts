@@ -1,5 +1,5 @@
-import type { SystemConsole } from '../kit/actions/console.ts';
-import { resolveContainerPort } from '../kit/connection-strings.ts';
+import { resolveContainerPort } from '../clients/connection-strings.ts';
+import type { SystemConsole } from '../contract/actions/console.ts';
 
 const exitHint = 'quit or Ctrl+D';
 

@@ -1,10 +1,10 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
+import { arrayOrEmpty } from '../../base/fields.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { DataLocation, DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import type { DataLocation, DataRules } from '../kit/data-rules.ts';
-import { arrayOrEmpty } from '../kit/fields.ts';
 import { redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';

@@ -1,6 +1,6 @@
-import { errorMessageOf } from '../kit/failures.ts';
-import { arrayOrEmpty } from '../kit/fields.ts';
-import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '../kit/heartbeat.ts';
+import { arrayOrEmpty } from '../../base/fields.ts';
+import { errorMessageOf } from '../clients/failures.ts';
+import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '../contract/heartbeat.ts';
 import { classifyRedisWriteError, isRedisMaster, openRedisMemberClient } from './drills/ledger.ts';
 
 const key = 'paws-top:heartbeat';

@@ -4,7 +4,7 @@
  * `fromStoredData` decides before anything starts, or returns null to leave the decision to `fromRunningMembers`.
  */
 import { ignoreError } from '../../base/debug.ts';
-import type { RunSubprocess } from '../../base/run.ts';
+import type { RunSubprocess } from '../../base/process/run.ts';
 import { pollUntil } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ComposeService } from '../../platform/compose/compose-file.ts';
@@ -15,7 +15,7 @@ import {
   noRequiredMembers,
   type RequiredMembers,
   serviceNamesOfMembers,
-} from '../kit/actions/cold-start.ts';
+} from '../contract/actions/cold-start.ts';
 
 export const redisRestartRequirements: ColdStartRequirements = {
   /**

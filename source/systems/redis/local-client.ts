@@ -4,12 +4,12 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { connect } from 'node:tls';
+import { withMemberTimeout } from '../../base/timeout.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Endpoint } from '../../platform/platform.ts';
-import type { LocalClientContext, LocalClientSetup } from '../kit/actions/console.ts';
-import { noEndpointError, toSocketError } from '../kit/failures.ts';
-import { withMemberTimeout } from '../kit/timeout.ts';
-import { memberTlsOptions } from '../kit/tls.ts';
+import { noEndpointError, toSocketError } from '../clients/failures.ts';
+import { memberTlsOptions } from '../clients/tls.ts';
+import type { LocalClientContext, LocalClientSetup } from '../contract/actions/console.ts';
 
 const handshakeTimeoutMs = 5_000;
 

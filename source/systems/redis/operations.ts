@@ -4,8 +4,8 @@ import {
   describeToleratedLoss,
   type LeadershipOperations,
   type SystemOperations,
-} from '../kit/actions/operations.ts';
-import { undoLeftoverChanges, withTemporaryChanges } from '../kit/actions/rollback.ts';
+} from '../contract/actions/operations.ts';
+import { undoLeftoverChanges, withTemporaryChanges } from '../contract/actions/rollback.ts';
 import { redisEndSessionAction } from './actions/end-session.ts';
 import { buildRedisConnectionStrings } from './connections.ts';
 import { createRedisConsole } from './console.ts';

@@ -6,7 +6,7 @@ import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { type Column, leftAlignedColumn, rightAlignedColumn, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import type { HasNumericField } from '../kit/metrics.ts';
+import type { HasNumericField } from '../contract/metrics.ts';
 import {
   formatNotWritable,
   type ListPeerReports,
@@ -19,7 +19,7 @@ import {
   roleCell,
   type SystemPane,
   sparklineColumn,
-} from '../kit/pane.ts';
+} from '../contract/pane.ts';
 import type { SentinelRow } from './sentinel/types.ts';
 import type { RedisReport, RedisRow } from './types.ts';
 

@@ -1,7 +1,7 @@
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
-import { locateCommandLineSettings } from '../kit/setting-places.ts';
+import { locateCommandLineSettings } from '../advice/setting-places.ts';
+import { latencyMetric, MiB, type RowMetric, rowMetric } from '../contract/metrics.ts';
 import type { System } from '../system.ts';
 import { diffRedisReports, interpretRedisFact } from './changes.ts';
 import { splitRedisByMaster } from './clusters.ts';

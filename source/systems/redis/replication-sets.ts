@@ -1,6 +1,6 @@
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { mergeOverlappingGroups } from '../kit/clusters.ts';
+import { mergeOverlappingGroups } from '../contract/clusters.ts';
 import type { RedisProbeResult } from './types.ts';
 
 /**

@@ -14,7 +14,7 @@ import { type Advice, fixOf, prefixFix, withFix } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
 import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { redisRiskyFixes } from '../kit/risky-fixes/redis.ts';
+import { redisRiskyFixes } from '../advice/risky-fixes/redis.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import {
   buildRedisRow,

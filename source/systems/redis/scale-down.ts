@@ -5,7 +5,7 @@ import {
   redundancyWarnings,
   type ScaleDownContext,
   type ScaleDownRules,
-} from '../kit/actions/scale-down.ts';
+} from '../contract/actions/scale-down.ts';
 import { sentinelTiltMessage } from './sentinel/event-builders.ts';
 import type { RedisRow } from './types.ts';
 

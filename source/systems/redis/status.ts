@@ -1,6 +1,6 @@
 import * as format from '../../base/format.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
-import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
+import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../contract/status.ts';
 import type { RedisReport } from './types.ts';
 
 const numericTitles = ['OFFSET', 'LAG', 'OPS/S', 'MEM', 'CLIENTS'];

@@ -1,6 +1,6 @@
 import { roleDisplayName } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { type DescribedMember, type DescribeTopology, lagFacts, rateFacts } from '../kit/topology.ts';
+import { type DescribedMember, type DescribeTopology, lagFacts, rateFacts } from '../contract/topology.ts';
 import type { RedisReport, RedisRow } from './types.ts';
 
 export const describeTopology: DescribeTopology<RedisReport> = ({ members, master }, { snapshot }) => {

@@ -1,5 +1,5 @@
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../kit/connection.ts';
-import { systemErrorCodeOf } from '../kit/failures.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../clients/connection.ts';
+import { systemErrorCodeOf } from '../clients/failures.ts';
 import {
   loadConnectionStrings,
   loadPostgresClient,

@@ -1,7 +1,7 @@
 import { plural } from '../../base/format.ts';
-import { formatSecondsRange, type PredictionStep, predictionStep } from '../kit/drills/prediction-steps.ts';
-import { requirePrograms } from '../kit/prerequisites/facts.ts';
-import type { RequiredProgram } from '../kit/prerequisites/types.ts';
+import { requirePrograms } from '../clients/read-prerequisites.ts';
+import type { RequiredProgram } from '../contract/diagnosis/prerequisites.ts';
+import { formatSecondsRange, type PredictionStep, predictionStep } from '../contract/drills/prediction-steps.ts';
 
 /** The settings of repmgr.conf that govern a failover. Times are in ms. */
 export type Settings = {

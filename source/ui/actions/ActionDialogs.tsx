@@ -1,6 +1,12 @@
 import { Box } from 'ink';
 import { formatDuration, formatList } from '../../base/format.ts';
-import type { ActionPreview, ActionProgress, ActionTarget, DangerLevel, PlanTable } from '../../systems/kit/types.ts';
+import type {
+  ActionPreview,
+  ActionProgress,
+  ActionTarget,
+  DangerLevel,
+  PlanTable,
+} from '../../systems/contract/actions/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, widthOf } from '../../text/text.ts';

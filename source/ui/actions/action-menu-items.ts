@@ -2,7 +2,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { StackState } from '../../model/view.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { relatedSystemNames } from '../../systems/by-system.ts';
-import type { Action, ActionScope, ActionTarget } from '../../systems/kit/types.ts';
+import type { Action, ActionScope, ActionTarget } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { searchByWords } from '../../text/filter.ts';
 import type { ActionMenuItem, RowTarget } from './action-types.ts';

@@ -1,5 +1,5 @@
 import type { KeyIntent } from '../../keys/types.ts';
-import type { Action, ActionPreview, ActionTarget } from '../../systems/kit/types.ts';
+import type { Action, ActionPreview, ActionTarget } from '../../systems/contract/actions/types.ts';
 
 /** The layers that actions, connection strings and the doctor show on top of the overview. */
 export type ActionLayer =

@@ -1,5 +1,11 @@
-import { cancelChoice } from '../../systems/kit/preview.ts';
-import type { Action, ActionController, ActionPreview, ActionProgress, ActionTarget } from '../../systems/kit/types.ts';
+import { cancelChoice } from '../../systems/contract/actions/preview.ts';
+import type {
+  Action,
+  ActionController,
+  ActionPreview,
+  ActionProgress,
+  ActionTarget,
+} from '../../systems/contract/actions/types.ts';
 import type { Layer, ScreenLayout, UiState } from '../layers.ts';
 import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
 import type { ActionDialog, RowTarget } from './action-types.ts';

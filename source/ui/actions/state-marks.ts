@@ -1,5 +1,5 @@
 import type { StackView } from '../../model/view.ts';
-import type { PaneId } from '../../systems/kit/pane.ts';
+import type { PaneId } from '../../systems/contract/pane.ts';
 import { findRowTarget } from '../detail/targets.ts';
 import { type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 

@@ -1,8 +1,8 @@
 import { formatCount, formatList, plural } from '../../base/format.ts';
 import { isOwnClient, type Link } from '../../model/link.ts';
 import type { StackView } from '../../model/view.ts';
-import type { Pane, PaneOptions } from '../../systems/kit/pane.ts';
-import type { ClientConnectionGroup } from '../../systems/kit/sessions.ts';
+import type { Pane, PaneOptions } from '../../systems/contract/pane.ts';
+import type { ClientConnectionGroup } from '../../systems/contract/sessions.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn } from '../../text/table.ts';

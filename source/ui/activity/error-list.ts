@@ -1,7 +1,7 @@
 /** The one list of errors on the screen: those of the diagnosis, of the servers' counters, and of the applications. */
 import type { LoggedError } from '../../evidence/services/types.ts';
 import type { ErrorRow } from '../../model/errors.ts';
-import type { ListedError, PaneOptions } from '../../systems/kit/pane.ts';
+import type { ListedError, PaneOptions } from '../../systems/contract/pane.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 
 const recentMs = 60_000;

@@ -1,6 +1,6 @@
 import { formatAge, formatCount, plural } from '../../base/format.ts';
 import type { StackView } from '../../model/view.ts';
-import type { Pane, ListedError as Row } from '../../systems/kit/pane.ts';
+import type { Pane, ListedError as Row } from '../../systems/contract/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { type Column, createTableSection } from '../../text/table.ts';

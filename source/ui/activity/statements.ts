@@ -1,7 +1,7 @@
 import { formatAge, formatElapsed, formatList, formatRate, missingValue, plural } from '../../base/format.ts';
-import type { Pane } from '../../systems/kit/pane.ts';
-import type { SessionsState, StatementRow } from '../../systems/kit/sessions.ts';
-import { statementWindowMs } from '../../systems/kit/statements.ts';
+import type { Pane } from '../../systems/contract/pane.ts';
+import type { SessionsState, StatementRow } from '../../systems/contract/sessions.ts';
+import { statementWindowMs } from '../../systems/contract/statements.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';

@@ -1,4 +1,4 @@
-import type { ConnectionString } from '../../systems/kit/console-types.ts';
+import type { ConnectionString } from '../../systems/contract/actions/console-types.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { Panel, Rule } from '../components/Dialog.tsx';

@@ -6,8 +6,8 @@ import type {
   ConsoleFinder,
   ConsoleKind,
   FoundConsole,
-} from '../../systems/kit/console-types.ts';
-import type { ActionTarget } from '../../systems/kit/types.ts';
+} from '../../systems/contract/actions/console-types.ts';
+import type { ActionTarget } from '../../systems/contract/actions/types.ts';
 import { canActOnRow } from '../actions/state-actions.ts';
 import { selectedPaneAndKey, selectedTarget } from '../detail/targets.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';

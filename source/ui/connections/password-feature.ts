@@ -1,5 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
-import type { PasswordPrompts, PasswordQuestion } from '../../systems/kit/console-types.ts';
+import type { PasswordPrompts, PasswordQuestion } from '../../systems/contract/actions/console-types.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
 import { closeTopLayer, toggleLayer } from '../layers.ts';
 import { withStatusMessage } from './state-connections.ts';

@@ -4,7 +4,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { StackView } from '../../model/view.ts';
 import type { MetricRowKind } from '../../monitor/tracked-metrics.ts';
-import { parseMemberRowKey } from '../../systems/kit/pane.ts';
+import { parseMemberRowKey } from '../../systems/contract/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { createTextFilter, type TextFilter } from '../../text/filter.ts';

@@ -2,7 +2,7 @@ import { formatBytes, formatCount, formatPercent, formatRate, missingValue, plur
 import type { SystemName } from '../../base/topology.ts';
 import type { StackView, GraphSpan as TimeSpan } from '../../model/view.ts';
 import { metricRowKeyOf, readMetricValues, trackedMetrics } from '../../monitor/tracked-metrics.ts';
-import type { MetricDefinition, MetricUnit } from '../../systems/kit/metrics.ts';
+import type { MetricDefinition, MetricUnit } from '../../systems/contract/metrics.ts';
 import type { TextFilter } from '../../text/filter.ts';
 import { type Plot, plotGraph } from '../../text/graph.ts';
 import { type Spans, span, spansWidth } from '../../text/spans.ts';

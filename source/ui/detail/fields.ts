@@ -1,5 +1,5 @@
 import { type MetricRowKind, trackedMetrics } from '../../monitor/tracked-metrics.ts';
-import type { MetricUnit } from '../../systems/kit/metrics.ts';
+import type { MetricUnit } from '../../systems/contract/metrics.ts';
 
 /** A value's unit. `time` (in ms) and `seconds` are durations, `moment` is epoch ms, and `lsn` is a WAL position. */
 export type FieldUnit = MetricUnit | 'time' | 'seconds' | 'moment' | 'lsn' | 'role' | 'flags' | null;

@@ -3,7 +3,7 @@ import type { ProbedMember } from '../../model/by-system.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { type PaneId, parseMemberRowKey } from '../../systems/kit/pane.ts';
+import { type PaneId, parseMemberRowKey } from '../../systems/contract/pane.ts';
 import type { RowTarget } from '../actions/action-types.ts';
 import { eventIdFromRowKey, type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';

@@ -1,7 +1,7 @@
 import { formatDuration, plural } from '../../base/format.ts';
 import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
-import type { Diagnosis } from '../../systems/kit/check.ts';
-import { levelMark } from '../../systems/kit/pane.ts';
+import type { Diagnosis } from '../../systems/contract/diagnosis/check.ts';
+import { levelMark } from '../../systems/contract/pane.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';

@@ -1,8 +1,8 @@
 import { formatDuration, formatList } from '../../base/format.ts';
-import { listUndoCommands } from '../../drills/journal/journal-entry.ts';
-import { formatPredictedRange } from '../../drills/report/format-durations.ts';
 import { explainPredictions } from '../../drills/report/prediction-view.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
+import { listUndoCommands } from '../../journal/journal-entry.ts';
+import { formatPredictedRange } from '../../model/drills/format.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { titleSpans } from '../../text/spans.ts';
 import { Dialog, Panel } from '../components/Dialog.tsx';

@@ -1,9 +1,9 @@
 import { plural } from '../../base/format.ts';
-import { formatPredictedRange, formatTimeLimit } from '../../drills/report/format-durations.ts';
 import { explainPredictions } from '../../drills/report/prediction-view.ts';
+import { formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
 import { isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
-import type { DrillPlan } from '../../systems/kit/drills/types.ts';
+import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';

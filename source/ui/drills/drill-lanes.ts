@@ -2,9 +2,9 @@
 import { formatCount } from '../../base/format.ts';
 import { listLegendEntries } from '../../drills/report/lane-view.ts';
 import { nameClient } from '../../drills/report/summary-view.ts';
-import type { WriteCounts } from '../../systems/kit/drills/ledger-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import type { DrillProgress } from '../../systems/kit/drills/types.ts';
+import type { WriteCounts } from '../../model/drills/ledger.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
+import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf } from '../../text/text.ts';

@@ -1,8 +1,8 @@
-import { measuredSystems } from '../../drills/measured-systems.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../drills/report/format-durations.ts';
-import type { MeasuredSystem, WriteCounts, WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
-import type { DowntimePrediction, RecoveryPhases } from '../../systems/kit/drills/report-types.ts';
-import type { DrillProgress } from '../../systems/kit/drills/types.ts';
+import { measuredSystems } from '../../ledger/measured-systems.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
+import type { MeasuredSystem, WriteCounts, WriteHistogram } from '../../model/drills/ledger.ts';
+import type { DowntimePrediction, RecoveryPhases } from '../../model/drills/report.ts';
+import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';

@@ -1,4 +1,4 @@
-import { formatRemedies } from '../../drills/app/app-result.ts';
+import { formatRemedies } from '../../application/app-result.ts';
 import { overloadNotes } from '../../drills/observe/host-load.ts';
 import { type AppSection, formatAppFact, listAppSections } from '../../drills/report/app-view.ts';
 import { listVerdictCaveats } from '../../drills/report/availability-view.ts';
@@ -12,8 +12,8 @@ import {
   type ResultFact,
   summarizeEntryPoints,
 } from '../../drills/report/summary-view.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
-import type { DrillProgress } from '../../systems/kit/drills/types.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
+import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';

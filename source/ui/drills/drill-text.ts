@@ -2,16 +2,16 @@ import { formatList, plural } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { findRequestFault } from '../../drills/inject/request-faults.ts';
 import { describeAsFreeze } from '../../drills/plan/offer.ts';
-import { formatTimeLimit } from '../../drills/report/format-durations.ts';
-import { maxFaultHoldMs } from '../../systems/kit/drills/durations.ts';
+import { formatTimeLimit } from '../../model/drills/format.ts';
+import { maxFaultHoldMs } from '../../systems/contract/drills/durations.ts';
 import {
   formatFault,
   isImitation,
   isNetworkDegradation,
   makesMemberUnavailable,
   traitsOf,
-} from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillPlan, DrillStage, DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
+} from '../../systems/contract/drills/fault-kinds.ts';
+import type { DrillPlan, DrillStage, DrillTarget, Fault } from '../../systems/contract/drills/types.ts';
 import { systemByName, systemTitle } from '../../systems/systems.ts';
 import { type Spans, titleSpans } from '../../text/spans.ts';
 

@@ -1,7 +1,7 @@
 import { useEffect, useReducer } from 'react';
 import { ignoreError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
-import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
+import type { DrillController, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
 import { actionBusyReason } from '../actions/state-actions.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import { selectedTarget } from '../detail/targets.ts';

@@ -1,5 +1,5 @@
 import { formatList } from '../../base/format.ts';
-import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
+import type { DrillController, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
 import {
   clampIndex,
   closeTopLayer,

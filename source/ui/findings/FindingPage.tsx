@@ -1,6 +1,6 @@
 import { describeCode, type Finding, fixOf, problemsOf } from '../../model/finding.ts';
 import { groupByCause, listContext } from '../../stack/causes.ts';
-import { levelMark } from '../../systems/kit/pane.ts';
+import { levelMark } from '../../systems/contract/pane.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';

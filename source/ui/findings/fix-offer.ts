@@ -4,7 +4,7 @@ import { conditionOf, type Finding } from '../../model/finding.ts';
 import type { StackView } from '../../model/view.ts';
 import { membersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { ActionTarget } from '../../systems/kit/types.ts';
+import type { ActionTarget } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { toActionMenuItem } from '../actions/action-menu-items.ts';
 import { findTargetByName } from '../detail/targets.ts';

@@ -7,7 +7,7 @@ import { orderByCause, textWithEvidence } from '../../stack/causes.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
 import { isKnownStopped } from '../../stack/project-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { levelMark, levelSpans, viewAgeMs } from '../../systems/kit/pane.ts';
+import { levelMark, levelSpans, viewAgeMs } from '../../systems/contract/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { alignLeftAndRight, fitSpans, joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';

@@ -1,9 +1,9 @@
 import { plural } from '../../base/format.ts';
+import type { DrillVerdict } from '../../model/drills/report.ts';
 import type { FailoverWait } from '../../model/presence.ts';
 import type { StackState } from '../../model/view.ts';
-import type { DrillVerdict } from '../../systems/kit/drills/report-types.ts';
-import type { DrillProgress } from '../../systems/kit/drills/types.ts';
-import { levelMark } from '../../systems/kit/pane.ts';
+import type { DrillProgress } from '../../systems/contract/drills/types.ts';
+import { levelMark } from '../../systems/contract/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';

@@ -1,6 +1,6 @@
 import { classifySlices, type LaneCell, laneCells } from '../../drills/report/lane-view.ts';
-import type { WriteHistogram } from '../../systems/kit/drills/ledger-types.ts';
-import type { DowntimePrediction } from '../../systems/kit/drills/report-types.ts';
+import type { WriteHistogram } from '../../model/drills/ledger.ts';
+import type { DowntimePrediction } from '../../model/drills/report.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 
 export const faultBar = span('│', 'strong');

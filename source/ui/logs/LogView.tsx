@@ -1,7 +1,7 @@
 import { useMemo } from 'react';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
-import { levelMark } from '../../systems/kit/pane.ts';
+import { levelMark } from '../../systems/contract/pane.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';

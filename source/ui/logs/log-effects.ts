@@ -5,7 +5,7 @@ import type { KeyIntent } from '../../keys/types.ts';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
 import type { LogLineId, LogPipeline } from '../../logs/types.ts';
-import type { ListedError } from '../../systems/kit/pane.ts';
+import type { ListedError } from '../../systems/contract/pane.ts';
 import type { FeatureContext } from '../feature.ts';
 import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';

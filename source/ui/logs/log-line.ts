@@ -2,7 +2,7 @@ import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
 import type { LogBuffer, LogSource } from '../../logs/types.ts';
 import type { StackView } from '../../model/view.ts';
-import { chooseServiceColour } from '../../systems/kit/pane.ts';
+import { chooseServiceColour } from '../../systems/contract/pane.ts';
 import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
 import { paintLine, paintSelectedLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';

@@ -1,7 +1,7 @@
 import { formatCount, formatList, plural } from '../../base/format.ts';
 import { isLogSourceSelected, logSourceName } from '../../logs/source-names.ts';
 import { type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
-import { levelMark } from '../../systems/kit/pane.ts';
+import { levelMark } from '../../systems/contract/pane.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { sanitizeText, truncateEnd } from '../../text/text.ts';
 import type { LogDisplayOptions, LogLayer } from './log-types.ts';

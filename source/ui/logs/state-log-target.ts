@@ -2,7 +2,7 @@ import type { StackEvent } from '../../base/events.ts';
 import { displayName } from '../../base/replicas.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
-import type { ListedError } from '../../systems/kit/pane.ts';
+import type { ListedError } from '../../systems/contract/pane.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { findRowTarget, selectedPaneAndKey } from '../detail/targets.ts';
 import { eventIdFromRowKey, type ScreenLayout, selectedEventKey, type UiState } from '../layers.ts';

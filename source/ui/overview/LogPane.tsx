@@ -5,7 +5,7 @@ import { displayName } from '../../base/replicas.ts';
 import type { LogExcerpt, LogFeed } from '../../evidence/services/types.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
-import { chooseServiceColour } from '../../systems/kit/pane.ts';
+import { chooseServiceColour } from '../../systems/contract/pane.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';

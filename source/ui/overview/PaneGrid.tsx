@@ -1,6 +1,6 @@
 import { Box } from 'ink';
 import { Children, createContext, isValidElement, memo, type PropsWithChildren, type ReactNode, use } from 'react';
-import type { PaneId } from '../../systems/kit/pane.ts';
+import type { PaneId } from '../../systems/contract/pane.ts';
 import { Area } from '../components/Area.tsx';
 import type { LayoutBand } from './layout.ts';
 

@@ -1,5 +1,5 @@
 import { memo, use } from 'react';
-import { levelMark, type PaneContent } from '../../systems/kit/pane.ts';
+import { levelMark, type PaneContent } from '../../systems/contract/pane.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { markedRowSymbol } from '../actions/state-marks.ts';

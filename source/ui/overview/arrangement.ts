@@ -1,6 +1,6 @@
 /** Decides where the panes are. It ignores their contents, so a pane keeps its place. */
 import { isOptionalPane, systemPanes } from '../../keys/panes.ts';
-import type { PaneId } from '../../systems/kit/pane.ts';
+import type { PaneId } from '../../systems/contract/pane.ts';
 
 /** A horizontal band of the screen, made of columns of stacked panes. */
 export type Band = readonly { readonly width: number; readonly panes: readonly PaneId[] }[];

@@ -12,7 +12,7 @@ import {
   type Pane,
   type PaneOptions,
   viewAgeMs,
-} from '../../systems/kit/pane.ts';
+} from '../../systems/contract/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';

@@ -1,4 +1,4 @@
-import type { PaneId } from '../../systems/kit/pane.ts';
+import type { PaneId } from '../../systems/contract/pane.ts';
 import type { FrameStyle } from '../../text/box.ts';
 import { arrangePanes, type Band } from './arrangement.ts';
 

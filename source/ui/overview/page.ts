@@ -3,7 +3,7 @@ import { findWorstLevel } from '../../base/levels.ts';
 import { systemPanes } from '../../keys/panes.ts';
 import type { StackView } from '../../model/view.ts';
 import { narrowReportToCluster } from '../../stack/clusters.ts';
-import type { ListedError, PaneContent, PaneId, PaneOptions } from '../../systems/kit/pane.ts';
+import type { ListedError, PaneContent, PaneId, PaneOptions } from '../../systems/contract/pane.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';

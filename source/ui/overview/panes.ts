@@ -5,7 +5,7 @@ import type { Report } from '../../model/report.ts';
 import type { StackView } from '../../model/view.ts';
 import { membersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { Pane, PaneId } from '../../systems/kit/pane.ts';
+import type { Pane, PaneId } from '../../systems/contract/pane.ts';
 import { containersPane } from './containers.ts';
 import { timelinePane } from './timeline.ts';
 

@@ -2,7 +2,7 @@ import { eventAttributionSuffix, type StackEvent, sortEventsByTime } from '../..
 import { formatElapsed, plural } from '../../base/format.ts';
 import type { Incident } from '../../model/incident.ts';
 import type { StackView } from '../../model/view.ts';
-import type { Pane } from '../../systems/kit/pane.ts';
+import type { Pane } from '../../systems/contract/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, spansWidth, type TextSpan } from '../../text/spans.ts';
 import type { TableSection } from '../../text/table.ts';

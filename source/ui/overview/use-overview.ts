@@ -1,5 +1,5 @@
 import { useMemo } from 'react';
-import type { PaneContent, PaneId } from '../../systems/kit/pane.ts';
+import type { PaneContent, PaneId } from '../../systems/contract/pane.ts';
 import { frameInnerSize } from '../../text/box.ts';
 import type { TableSection } from '../../text/table.ts';
 import { listErrors } from '../activity/error-list.ts';

@@ -6,7 +6,7 @@ import type { KeyBinding, KeyIntent, KeyScope } from '../../keys/types.ts';
 import type { StackChoice } from '../../platform/platform.ts';
 import { membersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { memberKey } from '../../systems/kit/pane.ts';
+import { memberKey } from '../../systems/contract/pane.ts';
 import { searchByWords } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { nextSortOrder } from '../../text/table.ts';

@@ -1,5 +1,5 @@
 import { use, useMemo } from 'react';
-import type { SessionsState } from '../../systems/kit/sessions.ts';
+import type { SessionsState } from '../../systems/contract/sessions.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';

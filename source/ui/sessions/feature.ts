@@ -1,7 +1,7 @@
 import { useEffect } from 'react';
 import { toProblem } from '../../base/errors.ts';
 import type { KeyIntent } from '../../keys/types.ts';
-import type { QueryRow, SessionView } from '../../systems/kit/sessions.ts';
+import type { QueryRow, SessionView } from '../../systems/contract/sessions.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
 import { replaceTopLayer, selectedRowKey, toggleLayer, type UiState } from '../layers.ts';

@@ -1,4 +1,4 @@
-import type { SessionsState, SessionView } from '../../systems/kit/sessions.ts';
+import type { SessionsState, SessionView } from '../../systems/contract/sessions.ts';
 
 /** The sessions list. `session` is the key of the selected row, or null for the first. */
 export type SessionListLayer = {

@@ -1,4 +1,4 @@
-import type { ClientRowFields, MemberRowFields, SessionsState } from '../../systems/kit/sessions.ts';
+import type { ClientRowFields, MemberRowFields, SessionsState } from '../../systems/contract/sessions.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import {
   type Column,

@@ -17,7 +17,7 @@ import {
   type SessionView,
   type SlowCommand,
   sessionKeyOf,
-} from '../../systems/kit/sessions.ts';
+} from '../../systems/contract/sessions.ts';
 import { span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { statementsTab } from '../activity/statements.ts';

@@ -1,4 +1,4 @@
-import type { SessionsState, SessionView } from '../../systems/kit/sessions.ts';
+import type { SessionsState, SessionView } from '../../systems/contract/sessions.ts';
 import type { FeatureContext } from '../feature.ts';
 
 const largeListRows = 100;

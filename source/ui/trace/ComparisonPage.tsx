@@ -1,6 +1,6 @@
 /** Draws the clean run and the cut run side by side, below what was stored differently. */
 import { formatSeconds } from '../../base/format.ts';
-import type { LiveStatement } from '../../drills/attach/types.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { useFrameInside } from '../components/Frame.tsx';

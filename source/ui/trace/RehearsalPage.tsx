@@ -7,7 +7,7 @@ import {
   listTrialTables,
   type TrialTable,
 } from '../../drills/report/rehearsal-view.ts';
-import type { RehearsalResult } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { RehearsalResult } from '../../model/drills/rehearsal.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { useFrameInside } from '../components/Frame.tsx';

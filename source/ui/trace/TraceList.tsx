@@ -2,7 +2,7 @@
 
 import { formatCount } from '../../base/format.ts';
 import type { StackView } from '../../model/view.ts';
-import { chooseServiceColour } from '../../systems/kit/pane.ts';
+import { chooseServiceColour } from '../../systems/contract/pane.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { Frame, filterSpans, useFrameInside } from '../components/Frame.tsx';

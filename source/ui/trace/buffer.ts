@@ -1,4 +1,4 @@
-import type { LiveStatement } from '../../drills/attach/types.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { buildTraceRows } from './rows.ts';
 import { describeResult } from './text.ts';

@@ -1,7 +1,7 @@
 /** The entries for a client in the action menu and the palette. */
 import type { AttachRequest } from '../../keys/types.ts';
+import { type RelayFault, relayFaults } from '../../model/drills/rehearsal.ts';
 import type { StackView } from '../../model/view.ts';
-import { type RelayFault, relayFaults } from '../../systems/kit/drills/rehearsal-types.ts';
 import type { MenuCommand, RowTarget } from '../actions/action-types.ts';
 import { allContainerTargets } from '../detail/targets.ts';
 import type { ScreenModel } from '../frame/screen.ts';

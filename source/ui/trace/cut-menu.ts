@@ -1,4 +1,4 @@
-import type { LiveStatement } from '../../drills/attach/types.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 import type { MenuCommand } from '../actions/action-types.ts';
 import type { Layer } from '../layers.ts';
 import { listClientCommands } from './commands.ts';

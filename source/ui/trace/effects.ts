@@ -1,9 +1,9 @@
 /** The side effects of the trace's keys. */
 import { StackError, toProblem } from '../../base/errors.ts';
 import { enableOptimizingCompiler } from '../../base/low-memory.ts';
-import type { AttachController, AttachPlan, LiveStatement } from '../../drills/attach/types.ts';
 import type { AttachRequest, KeyIntent } from '../../keys/types.ts';
-import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { CutKind } from '../../model/drills/rehearsal.ts';
+import type { AttachController, AttachPlan, LiveStatement } from '../../rehearsal/attach/types.ts';
 import { actionBusyReason } from '../actions/state-actions.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import { selectedTarget } from '../detail/targets.ts';

@@ -1,7 +1,7 @@
 /** One cut: waits for its statement, watches what follows, and pairs that with a clean run. */
 import { plural } from '../../base/format.ts';
-import type { ArmedCut, LiveStatement, LiveTrace } from '../../drills/attach/types.ts';
-import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { CutKind } from '../../model/drills/rehearsal.ts';
+import type { ArmedCut, LiveStatement, LiveTrace } from '../../rehearsal/attach/types.ts';
 import { maxTracedStatements, type TraceBuffer } from './buffer.ts';
 import { type CutFinding, listCutFindings } from './findings.ts';
 import {

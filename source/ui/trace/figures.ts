@@ -1,8 +1,9 @@
 /** Counts every traced statement for the pane of statements. */
-import type { LiveStatement } from '../../drills/attach/types.ts';
+
 import type { StackView } from '../../model/view.ts';
-import type { QueryRow, SessionsState, StatementRow } from '../../systems/kit/sessions.ts';
-import { AmountWindow, maxStatements, rankStatements } from '../../systems/kit/statements.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
+import type { QueryRow, SessionsState, StatementRow } from '../../systems/contract/sessions.ts';
+import { AmountWindow, maxStatements, rankStatements } from '../../systems/contract/statements.ts';
 import { findTargetByName } from '../detail/targets.ts';
 import { isTruncated } from './text.ts';
 

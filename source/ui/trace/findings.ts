@@ -1,10 +1,10 @@
 /** Words the judge's comparison for a request whose answer to its user is unknown. */
 import { formatList } from '../../base/format.ts';
 import { formatDifference } from '../../drills/report/rehearsal-view.ts';
-import { compareRequest } from '../../drills/rows/judge.ts';
-import { learnProfile } from '../../drills/rows/profile.ts';
-import type { ObservedRequest } from '../../drills/rows/types.ts';
-import type { WriteComparison, WriteDifference } from '../../systems/kit/drills/rehearsal-types.ts';
+import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
+import { compareRequest } from '../../rehearsal/rows/judge.ts';
+import { learnProfile } from '../../rehearsal/rows/profile.ts';
+import type { ObservedRequest } from '../../rehearsal/rows/types.ts';
 
 export type CutFinding = {
   readonly level: 'differs' | 'unknown' | 'same' | 'note';

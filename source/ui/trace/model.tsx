@@ -2,7 +2,7 @@
 
 import type { ReactNode } from 'react';
 import type { StackView } from '../../model/view.ts';
-import type { SessionsState } from '../../systems/kit/sessions.ts';
+import type { SessionsState } from '../../systems/contract/sessions.ts';
 import type { ScreenModel, TraceModel } from '../frame/screen.ts';
 import type { UiState } from '../layers.ts';
 import { ComparisonPage } from './ComparisonPage.tsx';

@@ -1,7 +1,7 @@
 import { toProblem } from '../../base/errors.ts';
-import type { AttachController, AttachPlan, RehearsalListener } from '../../drills/attach/types.ts';
-import type { TrialResult } from '../../systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../systems/kit/drills/report-types.ts';
+import type { TrialResult } from '../../model/drills/rehearsal.ts';
+import type { DrillReport } from '../../model/drills/report.ts';
+import type { AttachController, AttachPlan, RehearsalListener } from '../../rehearsal/attach/types.ts';
 
 type RunOptions = {
   readonly controller: AttachController;

@@ -4,7 +4,7 @@
  *     clean run    ├─ 1 s ─ statement ─ 1 s ─┤
  *     cut run      ├─ 1 s ─ cut ──────── 3 s, for retries ────────┤
  */
-import type { LiveStatement } from '../../drills/attach/types.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 
 export const requestMs = 1_000;
 export const retryWaitMs = 3_000;

@@ -1,5 +1,5 @@
 /** Groups statements by transaction, and folds what repeats. */
-import type { LiveStatement } from '../../drills/attach/types.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
 import type { TraceRow } from './types.ts';
 
 /** A loop may run several statements or transactions in turn. */

@@ -1,5 +1,6 @@
 /** One attachment to a client, from its confirmation until it has detached. Its statements stay readable after that. */
 import { toProblem } from '../../base/errors.ts';
+import type { CutKind, RelayFault } from '../../model/drills/rehearsal.ts';
 import type {
   AttachController,
   AttachPlan,
@@ -7,8 +8,7 @@ import type {
   LiveTrace,
   TraceBatch,
   TraceListener,
-} from '../../drills/attach/types.ts';
-import type { CutKind, RelayFault } from '../../systems/kit/drills/rehearsal-types.ts';
+} from '../../rehearsal/attach/types.ts';
 import type { Clock } from '../frame/use-view.ts';
 import { TraceBuffer } from './buffer.ts';
 import { type AddRows, CutExperiment } from './experiment.ts';

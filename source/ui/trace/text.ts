@@ -1,8 +1,8 @@
 /** How a traced statement is worded, in the list and in the comparison. */
 import { formatCount, formatRate } from '../../base/format.ts';
-import type { LiveStatement } from '../../drills/attach/types.ts';
-import type { CutKind } from '../../systems/kit/drills/rehearsal-types.ts';
-import { maxStatementLength } from '../../systems/kit/relay/messages.ts';
+import type { CutKind } from '../../model/drills/rehearsal.ts';
+import type { LiveStatement } from '../../rehearsal/attach/types.ts';
+import { maxStatementLength } from '../../systems/contract/relay/messages.ts';
 import { type Spans, span, spansWidth } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import type { TraceRow } from './types.ts';

@@ -1,5 +1,5 @@
-import type { AttachPlan, LiveStatement } from '../../drills/attach/types.ts';
 import type { AttachRequest } from '../../keys/types.ts';
+import type { AttachPlan, LiveStatement } from '../../rehearsal/attach/types.ts';
 
 /** Confirms attaching, a fault or a rehearsal. `plan` and `refusal` are both null while it is being planned. */
 export type AttachDialog = {

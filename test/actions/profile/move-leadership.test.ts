@@ -4,7 +4,7 @@ import {
   removeServiceContainers,
   sortInRemovalOrder,
 } from '../../../source/actions/project/profile/remove-services.ts';
-import type { RunSubprocess } from '../../../source/base/run.ts';
+import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { errorWith } from '../../platform/error-with.ts';
 import { fakeActionDependencies } from '../fake-dependencies.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listDeclaredMembers } from '../../../source/actions/project/profile/declared-members.ts';
-import type { RunSubprocess } from '../../../source/base/run.ts';
+import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { listProjectVolumes } from '../../../source/platform/docker/cli-queries.ts';

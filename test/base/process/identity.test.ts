@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { currentProcessIdentity, isProcessAlive, readProcessIdentity } from '../../../source/base/process/identity.ts';
-import { deadOwner } from '../../drills/journal-entries.ts';
+import { deadOwner } from '../../journal/journal-entries.ts';
 
 test('this process is alive, and a nonexistent process is not', async () => {
   expect(await isProcessAlive(await currentProcessIdentity())).toBe(true);

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { currentProcessIdentity } from '../../../source/base/process/identity.ts';
 import { type FileLock, tryLock, withLock } from '../../../source/base/process/lock.ts';
 import { projectStateDir } from '../../../source/platform/state-dir.ts';
-import { deadOwner, tempStateEnv } from '../../drills/journal-entries.ts';
+import { deadOwner, tempStateEnv } from '../../journal/journal-entries.ts';
 
 const lockIn = (env: NodeJS.ProcessEnv) => join(projectStateDir(env, 'shop'), 'drilling');
 

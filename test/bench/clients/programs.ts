@@ -1,5 +1,5 @@
 /** For each client library, an HTTP server that makes one write per request. The code of a change is pasted into it. */
-import type { ByPlace } from '../../../source/systems/kit/drills/client-libraries.ts';
+import type { ByPlace } from '../../../source/model/drills/client-libraries.ts';
 import { databaseLogin as login } from '../../drills/imitation/single-servers.ts';
 
 export type Runtime = 'node' | 'python' | 'java';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import pg from 'pg';
 import { waitUntil } from '../../../source/base/wait.ts';
-import type { ClientFault } from '../../../source/systems/kit/drills/client-libraries.ts';
+import type { ClientFault } from '../../../source/model/drills/client-libraries.ts';
 import { databaseLogin, singleServerFiles } from '../../drills/imitation/single-servers.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';

@@ -1,6 +1,6 @@
 /** Turns the observed outcomes into the manual's tables. */
 import { isDeepStrictEqual } from 'node:util';
-import { type ByPlace, type ClientFault, describeChange } from '../../../source/systems/kit/drills/client-libraries.ts';
+import { type ByPlace, type ClientFault, describeChange } from '../../../source/model/drills/client-libraries.ts';
 import { postgresLibraries } from '../../../source/systems/postgres/clients/libraries.ts';
 import { redisLibraries } from '../../../source/systems/redis/clients/libraries.ts';
 

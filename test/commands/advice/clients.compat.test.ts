@@ -4,8 +4,8 @@ import { loadSystemOperations } from '../../../source/actions/operable-systems.t
 import type { SystemName } from '../../../source/base/topology.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
+import type { ConnectionString } from '../../../source/systems/contract/actions/console-types.ts';
 import { parseHaproxyConfig } from '../../../source/systems/haproxy/configuration.ts';
-import type { ConnectionString } from '../../../source/systems/kit/console-types.ts';
 import { postgresClientRemedies } from '../../../source/systems/postgres/clients/remedies.ts';
 import { postgresPassword } from '../../helpers/postgres-server.ts';
 import { freePort } from '../../helpers/programs.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { addRemediesToReport } from '../../../source/drills/app/remedies.ts';
+import { addRemediesToReport } from '../../../source/application/remedies.ts';
 import { formatChanges } from '../../bench/clients/table.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 

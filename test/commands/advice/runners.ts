@@ -5,7 +5,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { ClientName } from '../../../source/systems/kit/console-types.ts';
+import type { ClientName } from '../../../source/systems/contract/actions/console-types.ts';
 import { ensureCondaPackage, ensureDebianPackages } from '../../helpers/programs.ts';
 
 export type Env = Readonly<Record<string, string>>;

@@ -2,7 +2,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { parseArguments } from '../../../source/commands/arguments.ts';
 import { parseSingleFault } from '../../../source/drills/file/single-fault.ts';
 import { requestFaultNames } from '../../../source/drills/inject/request-faults.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type * as Api from '../../../source/testing/api.ts';
 
 const parse = (line: string) => parseArguments(line.split(' '), () => '0');

@@ -9,7 +9,7 @@ import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 import pg from 'pg';
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { openJournal } from '../../../source/drills/journal/journal.ts';
+import { openJournal } from '../../../source/journal/journal.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStack } from '../../helpers/foreign-stack.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';

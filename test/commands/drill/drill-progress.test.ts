@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createProgressPrinter } from '../../../source/commands/drill/drill.ts';
-import type { DrillProgress } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillProgress } from '../../../source/systems/contract/drills/types.ts';
 
 /** Returns the output printed for these successive timelines. */
 function written(...timelines: readonly DrillProgress['timeline'][]): string {

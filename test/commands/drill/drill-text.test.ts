@@ -7,7 +7,7 @@ import { formatWriteTimeline } from '../../../source/commands/drill/write-timeli
 import { combineRuns } from '../../../source/drills/report/repeat.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { TextOptions } from '../../../source/text/plain-table.ts';
 import * as reports from '../../helpers/drill-reports.ts';
 

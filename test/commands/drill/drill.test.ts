@@ -7,7 +7,7 @@ import { planDrill } from '../../../source/drills/plan/plan.ts';
 import type { DrillRunner } from '../../../source/drills/runner.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { DrillMonitor } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillMonitor } from '../../../source/systems/contract/drills/types.ts';
 import { redisFailover } from '../../helpers/drill-reports.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 

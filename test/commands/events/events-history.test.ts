@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { type EventHistorySources, reconstructPastEvents } from '../../../source/commands/events/events-history.ts';
 import { incidentsFromDrills } from '../../../source/commands/events/events-incidents.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { ContainerEvent, ContainerEventType } from '../../../source/platform/container.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
-import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
+import type { JournalEntry } from '../../../source/systems/contract/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { eventOf } from '../../helpers/events.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';

@@ -5,7 +5,7 @@ import { createDrillReportWatcher } from '../../../source/commands/recording/rec
 import { printRecordedDrills } from '../../../source/commands/recording/recording-results.ts';
 import { openReplay } from '../../../source/commands/recording/replay.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { systemClock } from '../../../source/ui/frame/use-view.ts';
 import { patroniLeaderKill, redisFailover } from '../../helpers/drill-reports.ts';
 import { healthySnapshotAfter, recorderAt, tempRecordingPath } from '../../monitor/recordings.ts';

@@ -8,12 +8,12 @@ import {
   healCommand,
   healFaultsAtStartup,
 } from '../../../source/commands/stack/heal.ts';
-import { appendUndoRecord } from '../../../source/drills/journal/healed-log.ts';
-import { openJournal } from '../../../source/drills/journal/journal.ts';
-import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
-import { entryWith, tempStateEnv } from '../../drills/journal-entries.ts';
+import { appendUndoRecord } from '../../../source/journal/healed-log.ts';
+import { openJournal } from '../../../source/journal/journal.ts';
+import type { JournalEntry } from '../../../source/systems/contract/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
+import { entryWith, tempStateEnv } from '../../journal/journal-entries.ts';
 
 const later = Date.now() + 3_600_000;
 const paused = (project: string): JournalEntry =>

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { UpContext } from '../../../source/actions/project/up/context.ts';
 import { createExtraServiceFinder } from '../../../source/actions/project/up/extra-services.ts';
-import type { RunSubprocess } from '../../../source/base/run.ts';
+import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { findContainersOutsideProfile } from '../../../source/actions/project/up/remove.ts';
 import { serviceProgressRow, waitForHealthyServices } from '../../../source/actions/project/up/wait.ts';
 import { StackError } from '../../../source/base/errors.ts';
-import type { RunSubprocess } from '../../../source/base/run.ts';
+import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import type { UpOptions } from '../../../source/commands/stack/options.ts';
 import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
@@ -17,7 +17,7 @@ import { parseComposeFile } from '../../../source/platform/compose/parse-compose
 import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
-import type { ActionDependencies } from '../../../source/systems/kit/types.ts';
+import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
 import { answerComposeQuestion } from '../../helpers/fake-compose.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { containerWith, labelled } from '../../platform/containers.ts';

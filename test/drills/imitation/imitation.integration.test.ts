@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { freePort } from '../../helpers/programs.ts';

@@ -4,7 +4,7 @@ import { hasNetem, nettoolsImage } from '../../../source/platform/docker/faults/
 import { undoEngineFault } from '../../../source/platform/docker/faults/undo.ts';
 import type { EngineUndo } from '../../../source/platform/faults/undo-steps.ts';
 import type { ContainerPlatform } from '../../../source/platform/platform.ts';
-import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillTarget, Fault } from '../../../source/systems/contract/drills/types.ts';
 import { docker, eventually } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { SystemName } from '../../../source/base/topology.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { ContainerControl } from '../../../source/platform/platform.ts';
-import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillTarget, Fault } from '../../../source/systems/contract/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { runOnSimulatedClock } from '../../helpers/simulated-clock.ts';

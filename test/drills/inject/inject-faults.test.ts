@@ -2,21 +2,21 @@ import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { injectFaults } from '../../../source/drills/inject/inject-faults.ts';
-import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { startSafetyNet } from '../../../source/drills/journal/safety-net.ts';
 import { createDrillRecorder } from '../../../source/drills/observe/recorder.ts';
 import { buildAbortedReport } from '../../../source/drills/observe/results.ts';
+import { startSafetyNet } from '../../../source/drills/run/safety-net.ts';
+import { openJournal } from '../../../source/journal/journal.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import type { ContainerEventType } from '../../../source/platform/container.ts';
 import { withEngineFaults } from '../../../source/platform/docker/connect.ts';
 import type { ContainerControl } from '../../../source/platform/platform.ts';
-import type { DrillPlan, Fault } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillPlan, Fault } from '../../../source/systems/contract/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { tempStateEnv } from '../../journal/journal-entries.ts';
 import { startRedis } from '../../systems/fake-redis.ts';
 import { accessTo } from '../../systems/fake-server.ts';
-import { tempStateEnv } from '../journal-entries.ts';
 
 /** A stand-in watchdog that prints "ready" and then idles. */
 const fakeWatchdogArgv = [process.execPath, '-e', 'console.log("ready"); setTimeout(() => {}, 20000)', '--'];

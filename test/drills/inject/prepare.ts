@@ -1,6 +1,6 @@
 import { type FaultContext, prepareFault } from '../../../source/drills/inject/faults.ts';
 import { prepareRequestFault } from '../../../source/drills/inject/request-faults.ts';
-import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillTarget, Fault } from '../../../source/systems/contract/drills/types.ts';
 import { stackStateWith } from '../stack-state.ts';
 
 export type TestFaultContext = Pick<FaultContext, 'platform' | 'project' | 'access' | 'signal'>;

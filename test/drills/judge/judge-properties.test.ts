@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { DrillEvidence, LedgerMeasurement } from '../../../source/drills/judge/evidence.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
-import type { AppWrites, WorkloadResult } from '../../../source/systems/kit/drills/app-types.ts';
-import type { AppDrillResult, LimitsBySystem } from '../../../source/systems/kit/drills/report-types.ts';
+import type { AppWrites, WorkloadResult } from '../../../source/model/drills/app.ts';
+import type { AppDrillResult, LimitsBySystem } from '../../../source/model/drills/report.ts';
 
 // Values lean towards a healthy drill, or nearly every case would fail for several reasons at once.
 const mostly = <T>(usual: fc.Arbitrary<T>, rare: fc.Arbitrary<T>) =>

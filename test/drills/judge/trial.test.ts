@@ -4,8 +4,8 @@ import { formatRehearsalText } from '../../../source/commands/drill/rehearsal-te
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import type { RehearsedFault } from '../../../source/drills/judge/rehearsal.ts';
 import { listHeadlines, listTrialProblems, listTrialTables } from '../../../source/drills/report/rehearsal-view.ts';
-import type { Trial, WriteComparison } from '../../../source/systems/kit/drills/rehearsal-types.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { Trial, WriteComparison } from '../../../source/model/drills/rehearsal.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 
 const data = (result: WriteComparison['result']) => ({ data: { result, committed: [], differences: [] } });
 const trial: Trial = {

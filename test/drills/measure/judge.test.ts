@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { DrillEvidence, UserFault, WriteMeasurement } from '../../../source/drills/judge/evidence.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
-import type { ServerChange } from '../../../source/systems/kit/drills/client-types.ts';
+import type { ServerChange } from '../../../source/model/drills/client.ts';
 
 const lane = { sliceMs: 200, fromMs: 0, acked: [], failed: [], indeterminate: [] };
 const command = { program: 'aws', exitCode: 0, signal: null, endedMs: 10 };

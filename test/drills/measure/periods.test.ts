@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { ServerSighting } from '../../../source/drills/measure/client.ts';
 import { classifyServerChange, findReadOutages, findSlowPeriods } from '../../../source/drills/measure/periods.ts';
-import { tallyWrites } from '../../../source/drills/observe/tally.ts';
-import type { WriteAttempt } from '../../../source/systems/kit/drills/ledger-types.ts';
+import { tallyWrites } from '../../../source/ledger/tally.ts';
+import type { WriteAttempt } from '../../../source/model/drills/ledger.ts';
 
 const span = { injectedAt: 1_000, to: 10_000 };
 

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { haveTargetsReturned, waitForRecentWrites } from '../../../source/drills/observe/recovery.ts';
+import type { Ledger } from '../../../source/model/drills/ledger.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { Ledger } from '../../../source/systems/kit/drills/ledger-types.ts';
-import type { DrillPlan } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillPlan } from '../../../source/systems/contract/drills/types.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const before = assessSnapshot(healthySnapshot());

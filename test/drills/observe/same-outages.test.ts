@@ -1,19 +1,19 @@
 /** Feeds the same attempts to the code that builds the reports of a drill, of `measure` and of an imitation. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { type AppProbe, isAppSteady } from '../../../source/application/probe.ts';
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
-import { type AppProbe, isAppSteady } from '../../../source/drills/app/probe.ts';
 import type { MeasuredClient } from '../../../source/drills/measure/client.ts';
 import { buildMeasurementReport } from '../../../source/drills/measure/report.ts';
 import { createRequestLane } from '../../../source/drills/measure/request-lane.ts';
 import { createDrillRecorder } from '../../../source/drills/observe/recorder.ts';
 import { buildDrillReport, type DrillRunData } from '../../../source/drills/observe/results.ts';
 import { buildScorecard, scorecardNotes, summarizeScorecard } from '../../../source/drills/suite/scorecard.ts';
+import type { Ledger, WriteAttempt } from '../../../source/model/drills/ledger.ts';
+import type { LossUnknown } from '../../../source/model/drills/outage.ts';
+import type { LimitsBySystem } from '../../../source/model/drills/report.ts';
 import type { StackState } from '../../../source/model/view.ts';
-import type { Ledger, WriteAttempt } from '../../../source/systems/kit/drills/ledger-types.ts';
-import type { LossUnknown } from '../../../source/systems/kit/drills/outage-types.ts';
-import type { LimitsBySystem } from '../../../source/systems/kit/drills/report-types.ts';
-import type { DrillPlan } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillPlan } from '../../../source/systems/contract/drills/types.ts';
 
 const intervalMs = 50;
 const faultAt = 3_000;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../../source/drills/plan/catalogue.ts';
 import { applicableDrills, findDrill } from '../../../source/drills/plan/choose.ts';
-import { isImitation } from '../../../source/systems/kit/drills/fault-kinds.ts';
+import { isImitation } from '../../../source/systems/contract/drills/fault-kinds.ts';
 import * as h from '../../helpers/snapshots.ts';
 import { stackStateOf, stackStateWith } from '../stack-state.ts';
 

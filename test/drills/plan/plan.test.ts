@@ -6,14 +6,14 @@ import {
   maxFaultHoldMs,
   recoveryTimeoutWithoutUndoMs,
   watchdogDelayMs,
-} from '../../../source/systems/kit/drills/durations.ts';
+} from '../../../source/systems/contract/drills/durations.ts';
 import type {
   Drill,
   DrillPlan,
   DrillTarget,
   JournalEntry,
   TargetSelector,
-} from '../../../source/systems/kit/drills/types.ts';
+} from '../../../source/systems/contract/drills/types.ts';
 import * as h from '../../helpers/snapshots.ts';
 import { drillById, facts, planOf, stackStateOf, stackStateWith, withPatroniSettings } from '../stack-state.ts';
 

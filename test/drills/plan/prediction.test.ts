@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../../source/drills/plan/catalogue.ts';
 import { planDrill } from '../../../source/drills/plan/plan.ts';
 import { writeStopDeadlineMs } from '../../../source/drills/plan/prediction.ts';
-import type { MeasuredSystem } from '../../../source/systems/kit/drills/ledger-types.ts';
-import type { DowntimePrediction } from '../../../source/systems/kit/drills/report-types.ts';
-import type { DrillFacts, FaultInjection } from '../../../source/systems/kit/drills/types.ts';
+import type { MeasuredSystem } from '../../../source/model/drills/ledger.ts';
+import type { DowntimePrediction } from '../../../source/model/drills/report.ts';
+import type { DrillFacts, FaultInjection } from '../../../source/systems/contract/drills/types.ts';
 import * as h from '../../helpers/snapshots.ts';
 import {
   drillById,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../../source/drills/plan/catalogue.ts';
 import { pickRandomDrills } from '../../../source/drills/plan/random.ts';
-import { isImitation } from '../../../source/systems/kit/drills/fault-kinds.ts';
+import { isImitation } from '../../../source/systems/contract/drills/fault-kinds.ts';
 
 const draw = (seed: number, steps: number, drills = drillCatalogue) =>
   pickRandomDrills({ seed, steps, drills }).map((drill) => drill.id);

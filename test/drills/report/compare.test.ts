@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { compareWithEarlierRuns } from '../../../source/drills/report/compare.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { cascade, inconclusiveReport, notRunReport, patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 /** Returns runs of one drill with these recovery times, oldest first. */

@@ -11,9 +11,9 @@ import {
 import { describeFailoverTest } from '../../../source/drills/report/failover-text.ts';
 import { createFailoverTracker } from '../../../source/drills/report/failovers.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
-import { createReadFailureCollector } from '../../../source/systems/kit/read-failures.ts';
+import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import * as h from '../../helpers/snapshots.ts';
 import { startRedis } from '../../systems/fake-redis.ts';

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { readDrillHistory, readDrillReportsSince, saveDrillReport } from '../../../source/drills/report/history.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import {
   projectStateDir,
   selectedEngineEnvVar,
   stackStateDir,
   writePrivateFile,
 } from '../../../source/platform/state-dir.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { cascade, patroniLeaderKill, repeatedRunReports } from '../../helpers/drill-reports.ts';
 
 let env: NodeJS.ProcessEnv;

@@ -1,7 +1,7 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { usePrivateStateDir } from '../../helpers/drill.ts';
 import { ensureStack, projectArgs } from '../../helpers/stack.ts';

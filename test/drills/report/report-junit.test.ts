@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import * as reports from '../../helpers/drill-reports.ts';
 
 const schema = readFileSync(join(import.meta.dirname, '..', '..', 'fixtures', 'junit.xsd'), 'utf8');

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockStack } from '../../../source/drills/run/stack-lock.ts';
-import type { DrillContext } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillContext } from '../../../source/systems/contract/drills/types.ts';
 
 // Each lock is `PROJECT CONTAINER…`.
 test.each([

@@ -11,7 +11,7 @@ import type { StackState } from '../../../source/model/view.ts';
 import type { LogRange, Platform } from '../../../source/platform/platform.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { systemNames } from '../../../source/systems/by-system.ts';
-import type { SystemInspection } from '../../../source/systems/kit/inspection.ts';
+import type { SystemInspection } from '../../../source/systems/contract/diagnosis/inspection.ts';
 import { runOnSimulatedClock } from '../../helpers/simulated-clock.ts';
 import type { Recording } from './recording.ts';
 

@@ -7,8 +7,8 @@ import {
   parseResponseStatus,
   type ResponseSecond,
 } from '../../../source/evidence/classify/responses.ts';
-import { knownErrors } from '../../../source/systems/kit/client-errors/classify.ts';
-import { findStatementTarget, isLeftToDefault } from '../../../source/systems/kit/client-errors/statement-target.ts';
+import { knownErrors } from '../../../source/systems/advice/client-errors/classify.ts';
+import { findStatementTarget, isLeftToDefault } from '../../../source/systems/advice/client-errors/statement-target.ts';
 
 const toLines = (log: string) => log.split('\n').map((text) => ({ at: 0, text }));
 const readClientLog = (log: string) => findClientErrors(toLines(log), { DATABASE_URL: 'postgres://shop@db/shop' });

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { ClassifiedLog } from '../../../source/evidence/classify/classified-log.ts';
 import { findClientErrors, findServerErrors } from '../../../source/evidence/classify/occurrences.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
-import { classifyError, classifyErrorCounter } from '../../../source/systems/kit/client-errors/classify.ts';
-import { rememberOwnStatement } from '../../../source/systems/kit/own-statements.ts';
+import { classifyError, classifyErrorCounter } from '../../../source/systems/advice/client-errors/classify.ts';
+import { rememberOwnStatement } from '../../../source/systems/clients/own-statements.ts';
 import { countOwnError, parseErrorCounts } from '../../../source/systems/redis/probes/error-counts.ts';
 import { details } from '../../helpers/fake-engine.ts';
 

@@ -4,7 +4,7 @@ import { type AddressCase, judgeAddress } from '../../../source/evidence/failure
 import { listSubjects, listSuspects } from '../../../source/evidence/failures/subjects.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { FileEntry } from '../../../source/platform/files.ts';
-import { createReadFailureCollector } from '../../../source/systems/kit/read-failures.ts';
+import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
 import { details } from '../../helpers/fake-engine.ts';
 
 const toService = (more: Partial<ContainerDetails>, peers: readonly ContainerDetails[] = []) => ({

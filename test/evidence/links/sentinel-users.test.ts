@@ -1,6 +1,6 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { readClientSettings } from '../../../source/config/clients/variables.ts';
-import type { LinkAttempt } from '../../../source/systems/kit/links.ts';
+import type { LinkAttempt } from '../../../source/systems/contract/diagnosis/links.ts';
 import * as probe from '../../../source/systems/redis/inspection/client-probe.ts';
 import { findUserLeftBehind } from '../../../source/systems/redis/inspection/link.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findRepeatedAttempts } from '../../../source/evidence/judge/attempts.ts';
-import { judgeAttempts, judgeBacklog } from '../../../source/systems/kit/prerequisites/backlogs.ts';
+import { judgeAttempts, judgeBacklog } from '../../../source/systems/advice/backlogs.ts';
 import { patroniInspection } from '../../../source/systems/patroni/inspection/inspection.ts';
 import { redisInspection } from '../../../source/systems/redis/inspection/inspection.ts';
 

@@ -6,10 +6,10 @@ import { openContainerFiles } from '../../../source/evidence/prerequisites/conta
 import { createPrerequisiteCheck } from '../../../source/evidence/prerequisites/prerequisites.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
-import type { ExaminedMember } from '../../../source/systems/kit/connection.ts';
-import type { InspectionContext, PrerequisiteReader } from '../../../source/systems/kit/inspection.ts';
-import { findDifferingPort, listPrograms, measureClock } from '../../../source/systems/kit/prerequisites/facts.ts';
-import { createReadFailureCollector } from '../../../source/systems/kit/read-failures.ts';
+import type { ExaminedMember } from '../../../source/systems/clients/connection.ts';
+import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
+import { findDifferingPort, listPrograms, measureClock } from '../../../source/systems/clients/read-prerequisites.ts';
+import type { InspectionContext, PrerequisiteReader } from '../../../source/systems/contract/diagnosis/inspection.ts';
 import { parseSettings } from '../../../source/systems/repmgr/settings.ts';
 import { dayMs, issueCertificate } from './dated-certificates.ts';
 

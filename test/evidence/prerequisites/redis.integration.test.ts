@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Report } from '../../../source/model/report.ts';
+import type { ExaminedMember } from '../../../source/systems/clients/connection.ts';
+import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
+import type { InspectionContext } from '../../../source/systems/contract/diagnosis/inspection.ts';
 import { findRoutingObstacles } from '../../../source/systems/haproxy/candidates.ts';
 import { parseHaproxyConfig } from '../../../source/systems/haproxy/configuration.ts';
 import { openHaproxyProbe } from '../../../source/systems/haproxy/stats-page.ts';
-import type { ExaminedMember } from '../../../source/systems/kit/connection.ts';
-import type { InspectionContext } from '../../../source/systems/kit/inspection.ts';
-import { createReadFailureCollector } from '../../../source/systems/kit/read-failures.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { startHaproxy } from '../../helpers/proxy-servers.ts';

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { isProcessRunning } from '../../../source/base/process/is-running.ts';
 import { formatCommand } from '../../../source/base/redact/arguments.ts';
-import { parseJournalEntry } from '../../../source/drills/journal/journal-entry.ts';
+import { parseJournalEntry } from '../../../source/journal/journal-entry.ts';
 import {
   type FaultCommands,
   prepareCommandFault,
   undoCommandFault,
 } from '../../../source/platform/commands/command-fault.ts';
 import { runCommand } from '../../../source/platform/commands/run-command.ts';
-import { entryWith } from '../../drills/journal-entries.ts';
 import { errorWithCode } from '../../helpers/code-matchers.ts';
+import { entryWith } from '../../journal/journal-entries.ts';
 
 /** The fault is a file. */
 function setUp(changes: Partial<FaultCommands> = {}) {

@@ -4,12 +4,12 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { entryWith } from '../../drills/journal-entries.ts';
+import { openJournal } from '../../../source/journal/journal.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
+import { entryWith } from '../../journal/journal-entries.ts';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { createServers, freePorts, membersAt } from '../../systems/versions/servers.ts';
 

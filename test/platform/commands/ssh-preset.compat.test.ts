@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { openJournal } from '../../../source/drills/journal/journal.ts';
+import { openJournal } from '../../../source/journal/journal.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
 import { createSystemdHosts } from './systemd-hosts.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { RunSubprocess } from '../../../source/base/run.ts';
+import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import {
   baseImageCacheKey,
   ensureBaseImage,

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { RunSubprocess, SubprocessOptions } from '../../../source/base/run.ts';
+import type { RunSubprocess, SubprocessOptions } from '../../../source/base/process/run.ts';
 import {
   createComposeRunner,
   findCompose,

@@ -5,7 +5,7 @@ import type { TestContext } from 'vitest';
 import { createConsoleFinder } from '../../../source/actions/consoles.ts';
 import type { SystemName } from '../../../source/base/topology.ts';
 import { openConsoleDependencies } from '../../../source/commands/console-dependencies.ts';
-import type { Diagnosis } from '../../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { defineForeignStack, type Files, waitForReport } from '../../helpers/foreign-stack.ts';
 import { cli } from '../../helpers/pty.ts';

@@ -1,13 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { parseJournalEntry } from '../../../source/drills/journal/journal-entry.ts';
+import { parseJournalEntry } from '../../../source/journal/journal-entry.ts';
 import type { FaultInjector } from '../../../source/platform/faults/injector.ts';
 import type { PlatformFault } from '../../../source/platform/faults/kinds.ts';
 import type { PlatformUndo } from '../../../source/platform/faults/undo-steps.ts';
 import { waitForBudgets } from '../../../source/platform/kubernetes/faults/removal.ts';
 import type { Pod } from '../../../source/platform/kubernetes/objects.ts';
-import { entryWith } from '../../drills/journal-entries.ts';
+import { entryWith } from '../../journal/journal-entries.ts';
 import { cannotPull, helperCreatedAt, running, startFakeCluster } from './fake-cluster.ts';
 import { container, pod } from './objects.ts';
 

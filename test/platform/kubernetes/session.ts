@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { cli as cliPath, openTerminal } from '../../helpers/pty.ts';
 import { type Cluster, createCluster, shippedImages } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { createLaptop, type Laptop, laptopAddress, startOwnServers } from './laptop.ts';
 
 // Clones the last commit, installs its dependencies, and builds every image from the host's base image. Requires root on

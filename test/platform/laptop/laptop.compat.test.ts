@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
-import { formatTraceScript } from '../../drills/attach/trace-script.ts';
+import { formatTraceScript } from '../../rehearsal/attach/trace-script.ts';
 import { resolveImage } from '../images/stand-ins.ts';
 import { createLaptop, type Laptop, startOwnServers } from './laptop.ts';
 
@@ -47,7 +47,7 @@ test("up starts beside the user's own servers, and the screen shows the containe
 
 test('rehearse finds the bug of an application in a container', async () => {
   await build({
-    entryPoints: [join(import.meta.dirname, '../../drills/rehearsal/shop.mjs')],
+    entryPoints: [join(import.meta.dirname, '../../rehearsal/shop.mjs')],
     outfile: join(laptop.home, 'shop.mjs'),
     bundle: true,
     platform: 'node',

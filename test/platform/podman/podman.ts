@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
-import { formatTraceScript } from '../../drills/attach/trace-script.ts';
 import { createMachine, ensurePackageLayer, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
 import { docker } from '../../helpers/stack.ts';
+import { formatTraceScript } from '../../rehearsal/attach/trace-script.ts';
 import { contractScript } from '../contract-command.ts';
 
 /** Podman runs rootless as `dev`. */

@@ -4,8 +4,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { plainShell } from '../../helpers/machine.ts';
 import { contractScript } from '../contract-command.ts';
 import { createSite, type Site, terminalOn } from './site.ts';

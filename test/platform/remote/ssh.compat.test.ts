@@ -1,8 +1,8 @@
 // @module-tag heavy
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { secretsFilePath } from '../../../source/platform/compose/secrets.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import type { CliOptions } from '../../helpers/cli.ts';
 import type { Machine } from '../../helpers/machine.ts';

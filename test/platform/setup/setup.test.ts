@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { isProcessRunning } from '../../../source/base/process/is-running.ts';
-import { createSubprocessRunner, type RunSubprocess } from '../../../source/base/run.ts';
+import { createSubprocessRunner, type RunSubprocess } from '../../../source/base/process/run.ts';
 import { dockerCliEnvironment } from '../../../source/platform/docker/client.ts';
 import { ensureEngine } from '../../../source/platform/docker/setup/setup.ts';
 import { formatInstallInstructions } from '../../../source/platform/docker/setup/setup-advice.ts';

@@ -2,8 +2,8 @@
 // @module-tag slow
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { type Machine, plainShell } from '../../helpers/machine.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { contractScript } from '../contract-command.ts';

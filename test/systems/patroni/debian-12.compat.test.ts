@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { buildAlternativeImage } from '../../helpers/other-image.ts';

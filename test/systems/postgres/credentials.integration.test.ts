@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { probeEntryPoint } from '../../../source/evidence/observe/entry-points.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Report } from '../../../source/model/report.ts';
-import type { InspectionContext } from '../../../source/systems/kit/inspection.ts';
+import type { InspectionContext } from '../../../source/systems/contract/diagnosis/inspection.ts';
 import { probeAsClient } from '../../../source/systems/postgres/inspection/client-probe.ts';
 import { findApplicationLogins, listPostgresPorts } from '../../../source/systems/postgres/inspection/logins.ts';
 import { queryPostgresOnce } from '../../../source/systems/postgres/query-once.ts';

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { deleteTestWrites, openLedger, openLedgerThroughProxy } from '../../../source/drills/observe/ledgers.ts';
 import { sendTestWrite } from '../../../source/heartbeat/test-write.ts';
+import { deleteTestWrites, openLedger, openLedgerThroughProxy } from '../../../source/ledger/ledgers.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { openPostgresHeartbeat } from '../../../source/systems/postgres/heartbeat.ts';

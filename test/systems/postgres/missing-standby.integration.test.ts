@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import type { Diagnosis } from '../../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { completeDiagnosis } from '../../helpers/diagnosis.ts';
 import { type PostgresServer, startPostgres } from '../../helpers/postgres-server.ts';

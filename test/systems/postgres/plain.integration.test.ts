@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { completeDiagnosis } from '../../helpers/diagnosis.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';

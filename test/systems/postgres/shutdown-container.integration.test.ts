@@ -1,7 +1,7 @@
 /** A container that stops with SIGTERM, as Bitnami's image and many others do. The official one asks for SIGINT. */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { password, singlePostgresForFile } from '../../helpers/single-postgres.ts';

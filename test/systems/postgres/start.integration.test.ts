@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import type { Diagnosis } from '../../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { completeDiagnosis } from '../../helpers/diagnosis.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import type { DrillReport } from '../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStack, waitForReport } from '../../helpers/foreign-stack.ts';
 import { buildAlternativeImage } from '../../helpers/other-image.ts';

@@ -6,7 +6,7 @@ import type { SystemName } from '../../../source/base/topology.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { openProbe, type ProbeKind } from '../../../source/monitor/probes.ts';
 import type { SslPolicy } from '../../../source/platform/platform.ts';
-import { openEtcdGateway } from '../../../source/systems/kit/etcd-api/gateway.ts';
+import { openEtcdGateway } from '../../../source/systems/clients/etcd-api/gateway.ts';
 import { sendPatroniChange } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { errorWithCode } from '../../helpers/code-matchers.ts';

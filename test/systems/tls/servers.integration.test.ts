@@ -4,7 +4,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openEtcdGateway } from '../../../source/systems/kit/etcd-api/gateway.ts';
+import { openEtcdGateway } from '../../../source/systems/clients/etcd-api/gateway.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';

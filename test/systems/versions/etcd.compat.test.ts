@@ -1,10 +1,10 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
 import { callEtcdMember } from '../../../source/systems/etcd/actions/space.ts';
 import { readEtcdFacts, readQuota } from '../../../source/systems/etcd/doctor/examine.ts';
 import { parseEtcdMemberList } from '../../../source/systems/etcd/probes/responses.ts';
-import { createReadFailureCollector } from '../../../source/systems/kit/read-failures.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { eventually } from '../../helpers/stack.ts';
 import { etcdRows } from './matrix.ts';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { Duplex, PassThrough } from 'node:stream';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
-import type { ActionDependencies } from '../../../source/systems/kit/types.ts';
+import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
 
 /** The details of a container that has no settings. */
 export const emptyContainer = (name: string) =>

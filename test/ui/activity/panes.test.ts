@@ -2,8 +2,8 @@ import { expect, test, vi } from 'vitest';
 import { keyBindings } from '../../../source/keys/bindings.ts';
 import { addUserKeys } from '../../../source/keys/user-keys.ts';
 import { createStore } from '../../../source/monitor/store.ts';
-import type { SessionsState } from '../../../source/systems/kit/sessions.ts';
-import { AmountWindow } from '../../../source/systems/kit/statements.ts';
+import type { SessionsState } from '../../../source/systems/contract/sessions.ts';
+import { AmountWindow } from '../../../source/systems/contract/statements.ts';
 import { openScreen } from '../screens/screen.ts';
 
 test('a large stack has the activity panes one key away, and polls for them only there', async () => {

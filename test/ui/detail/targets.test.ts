@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
 import type { StackView } from '../../../source/model/view.ts';
-import type { PaneId } from '../../../source/systems/kit/pane.ts';
+import type { PaneId } from '../../../source/systems/contract/pane.ts';
 import { markedOrSelectedTargets } from '../../../source/ui/detail/targets.ts';
 import { emptyLayout, initialUiState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { openLogLayer } from '../../../source/ui/logs/state-logs.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ActionProgress } from '../../../source/systems/kit/types.ts';
+import type { ActionProgress } from '../../../source/systems/contract/actions/types.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import {
   done,

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import type { ConnectionString, ConnectionStringSource } from '../../../source/systems/kit/console-types.ts';
+import type {
+  ConnectionString,
+  ConnectionStringSource,
+} from '../../../source/systems/contract/actions/console-types.ts';
 import { openScreen } from './screen.ts';
 
 const uri = (password: string) =>

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import type { ConsoleExit, ConsoleFinder, ConsoleKind } from '../../../source/systems/kit/console-types.ts';
+import type {
+  ConsoleExit,
+  ConsoleFinder,
+  ConsoleKind,
+} from '../../../source/systems/contract/actions/console-types.ts';
 import { fakeActions } from './fake-actions.ts';
 import { openScreen } from './screen.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { DrillProgress } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillProgress } from '../../../source/systems/contract/drills/types.ts';
 import {
   cascade,
   done,

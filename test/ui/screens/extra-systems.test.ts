@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { ProbedMember } from '../../../source/model/by-system.ts';
 import type { MemberRowBase } from '../../../source/model/report.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
-import { memberNameColumn, memberTable } from '../../../source/systems/kit/pane.ts';
+import { memberNameColumn, memberTable } from '../../../source/systems/contract/pane.ts';
 import type { System } from '../../../source/systems/system.ts';
 import { cell } from '../../../source/text/plain-table.ts';
 import { healthySnapshot, silent, withChanges } from '../../helpers/snapshots.ts';

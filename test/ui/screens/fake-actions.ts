@@ -4,7 +4,7 @@ import type {
   ActionPreview,
   ActionProgress,
   ActionTarget,
-} from '../../../source/systems/kit/types.ts';
+} from '../../../source/systems/contract/actions/types.ts';
 import { now } from '../../helpers/snapshots.ts';
 
 export const target = (name: string): ActionTarget => ({

@@ -1,6 +1,6 @@
 import type { SystemName } from '../../../source/base/topology.ts';
-import type { WriteHistogram } from '../../../source/systems/kit/drills/ledger-types.ts';
-import type { DrillReport, SystemDrillResult } from '../../../source/systems/kit/drills/report-types.ts';
+import type { WriteHistogram } from '../../../source/model/drills/ledger.ts';
+import type { DrillReport, SystemDrillResult } from '../../../source/model/drills/report.ts';
 import type {
   Drill,
   DrillController,
@@ -9,7 +9,7 @@ import type {
   DrillTarget,
   Fault,
   JournalEntry,
-} from '../../../source/systems/kit/drills/types.ts';
+} from '../../../source/systems/contract/drills/types.ts';
 import { now } from '../../helpers/snapshots.ts';
 
 export const target = (name: string): DrillTarget => ({

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createStore } from '../../../source/monitor/store.ts';
 import { toBlockingTree } from '../../../source/sessions/order.ts';
-import type { SessionRow, SessionsState } from '../../../source/systems/kit/sessions.ts';
+import type { SessionRow, SessionsState } from '../../../source/systems/contract/sessions.ts';
 import { session } from '../../sessions/session.ts';
 import { action, fakeActions } from './fake-actions.ts';
 import { openScreen } from './screen.ts';

@@ -2,11 +2,11 @@
 
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readDrillHistory } from '../../../source/drills/report/history.ts';
-import { startTrace } from '../../drills/attach/start-trace.ts';
 import { expectSameDowntime, startIndependentClient } from '../../drills/independent-client.ts';
 import { findDrillLeftovers, resultOf, usePrivateStateDir } from '../../helpers/drill.ts';
 import { prepareLeaseExpiry } from '../../helpers/patroni-cluster.ts';
 import { ensureStack, eventually, okReport, project } from '../../helpers/stack.ts';
+import { startTrace } from '../../rehearsal/attach/start-trace.ts';
 import { openDrillMenuAt } from './live-screen.ts';
 
 beforeAll(ensureStack);

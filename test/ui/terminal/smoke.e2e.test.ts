@@ -2,7 +2,7 @@
 
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import type { Diagnosis } from '../../../source/systems/kit/check.ts';
+import type { Diagnosis } from '../../../source/systems/contract/diagnosis/check.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { now } from '../../helpers/pty.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { LiveStatement } from '../../../source/drills/attach/types.ts';
+import type { LiveStatement } from '../../../source/rehearsal/attach/types.ts';
 import { TraceBuffer } from '../../../source/ui/trace/buffer.ts';
 import { CutExperiment } from '../../../source/ui/trace/experiment.ts';
 import { answerLost, cutBefore, type Step, transaction } from './statements.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { LiveStatement } from '../../../source/drills/attach/types.ts';
+import type { LiveStatement } from '../../../source/rehearsal/attach/types.ts';
 import { maxTracedStatements, TraceBuffer } from '../../../source/ui/trace/buffer.ts';
 import { buildTraceRows } from '../../../source/ui/trace/rows.ts';
 import { transaction } from './statements.ts';

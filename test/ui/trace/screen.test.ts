@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import { StackError, toProblem } from '../../../source/base/errors.ts';
-import type { AttachController, LiveStatement, LiveTrace } from '../../../source/drills/attach/types.ts';
+import type { TrialResult } from '../../../source/model/drills/rehearsal.ts';
 import { createStore } from '../../../source/monitor/store.ts';
-import type { TrialResult } from '../../../source/systems/kit/drills/rehearsal-types.ts';
-import type { SessionsState } from '../../../source/systems/kit/sessions.ts';
+import type { AttachController, LiveStatement, LiveTrace } from '../../../source/rehearsal/attach/types.ts';
+import type { SessionsState } from '../../../source/systems/contract/sessions.ts';
 import { fakeActions } from '../screens/fake-actions.ts';
 import { fakeDrills } from '../screens/fake-drills.ts';
 import { openScreen, type ScreenTestOptions } from '../screens/screen.ts';

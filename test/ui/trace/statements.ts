@@ -1,5 +1,5 @@
 /** Builds traced statements from SQL, with the relay's own parser. */
-import type { LiveStatement } from '../../../source/drills/attach/types.ts';
+import type { LiveStatement } from '../../../source/rehearsal/attach/types.ts';
 import { createSqlDescriber } from '../../../source/systems/postgres/relay/effect.ts';
 import { now } from '../../helpers/snapshots.ts';
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openRecording } from '../../../source/monitor/recording/recording.ts';
 import { projectStateDir } from '../../../source/platform/state-dir.ts';
-import { shopForFile } from '../../drills/attach/shop-for-file.ts';
 import { openTerminal, plainEnvironment } from '../../helpers/pty.ts';
+import { shopForFile } from '../../rehearsal/attach/shop-for-file.ts';
 
 const project = 'screen-trace';
 const shop = await shopForFile(project);

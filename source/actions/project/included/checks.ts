@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
-import type { RunSubprocess } from '../../../base/run.ts';
+import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { secretsFilePath } from '../../../platform/compose/secrets.ts';
 import { openEngineInventory } from '../../../platform/providers.ts';

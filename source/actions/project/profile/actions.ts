@@ -5,7 +5,7 @@ import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { type ComposeFile, listComposeProfiles, servicesInProfile } from '../../../platform/compose/compose-file.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
-import type { Action, ActionDependencies, ActionPreview } from '../../../systems/kit/types.ts';
+import type { Action, ActionDependencies, ActionPreview } from '../../../systems/contract/actions/types.ts';
 import { guardAction } from '../../guarded.ts';
 import { createPlanStore } from '../run-action.ts';
 import { type ProfilePlan, planProfileChange } from './plan.ts';

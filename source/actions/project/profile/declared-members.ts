@@ -1,8 +1,8 @@
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { systemNames } from '../../../systems/by-system.ts';
+import type { DeclaredMember } from '../../../systems/contract/actions/cold-start.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
-import type { DeclaredMember } from '../../../systems/kit/actions/cold-start.ts';
 import { systems } from '../../../systems/systems.ts';
 
 /** Lists every member defined in the compose file; `staying` holds the services of the wanted profile. */

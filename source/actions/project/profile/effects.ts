@@ -2,8 +2,8 @@ import { formatBytes, formatFullList, formatList } from '../../../base/format.ts
 import type { SystemName } from '../../../base/topology.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
+import type { MemberCountChange, PlannedSwitchover } from '../../../systems/contract/actions/scale-down.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
-import type { MemberCountChange, PlannedSwitchover } from '../../../systems/kit/actions/scale-down.ts';
 import { sortDependentsFirst } from '../../operable-systems.ts';
 import type { ProfilePlanInput } from './plan-input.ts';
 import type { DepartingContainer } from './remove-services.ts';

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoreError } from '../../../base/debug.ts';
+import { numberOrNull, recordOrEmpty } from '../../../base/fields.ts';
 import type { Report } from '../../../model/report.ts';
 import { projectStateDir, writePrivateFile } from '../../../platform/state-dir.ts';
-import { numberOrNull, recordOrEmpty } from '../../../systems/kit/fields.ts';
 
 /** The last measured memory usage of each service on this machine, in bytes. */
 export type SavedMemoryUsage = Readonly<Record<string, number>>;

@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
 import type { StackState } from '../../../model/view.ts';
-import { undoLeftoverChanges, withTemporaryChanges } from '../../../systems/kit/actions/rollback.ts';
-import type { PlannedSwitchover, PreparedSwitchover } from '../../../systems/kit/actions/scale-down.ts';
-import { takeoverTimeoutMs } from '../../../systems/kit/actions/switchover.ts';
-import type { ActionDependencies } from '../../../systems/kit/types.ts';
+import { undoLeftoverChanges, withTemporaryChanges } from '../../../systems/contract/actions/rollback.ts';
+import type { PlannedSwitchover, PreparedSwitchover } from '../../../systems/contract/actions/scale-down.ts';
+import { takeoverTimeoutMs } from '../../../systems/contract/actions/switchover.ts';
+import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
 import { loadSystemOperations } from '../../operable-systems.ts';
 import { type LeadershipMovePlan, planLeadershipMoves } from './plan-switchovers.ts';
 

@@ -2,7 +2,7 @@ import { type AddressChoice, choosePorts } from '../../../platform/compose/choos
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { publishesOnThisMachine } from '../../../platform/compose/preflight.ts';
-import type { ActionDependencies } from '../../../systems/kit/types.ts';
+import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
 
 /** Replaces taken ports only for the services without a container, because a change of profile recreates none. */
 export async function choosePortsOfNewServices(

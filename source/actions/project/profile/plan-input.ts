@@ -1,5 +1,6 @@
 import { ignoreError } from '../../../base/debug.ts';
 import type { ErrorCode } from '../../../base/errors.ts';
+import type { UnknownRecord } from '../../../base/fields.ts';
 import type { ContainerRole, ContainerState, SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
@@ -9,9 +10,8 @@ import { findPortConflicts, publishesOnThisMachine } from '../../../platform/com
 import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { readLaunch } from '../../../platform/compose/project/launch.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ActionDependencies, ComposeDependencies } from '../../../systems/contract/actions/types.ts';
 import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
-import type { UnknownRecord } from '../../../systems/kit/fields.ts';
-import type { ActionDependencies, ComposeDependencies } from '../../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';

@@ -1,6 +1,6 @@
 import type { SystemName } from '../../../base/topology.ts';
 import type { StackState } from '../../../model/view.ts';
-import type { PlannedSwitchover, ScaleDownContext } from '../../../systems/kit/actions/scale-down.ts';
+import type { PlannedSwitchover, ScaleDownContext } from '../../../systems/contract/actions/scale-down.ts';
 import { type SystemWithOperations, sortDependentsFirst } from '../../operable-systems.ts';
 import type { LiveSystemSettings } from './plan-input.ts';
 

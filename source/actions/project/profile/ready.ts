@@ -1,5 +1,5 @@
 import { ignoreError } from '../../../base/debug.ts';
-import type { ActionDependencies } from '../../../systems/kit/types.ts';
+import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
 import { type ProfilePlan, planProfileChange } from './plan.ts';
 import { isChangeStillSettling, readProfilePlanInput } from './plan-input.ts';
 import type { ProfileRequest } from './selection.ts';

@@ -1,4 +1,4 @@
-import type { RunSubprocess } from '../../../base/run.ts';
+import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { ContainerRole } from '../../../base/topology.ts';
 import type { ComposeProject, RunCompose } from '../../../platform/compose/compose.ts';
 import { requireZeroExitCode } from '../../../platform/compose/compose.ts';
@@ -7,7 +7,7 @@ import { readLaunch, toRemovalInput } from '../../../platform/compose/project/la
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { systemNames } from '../../../systems/by-system.ts';
-import type { ProfileChangeStep } from '../../../systems/kit/actions/scale-down.ts';
+import type { ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 
 export type DepartingContainer = {
   readonly name: string;

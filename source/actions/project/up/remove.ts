@@ -3,8 +3,8 @@ import { plural } from '../../../base/format.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
 import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
-import type { ActionDependencies } from '../../../systems/kit/types.ts';
 import type { LeadershipMover } from '../leadership-mover.ts';
 import { waitForUnblockedProfilePlan } from '../profile/ready.ts';
 import {

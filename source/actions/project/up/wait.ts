@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
-import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
 import { compareByName } from '../../../base/topology.ts';
 import { assertValidProjectFiles } from '../../../model/snapshot.ts';
 import type { Monitor } from '../../../monitor/types.ts';

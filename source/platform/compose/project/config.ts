@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
-import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
 import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';
 import type { Platform } from '../../platform.ts';

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../../base/errors.ts';
 import { isProcessRunning } from '../../../base/process/is-running.ts';
-import { lastOutputLines, type RunSubprocess, type SubprocessOptions } from '../../../base/run.ts';
+import { lastOutputLines, type RunSubprocess, type SubprocessOptions } from '../../../base/process/run.ts';
 import { runSetupAction } from '../setup/setup-action.ts';
 import { debianMirror } from '../setup/setup-apt.ts';
 import type { MachineInfo } from '../setup/setup-machine.ts';

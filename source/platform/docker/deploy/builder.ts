@@ -1,5 +1,5 @@
 /** Chooses between BuildKit and the classic builder. */
-import type { RunSubprocess } from '../../../base/run.ts';
+import type { RunSubprocess } from '../../../base/process/run.ts';
 
 export const classicBuilderEnv = { DOCKER_BUILDKIT: '0' } as const;
 

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { StackError } from '../../../base/errors.ts';
-import type { RunSubprocess } from '../../../base/run.ts';
+import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { ComposeProject } from '../../compose/compose.ts';
 import { findChangedServices } from '../../compose/project/compare.ts';
 import { readLaunch } from '../../compose/project/launch.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
-import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import type { ComposeProject, RunCompose } from '../../compose/compose.ts';
 import type { ComposeService } from '../../compose/compose-file.ts';
 import { buildContextHashLabel } from '../../compose/shipped.ts';

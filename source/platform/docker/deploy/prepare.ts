@@ -1,6 +1,6 @@
 /** The steps of `up` before any container starts: secrets, preflight checks and image builds. */
 import { plural } from '../../../base/format.ts';
-import { createSubprocessRunner, type RunSubprocess } from '../../../base/run.ts';
+import { createSubprocessRunner, type RunSubprocess } from '../../../base/process/run.ts';
 import { retryOnce } from '../../../base/wait.ts';
 import type { ComposeProject, RunCompose } from '../../compose/compose.ts';
 import type { ComposeService } from '../../compose/compose-file.ts';

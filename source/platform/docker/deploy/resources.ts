@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { requireZeroExitCode } from '../../compose/compose.ts';
 import type { EngineInventory, ProjectResources, RemovalOptions, ResourceRemover } from '../../compose/engine.ts';
 import type { Platform } from '../../platform.ts';

@@ -7,7 +7,7 @@ import {
   type RunSubprocess,
   type SubprocessOptions,
   type SubprocessResult,
-} from '../../../base/run.ts';
+} from '../../../base/process/run.ts';
 import { findCompose, loadComposeProject } from '../../compose/compose.ts';
 import { buildContextHashLabel } from '../../compose/shipped.ts';
 import { createEngineCliRunners, type EngineWithTools } from '../../engine-cli.ts';

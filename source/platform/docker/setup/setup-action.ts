@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type ProblemKind, StackError } from '../../../base/errors.ts';
 import { plural } from '../../../base/format.ts';
-import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import type { SetupAction } from './setup-plan.ts';
 
 export type SetupActionOptions = {

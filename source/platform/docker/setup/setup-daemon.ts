@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, openSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
-import { lastOutputLines, type RunSubprocess } from '../../../base/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { readTextOrNull } from '../../address.ts';
 import { isProgramRunning, removeStaleDaemonFiles } from './setup-leftovers.ts';
 

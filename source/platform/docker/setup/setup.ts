@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import { createSubprocessRunner, type RunSubprocess } from '../../../base/run.ts';
+import { createSubprocessRunner, type RunSubprocess } from '../../../base/process/run.ts';
 import { createEngineSearchContext, engineAddressCandidates } from '../../address.ts';
 import { findCompose } from '../../compose/compose.ts';
 import { createEngineCliRunners, type EngineWithTools } from '../../engine-cli.ts';

@@ -1,4 +1,4 @@
-import type { RunSubprocess } from '../../../base/run.ts';
+import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { Deployer } from '../../deployment.ts';
 import type { Platform } from '../../platform.ts';
 import { deploySwarmStack } from './deploy.ts';

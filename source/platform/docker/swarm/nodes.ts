@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { RunSubprocess } from '../../../base/run.ts';
+import type { RunSubprocess } from '../../../base/process/run.ts';
 import { type ComposeProject, requireZeroExitCode } from '../../compose/compose.ts';
 import type { DeployOptions } from '../../deployment.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';

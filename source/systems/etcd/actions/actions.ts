@@ -1,6 +1,6 @@
-import { performSwitchover } from '../../kit/actions/switchover.ts';
-import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action } from '../../kit/types.ts';
+import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { performSwitchover } from '../../contract/actions/switchover.ts';
+import type { Action } from '../../contract/actions/types.ts';
 import { etcdLeadership } from '../leadership.ts';
 import { etcdRejoinAction } from './rejoin.ts';
 import { etcdSnapshotAction } from './snapshot.ts';

@@ -1,7 +1,7 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
+import { openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
 import { parseEtcdStatus } from '../probes/responses.ts';
 import type { EtcdProbeResult } from '../types.ts';
 

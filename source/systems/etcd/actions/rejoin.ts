@@ -4,11 +4,11 @@ import { pollUntil, pollUntilTrue } from '../../../base/wait.ts';
 import { problemsOf } from '../../../model/finding.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import { findStorageArea } from '../../../platform/storage.ts';
+import { waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
+import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { createMemberTarget, describeWipe, respondingMemberNames } from '../../contract/actions/targets.ts';
+import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../contract/actions/types.ts';
 import { configWithoutFiles } from '../../find/config.ts';
-import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { createMemberTarget, describeWipe, respondingMemberNames } from '../../kit/actions/targets.ts';
-import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { etcdDataDirectories } from '../data.ts';
 import { etcdDiscovery, etcdSetting } from '../discovery.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
@@ -36,7 +36,7 @@ type JoinConfig = {
 };
 
 /** Imported lazily, because the action table is loaded before the first frame is rendered. */
-const importCompose = () => import('../../kit/actions/compose-commands.ts');
+const importCompose = () => import('../../contract/actions/compose-commands.ts');
 
 /** @throws StackError `precondition` if the configuration cannot be determined or does not allow a rejoin */
 async function loadJoinConfig({ targets, dependencies }: ActionContext): Promise<JoinConfig> {

@@ -2,14 +2,14 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { basename } from 'node:path';
 import type { Writable } from 'node:stream';
+import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../../base/atomic-file.ts';
 import { type ErrorCode, StackError } from '../../../base/errors.ts';
 import { formatBytes } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
-import { respondingMemberNames } from '../../kit/actions/targets.ts';
-import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
-import type { EtcdGateway } from '../../kit/etcd-api/gateway.ts';
-import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action } from '../../kit/types.ts';
+import type { EtcdGateway } from '../../clients/etcd-api/gateway.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { respondingMemberNames } from '../../contract/actions/targets.ts';
+import type { Action } from '../../contract/actions/types.ts';
 
 /** A member that sends no data for this long is considered hung, in ms. */
 const idleTimeoutMs = 20_000;
@@ -107,7 +107,7 @@ export const etcdSnapshotAction: Action = {
     const connection = access.find(({ member: { system, name } }) => system === 'etcd' && name === member);
     if (connection === undefined) throw new StackError('unreachable.no-member', 'cannot reach any etcd member');
 
-    const { openEtcdGateway } = await import('../../kit/etcd-api/gateway.ts');
+    const { openEtcdGateway } = await import('../../clients/etcd-api/gateway.ts');
     const gateway = openEtcdGateway(connection);
     try {
       const size = await writeFileAtomically(path, (file) => saveEtcdSnapshot(gateway, file, signal));

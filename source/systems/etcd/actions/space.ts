@@ -1,17 +1,17 @@
 import { StackError } from '../../../base/errors.ts';
+import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
-import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
+import { openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
+import { waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
+import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
 import {
   createMemberTarget,
   findMemberAccess,
   respondingMemberNames,
   sortForShutdown,
-} from '../../kit/actions/targets.ts';
-import { openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
-import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
+} from '../../contract/actions/targets.ts';
+import type { Action, ActionDependencies, ActionRunContext } from '../../contract/actions/types.ts';
 import { etcdLeadership } from '../leadership.ts';
 
 /** A member rewrites its whole database during defragmentation and serves no requests meanwhile. */

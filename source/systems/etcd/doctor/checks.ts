@@ -2,11 +2,11 @@ import { formatBytes, formatDuration, formatList, plural } from '../../../base/f
 import type { LimitRow } from '../../../model/evidence.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { describeCode } from '../../../model/finding.ts';
-import { type CauseSearch, readFactsOf, toCauses } from '../../kit/cause-search.ts';
-import { createFinding, type DoctorCheck } from '../../kit/check.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import { listProbeResults } from '../../kit/facts-state.ts';
-import { compareEtcdMembers } from '../../kit/risky-fixes/etcd.ts';
+import { listProbeResults } from '../../advice/facts-state.ts';
+import { compareEtcdMembers } from '../../advice/risky-fixes/etcd.ts';
+import { type CauseSearch, readFactsOf, toCauses } from '../../contract/diagnosis/cause-search.ts';
+import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { quotaGaugeName } from '../inspection.ts';
 import { type EtcdFacts, readEtcdFacts, readMembership } from './examine.ts';

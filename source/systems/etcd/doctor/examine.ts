@@ -1,16 +1,16 @@
 import { StackError } from '../../../base/errors.ts';
+import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { requireCapability } from '../../../platform/platform.ts';
+import { type ExaminedMember, formatMemberWithAddress } from '../../clients/connection.ts';
+import { openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../../clients/failures.ts';
+import { openMemberHttpClient } from '../../clients/http.ts';
+import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../clients/read-failures.ts';
 import { extractCommands, optionValue } from '../../find/command.ts';
-import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
-import { openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
-import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
-import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { openMemberHttpClient } from '../../kit/http.ts';
-import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
 import type { EtcdPeer } from '../types.ts';
 

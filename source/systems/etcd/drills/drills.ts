@@ -1,6 +1,5 @@
 import { compareByName } from '../../../base/topology.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import { optionValue } from '../../find/command.ts';
 import {
   type DrillSupport,
   expectNewLeader,
@@ -10,7 +9,8 @@ import {
   holdUntilRecovered,
   nothingToUndo,
   optionalNameToList,
-} from '../../kit/drills/drill-support.ts';
+} from '../../contract/drills/drill-support.ts';
+import { optionValue } from '../../find/command.ts';
 import { assessEtcdFaultImpact, defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */

@@ -1,5 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../../clients/etcd-api/gateway.ts';
+import { errorMessageOf, toSocketError } from '../../clients/failures.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -7,10 +10,7 @@ import {
   ledgerRequestTimeoutMs,
   requireLedgerMemberAccess,
   type WriteOutcome,
-} from '../../kit/drills/ledger-store.ts';
-import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../../kit/etcd-api/gateway.ts';
-import { errorMessageOf, toSocketError } from '../../kit/failures.ts';
-import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+} from '../../contract/drills/ledger-store.ts';
 
 /** Keeps each response of the final read well below 1 MiB. */
 const pageSize = 2000;

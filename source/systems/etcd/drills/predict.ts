@@ -1,4 +1,5 @@
-import { causesPeerTimeouts, isGracefulShutdown, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
+import type { DowntimePrediction } from '../../../model/drills/report.ts';
+import { causesPeerTimeouts, isGracefulShutdown, makesMemberUnavailable } from '../../contract/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
   governedBy,
@@ -10,8 +11,7 @@ import {
   predictNoDowntime,
   type QuorumImpact,
   sumPredictionSteps,
-} from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
+} from '../../contract/drills/prediction-steps.ts';
 
 /** etcd's default election timeout (etcd server/embed/config.go), in ms. */
 export const defaultElectionTimeoutMs = 1_000;

@@ -4,7 +4,7 @@ import { Channel, credentials } from '@grpc/grpc-js';
 import { isTunnel } from '../../../base/topology.ts';
 import type { TlsSetting } from '../../../model/access.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
-import { memberTlsOptions } from '../../kit/tls.ts';
+import { memberTlsOptions } from '../../clients/tls.ts';
 
 export type ManagedGrpcChannel = {
   readonly channel: Channel;

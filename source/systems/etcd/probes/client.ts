@@ -2,6 +2,7 @@ import { noop } from 'cockatiel';
 import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
 import { debug } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { nullOnFailureOrTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
 import {
@@ -9,16 +10,15 @@ import {
   formatMemberWithAddress,
   type Probe,
   type ProbeConnection,
-} from '../../kit/connection.ts';
+} from '../../clients/connection.ts';
 import {
   createProbeError,
   errorMessageOf,
   missingPasswordError,
   systemErrorCodeOf,
   toSocketError,
-} from '../../kit/failures.ts';
-import { type MemberHttpClient, openMemberHttpClient } from '../../kit/http.ts';
-import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
+} from '../../clients/failures.ts';
+import { type MemberHttpClient, openMemberHttpClient } from '../../clients/http.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../types.ts';
 import { checkTcpReachable, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
 import { createPublicStatusReader } from './public-status.ts';

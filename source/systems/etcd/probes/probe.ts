@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
+import { nullOnFailureOrTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import { toGatewayError } from '../../kit/etcd-api/gateway.ts';
-import { openMemberHttpClient } from '../../kit/http.ts';
-import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import { toGatewayError } from '../../clients/etcd-api/gateway.ts';
+import { openMemberHttpClient } from '../../clients/http.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../types.ts';
 import { memberListRefreshMs, memberListTimeoutMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
 

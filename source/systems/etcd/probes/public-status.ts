@@ -2,9 +2,10 @@
  * In etcd 3.6.0 to 3.6.11 and 3.5.28 to 3.5.31, Maintenance.Status needs the root role (v3rpc/maintenance.go). The client
  * port publishes the same facts over HTTP without a login (etcdserver/api/etcdhttp; etcdserver/raft.go, `raft.status`).
  */
-import { createProbeError } from '../../kit/failures.ts';
-import { numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import type { MemberHttpClient } from '../../kit/http.ts';
+
+import { numberOrZero, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
+import { createProbeError } from '../../clients/failures.ts';
+import type { MemberHttpClient } from '../../clients/http.ts';
 import type { EtcdProbeResult } from '../types.ts';
 import { memberListRefreshMs } from './responses.ts';
 

@@ -1,5 +1,5 @@
-import { createProbeError } from '../../kit/failures.ts';
-import { arrayOrEmpty, isUnknownRecord, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
+import { arrayOrEmpty, isUnknownRecord, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
+import { createProbeError } from '../../clients/failures.ts';
 import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../types.ts';
 
 /** How often the member list is refreshed. It rarely changes, so it is not requested on every poll. */

@@ -2,7 +2,7 @@ import { logIgnoredError } from '../../../base/debug.ts';
 import type { PushNotification } from '../../../base/events.ts';
 import { mostFrequent } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { type EtcdGateway, openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
+import { type EtcdGateway, openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
 import type { FailoverSubscription } from '../../system.ts';
 import { parseEtcdStatus } from './responses.ts';
 

@@ -1,11 +1,11 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import type { UnknownRecord } from '../../../base/fields.ts';
 import { formatList } from '../../../base/format.ts';
 import { pollUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { UnknownRecord } from '../../kit/fields.ts';
-import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../kit/types.ts';
+import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../contract/actions/types.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { findParameterValueProblem, type PostgresParameter, readPostgresParameter } from './parameter.ts';
 import { fetchPatroniJson, formatPatroniRequest, patroniAccessList, sendPatroniChange } from './rest.ts';

@@ -1,6 +1,6 @@
 import type { StackState } from '../../../model/view.ts';
-import { createActionPreview } from '../../kit/preview.ts';
-import type { Action, ActionRunContext } from '../../kit/types.ts';
+import { createActionPreview } from '../../contract/actions/preview.ts';
+import type { Action, ActionRunContext } from '../../contract/actions/types.ts';
 import { formatPatroniRequest, patroniAccessList, sendPatroniChange } from './rest.ts';
 
 const requestTimeoutMs = 10_000;

@@ -1,5 +1,5 @@
+import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { loadPostgresQueries } from '../../postgres/index.ts';
 
 const { queryPostgresOnce, withLogging } = await loadPostgresQueries();

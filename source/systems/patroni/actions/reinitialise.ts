@@ -1,9 +1,9 @@
 import { pollUntilTrue } from '../../../base/wait.ts';
 import type { StackState } from '../../../model/view.ts';
-import { waitUntilHealthy } from '../../kit/actions/health.ts';
-import { createMemberTarget, describeWipe } from '../../kit/actions/targets.ts';
-import { createActionPreview } from '../../kit/preview.ts';
-import type { Action } from '../../kit/types.ts';
+import { waitUntilHealthy } from '../../contract/actions/health.ts';
+import { createActionPreview } from '../../contract/actions/preview.ts';
+import { createMemberTarget, describeWipe } from '../../contract/actions/targets.ts';
+import type { Action } from '../../contract/actions/types.ts';
 import { patroniLeadership } from '../leadership.ts';
 import { fetchPatroniJson, formatPatroniRequest, requirePatroniAccess, sendPatroniChange } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';

@@ -1,14 +1,14 @@
 import { StackError } from '../../../base/errors.ts';
+import { recordOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { formatMemberWithAddress } from '../../kit/connection.ts';
-import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
-import { recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import { formatMemberWithAddress } from '../../clients/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../../clients/failures.ts';
 import {
   basicAuthorization,
   type HttpTextResponse,
   type MemberHttpClient,
   openMemberHttpClient,
-} from '../../kit/http.ts';
+} from '../../clients/http.ts';
 
 const readTimeoutMs = 2_000;
 

@@ -3,10 +3,10 @@ import { formatList } from '../../../base/format.ts';
 import { pollUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
-import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { createMemberTarget, formatTargetNames, sortForShutdown } from '../../kit/actions/targets.ts';
-import { createActionPreview } from '../../kit/preview.ts';
-import type { Action, ActionRunContext, ActionTarget } from '../../kit/types.ts';
+import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
+import { createActionPreview } from '../../contract/actions/preview.ts';
+import { createMemberTarget, formatTargetNames, sortForShutdown } from '../../contract/actions/targets.ts';
+import type { Action, ActionRunContext, ActionTarget } from '../../contract/actions/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
 import { fetchPatroniJson, formatPatroniRequest, requirePatroniAccess, sendPatroniChange } from './rest.ts';
 

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
+import { isUnknownRecord, type UnknownRecord } from '../../../base/fields.ts';
 import { formatDuration } from '../../../base/format.ts';
-import { isUnknownRecord, type UnknownRecord } from '../../kit/fields.ts';
-import type { DiffLine } from '../../kit/types.ts';
+import type { DiffLine } from '../../contract/actions/types.ts';
 
 /** A change to Patroni's dynamic configuration in etcd. A null value removes the setting, so that its default applies. */
 export type SettingChange = { readonly path: readonly string[]; readonly value: string | number | boolean | null };

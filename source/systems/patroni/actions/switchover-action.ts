@@ -1,10 +1,10 @@
 import { formatList, roleDisplayName } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
-import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { performSwitchover } from '../../kit/actions/switchover.ts';
-import { createMemberTarget } from '../../kit/actions/targets.ts';
-import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action } from '../../kit/types.ts';
+import { waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
+import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { performSwitchover } from '../../contract/actions/switchover.ts';
+import { createMemberTarget } from '../../contract/actions/targets.ts';
+import type { Action } from '../../contract/actions/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
 import { describeSlotLoss } from '../logical-slots.ts';
 import { formatPatroniRequest } from './rest.ts';

@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
+import type { UnknownRecord } from '../../../base/fields.ts';
 import { pollUntilTrue } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { UnknownRecord } from '../../kit/fields.ts';
-import type { PatroniConfigUndo } from '../../kit/types.ts';
+import type { PatroniConfigUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
 import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';

@@ -1,5 +1,5 @@
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import { patroniRiskyFixes } from '../../kit/risky-fixes/patroni.ts';
+import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import { loadPostgresDoctor } from '../../postgres/index.ts';
 import type { PatroniRow } from '../types.ts';
 

@@ -1,11 +1,11 @@
+import { isUnknownRecord, recordOrEmpty } from '../../../base/fields.ts';
 import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
+import { isOlderVersion } from '../../../base/version.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { createFinding, type DoctorCheck } from '../../kit/check.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import { countSystemMembers, listProbeResults } from '../../kit/facts-state.ts';
-import { isUnknownRecord, recordOrEmpty } from '../../kit/fields.ts';
-import { patroniRiskyFixes } from '../../kit/risky-fixes/patroni.ts';
-import { isOlderVersion } from '../../kit/version.ts';
+import { countSystemMembers, listProbeResults } from '../../advice/facts-state.ts';
+import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
+import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import { loadPostgresDoctor } from '../../postgres/index.ts';
 import { hasNofailoverTag } from '../failover-candidates.ts';
 import { describeSlotLoss, slotsLostByFailover } from '../logical-slots.ts';

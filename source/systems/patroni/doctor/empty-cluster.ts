@@ -1,13 +1,13 @@
 /** A member without data runs initdb only if the DCS has no initialize key. Otherwise it waits for a leader (patroni/ha.py, bootstrap). */
 
+import { arrayOrEmpty, recordOrEmpty } from '../../../base/fields.ts';
 import { quoteForShell } from '../../../base/shell.ts';
+import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import { etcdKeyRange, fromBase64, openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
+import { doctorQueryTimeoutMs } from '../../clients/read-failures.ts';
+import type { CauseContext, CauseSearch } from '../../contract/diagnosis/cause-search.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
-import type { CauseContext, CauseSearch } from '../../kit/cause-search.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { etcdKeyRange, fromBase64, openEtcdGateway } from '../../kit/etcd-api/gateway.ts';
-import { arrayOrEmpty, recordOrEmpty } from '../../kit/fields.ts';
-import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
-import { patroniRiskyFixes } from '../../kit/risky-fixes/patroni.ts';
 import { patroniDiscovery } from '../discovery.ts';
 
 const waitingMessage = 'waiting for leader to bootstrap';

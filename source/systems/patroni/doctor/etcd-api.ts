@@ -1,15 +1,15 @@
 /** Patroni's `etcd` section uses the v2 API. etcd has it off by default since 3.4, and lacks it since 3.6 (etcd's changelog). */
 
 import { formatList } from '../../../base/format.ts';
+import { isOlderVersion } from '../../../base/version.ts';
 import { type Fix, toAdvice } from '../../../model/finding.ts';
+import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
+import { type ExaminedMember, formatMemberWithAddress } from '../../clients/connection.ts';
+import { noEndpointError, toSocketError } from '../../clients/failures.ts';
+import { openMemberHttpClient } from '../../clients/http.ts';
+import type { CauseSearch } from '../../contract/diagnosis/cause-search.ts';
+import { probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
 import { readMemberConfig } from '../../find/config.ts';
-import type { CauseSearch } from '../../kit/cause-search.ts';
-import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
-import { noEndpointError, toSocketError } from '../../kit/failures.ts';
-import { openMemberHttpClient } from '../../kit/http.ts';
-import { probeTimeoutMs } from '../../kit/inspection.ts';
-import { patroniRiskyFixes } from '../../kit/risky-fixes/patroni.ts';
-import { isOlderVersion } from '../../kit/version.ts';
 import { findDcsSection, patroniDiscovery } from '../discovery.ts';
 
 /** Patroni's first request (patroni/dcs/etcd.py, _get_members). */

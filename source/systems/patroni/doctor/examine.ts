@@ -1,13 +1,13 @@
+import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { requireCapability } from '../../../platform/platform.ts';
+import { type ExaminedMember, formatMemberWithAddress } from '../../clients/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../../clients/failures.ts';
+import { openMemberHttpClient } from '../../clients/http.ts';
+import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../clients/read-failures.ts';
 import { readMemberConfig } from '../../find/config.ts';
-import { type ExaminedMember, formatMemberWithAddress } from '../../kit/connection.ts';
-import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
-import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { openMemberHttpClient } from '../../kit/http.ts';
-import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
 import { loadPostgresDoctor } from '../../postgres/index.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { patroniDiscovery } from '../discovery.ts';

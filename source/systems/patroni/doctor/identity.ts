@@ -3,10 +3,15 @@ import { formatList } from '../../../base/format.ts';
 import { isLoopback } from '../../../base/members.ts';
 import type { FindingCode } from '../../../model/finding.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import { haveSeparateLoopbacks, isNameOf } from '../../clients/addresses.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import {
+  type Cause,
+  type CauseContext,
+  type CauseSearch,
+  listContainers,
+} from '../../contract/diagnosis/cause-search.ts';
 import { readMemberConfig } from '../../find/config.ts';
-import { haveSeparateLoopbacks, isNameOf } from '../../kit/addresses.ts';
-import { type Cause, type CauseContext, type CauseSearch, listContainers } from '../../kit/cause-search.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
 import { patroniDiscovery } from '../discovery.ts';
 
 const memberSymptoms: readonly FindingCode[] = [

@@ -1,6 +1,6 @@
 import type { StackState } from '../../../model/view.ts';
-import { isNetworkDegradation } from '../../kit/drills/fault-kinds.ts';
-import type { Drill, DrillExpectation, DrillFacts } from '../../kit/drills/types.ts';
+import { isNetworkDegradation } from '../../contract/drills/fault-kinds.ts';
+import type { Drill, DrillExpectation, DrillFacts } from '../../contract/drills/types.ts';
 import { findNonEtcdDcs } from '../dcs/assess.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';

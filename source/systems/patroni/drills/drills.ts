@@ -10,7 +10,7 @@ import {
   holdUntilRecovered,
   nothingToUndo,
   optionalNameToList,
-} from '../../kit/drills/drill-support.ts';
+} from '../../contract/drills/drill-support.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
 import type { PatroniReport } from '../types.ts';

@@ -5,7 +5,8 @@
  */
 
 import { plural } from '../../../base/format.ts';
-import { causesPeerTimeouts, isGracefulShutdown, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
+import type { DowntimePrediction } from '../../../model/drills/report.ts';
+import { causesPeerTimeouts, isGracefulShutdown, makesMemberUnavailable } from '../../contract/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
   governedBy,
@@ -17,9 +18,8 @@ import {
   predictNoDowntime,
   type QuorumImpact,
   sumPredictionSteps,
-} from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
-import type { Fault } from '../../kit/drills/types.ts';
+} from '../../contract/drills/prediction-steps.ts';
+import type { Fault } from '../../contract/drills/types.ts';
 import { parseSyncStandbyNames } from '../../postgres/index.ts';
 import { countDcsVotes, dcsTitleOf, findNonEtcdDcs } from '../dcs/assess.ts';
 import { buildPatroniNodes } from '../leader.ts';

@@ -1,6 +1,6 @@
 /** Extends PostgreSQL's inspection (the checks that are too expensive for every poll) with what Patroni adds. */
 
-import type { SystemInspection } from '../../kit/inspection.ts';
+import type { SystemInspection } from '../../contract/diagnosis/inspection.ts';
 import { loadPostgresInspection } from '../../postgres/index.ts';
 import { fetchPatroniJson } from '../actions/rest.ts';
 import { readPatroniDataDirectory } from '../data.ts';

@@ -3,13 +3,13 @@
  * checked. They come from its local configuration, and from the `dynamic` one that the whole cluster shares.
  */
 
+import { recordOrEmpty, stringOrNull, type UnknownRecord } from '../../../base/fields.ts';
 import { hostOfAddress } from '../../../base/members.ts';
+import { listCertificateFiles, readCurrentConfig, requirePrograms } from '../../clients/read-prerequisites.ts';
+import type { PrerequisiteReader } from '../../contract/diagnosis/inspection.ts';
+import type { AdvertisedAddress, CertificateFile, RequiredProgram } from '../../contract/diagnosis/prerequisites.ts';
 import { stringAtPath, stringsAtPath } from '../../find/config.ts';
 import type { MemberConfig } from '../../find/discovery-types.ts';
-import { recordOrEmpty, stringOrNull, type UnknownRecord } from '../../kit/fields.ts';
-import type { PrerequisiteReader } from '../../kit/inspection.ts';
-import { listCertificateFiles, readCurrentConfig, requirePrograms } from '../../kit/prerequisites/facts.ts';
-import type { AdvertisedAddress, CertificateFile, RequiredProgram } from '../../kit/prerequisites/types.ts';
 import { fetchPatroniJson } from '../actions/rest.ts';
 import { patroniDiscovery } from '../discovery.ts';
 import { hasNofailoverTag } from '../failover-candidates.ts';

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { formatMemberWithAddress } from '../../kit/connection.ts';
-import { openMemberHttpClient } from '../../kit/http.ts';
+import { formatMemberWithAddress } from '../../clients/connection.ts';
+import { openMemberHttpClient } from '../../clients/http.ts';
 
 const timeoutMs = 2_000;
 

@@ -1,6 +1,6 @@
+import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrNull } from '../../../base/fields.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { DiscoveredStack, MemberAccess } from '../../../model/access.ts';
-import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrNull } from '../../kit/fields.ts';
 import { fetchClusterBody } from './fetch-cluster.ts';
 
 const retryMs = 5_000;

@@ -1,11 +1,4 @@
 import { logIgnoredError } from '../../../base/debug.ts';
-import { findMemberByAddress } from '../../../base/members.ts';
-import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
-import type { Member } from '../../../base/topology.ts';
-import { startCountdown } from '../../../base/wait.ts';
-import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import { createProbeError } from '../../kit/failures.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -16,8 +9,15 @@ import {
   stringOrNull,
   timeOrNull,
   type UnknownRecord,
-} from '../../kit/fields.ts';
-import { openMemberHttpClient } from '../../kit/http.ts';
+} from '../../../base/fields.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
+import type { Member } from '../../../base/topology.ts';
+import { startCountdown } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import { createProbeError } from '../../clients/failures.ts';
+import { openMemberHttpClient } from '../../clients/http.ts';
 import type { PatroniClusterView, PatroniHistoryEntry, PatroniProbeResult, PatroniSettings } from '../types.ts';
 import { parsePatroniSettings } from './settings.ts';
 

@@ -1,6 +1,6 @@
+import { isUnknownRecord, numberOrNull, recordOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
+import { isOlderVersion } from '../../../base/version.ts';
 import type { StackState } from '../../../model/view.ts';
-import { isUnknownRecord, numberOrNull, recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { isOlderVersion } from '../../kit/version.ts';
 import type { PatroniSettings } from '../types.ts';
 
 /**

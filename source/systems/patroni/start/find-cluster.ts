@@ -5,14 +5,6 @@
 
 import { debug } from '../../../base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
-import { sanitizeLine } from '../../../base/format.ts';
-import { hostOfAddress, networkHostOf, resolveAdvertisedHost } from '../../../base/members.ts';
-import { warnOnce } from '../../../base/warnings.ts';
-import type { ConfiguredConnectionSettings, ConfiguredSystem, ListedMember } from '../../../config/project-file.ts';
-import type { StartAddress } from '../../../config/start-address.ts';
-import type { ClusterSearch, DiscoveryRules, ListedCluster } from '../../find/discovery-types.ts';
-import { joinHostPort } from '../../find/ports.ts';
-import { createProbeError } from '../../kit/failures.ts';
 import {
   arrayOrEmpty,
   numberOrNull,
@@ -20,8 +12,16 @@ import {
   recordOrEmpty,
   stringOrEmpty,
   stringOrNull,
-} from '../../kit/fields.ts';
-import { firstAnswer } from '../../kit/first-answer.ts';
+} from '../../../base/fields.ts';
+import { firstAnswer } from '../../../base/first-answer.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import { hostOfAddress, networkHostOf, resolveAdvertisedHost } from '../../../base/members.ts';
+import { warnOnce } from '../../../base/warnings.ts';
+import type { ConfiguredConnectionSettings, ConfiguredSystem, ListedMember } from '../../../config/project-file.ts';
+import type { StartAddress } from '../../../config/start-address.ts';
+import { createProbeError } from '../../clients/failures.ts';
+import type { ClusterSearch, DiscoveryRules, ListedCluster } from '../../find/discovery-types.ts';
+import { joinHostPort } from '../../find/ports.ts';
 import { loadLibpq, loadPostgresQueries } from '../../postgres/index.ts';
 import type { LocalConfiguration } from './configuration.ts';
 

@@ -2,10 +2,10 @@ import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { writeFileAtomically } from '../../../base/atomic-file.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { StackState } from '../../../model/view.ts';
-import { writeFileAtomically } from '../../kit/atomic-file.ts';
-import type { ActionDependencies } from '../../kit/types.ts';
+import type { ActionDependencies } from '../../contract/actions/types.ts';
 import { formatSettingsSection } from '../backup/dump-settings.ts';
 import { DumpScanner, type DumpSummary, footerBytes } from '../backup/dump-summary.ts';
 import {

@@ -1,12 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
+import { stringOrEmpty, stringOrNull } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { redactSql } from '../../../base/redact/sql.ts';
 import { pollUntilTrue } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { findMemberAccess } from '../../kit/actions/targets.ts';
-import { stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
-import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action } from '../../kit/types.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { findMemberAccess } from '../../contract/actions/targets.ts';
+import type { Action } from '../../contract/actions/types.ts';
 import { queryPostgresOnce, withLogging } from '../query-once.ts';
 import type { PostgresSystem } from '../servers.ts';
 

@@ -1,4 +1,4 @@
-import type { DumpOperations, SystemOperations } from '../../kit/actions/operations.ts';
+import type { DumpOperations, SystemOperations } from '../../contract/actions/operations.ts';
 import { createConnectionStrings } from '../connections.ts';
 import { psqlConsole } from '../console.ts';
 import type { PostgresSystem } from '../servers.ts';

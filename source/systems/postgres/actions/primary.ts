@@ -4,7 +4,7 @@ import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import type { ActionDependencies } from '../../kit/types.ts';
+import type { ActionDependencies } from '../../contract/actions/types.ts';
 import type { PostgresExecTarget } from '../backup/exec.ts';
 import { libpqEnv } from '../console.ts';
 import type { PostgresSystem } from '../servers.ts';

@@ -4,7 +4,7 @@ import { ignoreError } from '../../../base/debug.ts';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import type { ActionDependencies } from '../../kit/types.ts';
+import type { ActionDependencies } from '../../contract/actions/types.ts';
 import { convertArchive } from '../backup/dump-archive.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
 import { fileFingerprint, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';

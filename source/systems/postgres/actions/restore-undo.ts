@@ -6,7 +6,7 @@
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import type { SystemUndo } from '../../kit/types.ts';
+import type { SystemUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
 import { incompleteRestoreSetting } from '../backup/restore-names.ts';

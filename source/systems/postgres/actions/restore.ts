@@ -4,13 +4,13 @@
  */
 
 import { basename } from 'node:path';
+import { resolveUserPath } from '../../../base/atomic-file.ts';
 import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
-import { waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { inPlaceChoice, type RestoreSettings, type SystemOperations } from '../../kit/actions/operations.ts';
-import { resolveUserPath } from '../../kit/atomic-file.ts';
-import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../kit/types.ts';
+import { waitUntilSystemStable } from '../../contract/actions/health.ts';
+import { inPlaceChoice, type RestoreSettings, type SystemOperations } from '../../contract/actions/operations.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../contract/actions/types.ts';
 import { restoreVersionProblem, type ScannedDump, scanArchive, scanDumpFile } from '../backup/restore-file.ts';
 import { type PsqlTarget, restorePsqlArgv } from '../backup/restore-psql.ts';
 import {

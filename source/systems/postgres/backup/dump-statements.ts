@@ -1,6 +1,6 @@
 /** Parses the cluster-wide statements of a dump. The patterns follow pg_dumpall.c and pg_dump.c, dumpDatabase. */
 
-import { quoteIdentifier } from '../../kit/sql-identifier.ts';
+import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import { invalidDumpError } from './dump-lines.ts';
 
 /** Matches a SQL identifier. A name has at most 63 bytes, but each quote in it is written twice. */

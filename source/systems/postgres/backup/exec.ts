@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { sanitizeLine } from '../../../base/format.ts';
 import { requireCapability } from '../../../platform/platform.ts';
-import type { ActionDependencies } from '../../kit/types.ts';
+import type { ActionDependencies } from '../../contract/actions/types.ts';
 
 /** How to reach a member's Postgres with the client programs inside its container. Contains secrets. */
 export type PostgresExecTarget = {

@@ -5,8 +5,8 @@ import { PassThrough } from 'node:stream';
 import { StackError } from '../../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { readProgramVersion } from '../../kit/actions/local-client.ts';
-import { quoteIdentifier } from '../../kit/sql-identifier.ts';
+import { readProgramVersion } from '../../clients/local-client.ts';
+import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import { withPostgresClient } from '../query-once.ts';
 import { maxStderrLength, type PostgresExecProcess } from './exec.ts';
 

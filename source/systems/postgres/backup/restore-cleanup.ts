@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
-import { quoteIdentifier } from '../../kit/sql-identifier.ts';
+import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import { temporaryRestoreNamePattern } from './restore-names.ts';
 import { type PsqlTarget, queryJsonWithPsql, runPsql } from './restore-psql.ts';
 

@@ -1,10 +1,10 @@
 import { StackError } from '../../../base/errors.ts';
+import { stringOrEmpty } from '../../../base/fields.ts';
 import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress } from '../../kit/connection.ts';
-import { createProbeError, systemErrorCodeOf } from '../../kit/failures.ts';
-import { stringOrEmpty } from '../../kit/fields.ts';
-import type { QueryExample } from '../../kit/statements.ts';
+import { createPersistentProbe, formatMemberWithAddress } from '../../clients/connection.ts';
+import { createProbeError, systemErrorCodeOf } from '../../clients/failures.ts';
+import type { QueryExample } from '../../contract/statements.ts';
 import { classifyPostgresError, openPostgresClient } from '../client.ts';
 import { queryPostgresOnce } from '../query-once.ts';
 import { truncatedQueryConditionSql } from './sessions.ts';

@@ -4,7 +4,7 @@
  * connections become read-only: a standby refuses a write with SQLSTATE 25006, but a READ WRITE or SERIALIZABLE
  * transaction with 0A000. In a `blackhole`, they get no answer.
  */
-import { type ClientLibrary, tcpTimeoutCaveat } from '../../kit/drills/client-libraries.ts';
+import { type ClientLibrary, tcpTimeoutCaveat } from '../../../model/drills/client-libraries.ts';
 
 const ignorePoolErrors = {
   setup: "pool.on('error', console.error).on('connect', (client) => client.on('error', console.error))",
@@ -129,7 +129,7 @@ const django: ClientLibrary = {
   changes: { demotion: { options: "'CONN_MAX_AGE': 0" }, blackhole: { options: "'CONN_MAX_AGE': 0" } },
 };
 
-/** Not in the benchmark. test/drills/rehearsal/other-clients.manual.test.ts rehearses those after Django. */
+/** Not in the benchmark. test/rehearsal/other-clients.manual.test.ts rehearses those after Django. */
 export const otherPostgresLibraries: readonly ClientLibrary[] = [
   django,
   {

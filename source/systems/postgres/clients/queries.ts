@@ -1,5 +1,5 @@
 import { readLogLines } from '../../../platform/log-lines.ts';
-import type { ClientQueries } from '../../kit/sessions.ts';
+import type { ClientQueries } from '../../contract/sessions.ts';
 import { openActivityProbe } from '../statements/activity.ts';
 import { explainSessionQuery, fetchFullQueryText } from './explain.ts';
 import { otherPostgresLibraries, postgresLibraries } from './libraries.ts';

@@ -1,4 +1,4 @@
-import type { RuntimeSpecificRemedy } from '../../kit/sessions.ts';
+import type { RuntimeSpecificRemedy } from '../../contract/sessions.ts';
 
 const libpq = 'postgresql.org/docs/current/libpq-connect.html';
 const jdbc = 'jdbc.postgresql.org/documentation/use';

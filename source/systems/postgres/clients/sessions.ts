@@ -1,7 +1,7 @@
 import { redactSql } from '../../../base/redact/sql.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import type { Session } from '../../kit/sessions.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import type { Session } from '../../contract/sessions.ts';
 import { classifyPostgresError } from '../client.ts';
 import { openMonitoringClient } from '../login/monitoring-client.ts';
 import { blockedBySql, isWaitingSql } from '../probes/session-sql.ts';

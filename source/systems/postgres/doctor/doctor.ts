@@ -1,5 +1,5 @@
 import type { TypesBySystem } from '../../../base/system-types.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { adviseOnManagedSlot } from '../rows.ts';
 import type { PostgresRow } from '../types.ts';

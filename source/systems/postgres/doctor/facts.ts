@@ -1,5 +1,3 @@
-import { sanitizeLine } from '../../../base/format.ts';
-import type { MemberAccess } from '../../../model/access.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -7,8 +5,10 @@ import {
   recordOrEmpty,
   stringOrEmpty,
   stringOrNull,
-} from '../../kit/fields.ts';
-import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
+} from '../../../base/fields.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../clients/read-failures.ts';
 import { describeRefusals } from '../client-problems.ts';
 import { querySections, type Sections } from '../probes/sections.ts';
 import { newestWalSql } from '../probes/status-query.ts';

@@ -6,10 +6,10 @@
 import { formatList } from '../../../base/format.ts';
 import { toAdvice } from '../../../model/finding.ts';
 import { readLogLines } from '../../../platform/log-lines.ts';
-import type { Cause, CauseContext, CauseSearch } from '../../kit/cause-search.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { isResponding } from '../../kit/examined-members.ts';
-import { postgresRiskyFixes } from '../../kit/risky-fixes/postgres.ts';
+import { postgresRiskyFixes } from '../../advice/risky-fixes/postgres.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import type { Cause, CauseContext, CauseSearch } from '../../contract/diagnosis/cause-search.ts';
+import { isResponding } from '../../contract/diagnosis/examined-members.ts';
 import { queryPostgresOnce } from '../query-once.ts';
 
 /** A standby needs at least the primary's values (manual, "Hot Standby", "Administrator's Overview"). */

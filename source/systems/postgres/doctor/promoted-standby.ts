@@ -1,4 +1,4 @@
-import { type Cause, type CauseSearch, listContainers } from '../../kit/cause-search.ts';
+import { type Cause, type CauseSearch, listContainers } from '../../contract/diagnosis/cause-search.ts';
 import { adviseOnFormerPrimary } from '../rules.ts';
 
 /** A stopped standby that had been promoted would start as a second primary. Only its log still tells. */

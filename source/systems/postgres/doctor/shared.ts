@@ -1,4 +1,4 @@
-import { createFinding, type DoctorCheck } from '../../kit/check.ts';
+import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
 import type { PostgresSystemName } from '../servers.ts';
 
 /** The doctor's facts and checks for every system of PostgreSQL servers. */

@@ -1,9 +1,9 @@
 import { formatBytes, formatDuration } from '../../../base/format.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { type Fix, prefixFix } from '../../../model/finding.ts';
-import { createFinding, type DoctorCheck } from '../../kit/check.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import { postgresRiskyFixes, type SlotUse } from '../../kit/risky-fixes/postgres.ts';
+import { postgresRiskyFixes, type SlotUse } from '../../advice/risky-fixes/postgres.ts';
+import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { PostgresSystemName } from '../servers.ts';
 import type { PostgresFacts } from './facts.ts';
 

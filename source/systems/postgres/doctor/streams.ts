@@ -1,10 +1,10 @@
 import type { MemberRowBase } from '../../../model/report.ts';
-import type { DoctorCheck } from '../../kit/check.ts';
-import { findCopySource } from '../../kit/copy-source.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import { diagnoseReplicationFromLog } from '../../kit/facts-state.ts';
-import type { CrashCause } from '../../kit/restart-causes.ts';
-import { postgresRiskyFixes } from '../../kit/risky-fixes/postgres.ts';
+import { findCopySource } from '../../advice/copy-source.ts';
+import { diagnoseReplicationFromLog } from '../../advice/facts-state.ts';
+import type { CrashCause } from '../../advice/restart-causes.ts';
+import { postgresRiskyFixes } from '../../advice/risky-fixes/postgres.ts';
+import type { DoctorCheck } from '../../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { PostgresSystemName } from '../servers.ts';
 
 type StreamFixes = Readonly<Record<'password' | 'hba' | 'removedWal' | 'diverged' | 'settings', CrashCause['fix']>>;

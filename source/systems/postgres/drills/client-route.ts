@@ -1,9 +1,9 @@
 import { isSocketDirectory } from '../../../base/members.ts';
+import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { ClientConnection, ClientRoute, ClientRouteSource } from '../../kit/drills/client-route.ts';
-import { requireLedgerMemberAccess } from '../../kit/drills/ledger-store.ts';
-import { toSocketError } from '../../kit/failures.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
+import { toSocketError } from '../../clients/failures.ts';
+import type { ClientConnection, ClientRoute, ClientRouteSource } from '../../contract/drills/client-route.ts';
+import { requireLedgerMemberAccess } from '../../contract/drills/ledger-store.ts';
 import { classifyPostgresError, type PostgresClient } from '../client.ts';
 import { resolveStartLogins, toListedMember } from '../libpq.ts';
 import type { withPostgresClient } from '../query-once.ts';

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { parseInjectionTime } from '../../../platform/faults/network-rules.ts';
 import type { ContainerControl } from '../../../platform/platform.ts';
-import type { DrillTarget } from '../../kit/drills/types.ts';
+import type { DrillTarget } from '../../contract/drills/types.ts';
 
 /**
  * Kills the postmaster, which is the top-level postgres process. Needs only a shell and /proc. Exits with 3 if

@@ -10,7 +10,7 @@ import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { SystemUndo } from '../../kit/types.ts';
+import type { SystemUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
 import type { PostgresClient } from '../client.ts';
 import { isPostgresWritable } from '../markers.ts';

@@ -1,4 +1,5 @@
 import { sanitizeLine } from '../../../base/format.ts';
+import type { DowntimePrediction } from '../../../model/drills/report.ts';
 import type { StackState } from '../../../model/view.ts';
 import {
   type DrillSupport,
@@ -10,8 +11,8 @@ import {
   holdUntilRecovered,
   nothingToUndo,
   optionalNameToList,
-} from '../../kit/drills/drill-support.ts';
-import { isImitation, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
+} from '../../contract/drills/drill-support.ts';
+import { isImitation, makesMemberUnavailable } from '../../contract/drills/fault-kinds.ts';
 import {
   healingPredictionStep,
   type PredictionInput,
@@ -19,9 +20,8 @@ import {
   predictionStep,
   predictNoDowntime,
   sumPredictionSteps,
-} from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
-import type { Drill, DrillExpectation } from '../../kit/drills/types.ts';
+} from '../../contract/drills/prediction-steps.ts';
+import type { Drill, DrillExpectation } from '../../contract/drills/types.ts';
 import { wouldCommitsWait } from '../rules.ts';
 import { isSynchronous } from '../sync-commits.ts';
 import type { PostgresServerStatus } from '../types.ts';

@@ -1,4 +1,4 @@
-import type { Durability } from '../../kit/drills/client-route.ts';
+import type { Durability } from '../../contract/drills/client-route.ts';
 import type { PostgresClient } from '../client.ts';
 import { providerSection } from '../probes/providers.ts';
 import { isSynchronous } from '../sync-commits.ts';

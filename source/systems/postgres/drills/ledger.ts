@@ -4,15 +4,15 @@
  */
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { ConnectionPurpose } from '../../kit/connection-budget.ts';
+import type { ConnectionPurpose } from '../../clients/connection-budget.ts';
+import { noEndpointError } from '../../clients/failures.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
   type LedgerStore,
   ledgerRequestTimeoutMs,
   requireLedgerMemberAccess,
-} from '../../kit/drills/ledger-store.ts';
-import { noEndpointError } from '../../kit/failures.ts';
+} from '../../contract/drills/ledger-store.ts';
 import { openPostgresClient, type PostgresClient } from '../client.ts';
 import { isPostgresWritable } from '../markers.ts';
 import { withLogging, withPostgresClient } from '../query-once.ts';

@@ -1,5 +1,5 @@
-import type { LossUnknown } from '../../kit/drills/outage-types.ts';
-import { systemErrorCodeOf } from '../../kit/failures.ts';
+import type { LossUnknown } from '../../../model/drills/outage.ts';
+import { systemErrorCodeOf } from '../../clients/failures.ts';
 import type { PostgresClient } from '../client.ts';
 import {
   avoidsLargeObjectsSql,

@@ -1,5 +1,5 @@
 import type { MemberAccess } from '../../../model/access.ts';
-import type { OpenConnections } from '../../kit/drills/single-server.ts';
+import type { OpenConnections } from '../../contract/drills/single-server.ts';
 import { withPostgresClient } from '../query-once.ts';
 
 /** Selects applications' sessions in pg_stat_activity. Without pg_monitor, other roles' backend_type and port are null. */

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import type { ClientConnection } from '../../kit/drills/client-route.ts';
-import type { LossUnknown } from '../../kit/drills/outage-types.ts';
+import type { LossUnknown } from '../../../model/drills/outage.ts';
+import type { ClientConnection } from '../../contract/drills/client-route.ts';
 import type { PostgresClient } from '../client.ts';
 
 export type TestWriter = Pick<ClientConnection, 'write' | 'probe' | 'warmUp'>;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { quoteIdentifier } from '../../kit/sql-identifier.ts';
+import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import type { PostgresClient } from '../client.ts';
 import { escapeLiteral } from '../client.ts';
 import { createTestWriteMarkerStore, writeColumnsSql } from '../markers.ts';

@@ -1,3 +1,4 @@
+import { omitNullish } from '../../../base/fields.ts';
 import { hostOfAddress } from '../../../base/members.ts';
 import {
   type LibpqRestrictions,
@@ -10,7 +11,6 @@ import {
 import { readSslMode } from '../../../config/libpq-options.ts';
 import type { SslPolicy } from '../../../platform/platform.ts';
 import { resolveLibpqRestrictions } from '../../find/libpq-restrictions.ts';
-import { omitNullish } from '../../kit/fields.ts';
 import type { ApplicationSecurity } from './logins.ts';
 
 /** Returns a policy that is as strict as both the member's and the application's. @throws StackError */

@@ -1,10 +1,11 @@
 /** Reads the primary's backlogs with the ages that it reports itself, so that one look is enough. */
+
+import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull, type UnknownRecord } from '../../../base/fields.ts';
 import { formatBytes, plural } from '../../../base/format.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull, type UnknownRecord } from '../../kit/fields.ts';
-import type { InspectionContext } from '../../kit/inspection.ts';
-import { judgeBacklog } from '../../kit/prerequisites/backlogs.ts';
+import { judgeBacklog } from '../../advice/backlogs.ts';
+import type { InspectionContext } from '../../contract/diagnosis/inspection.ts';
 import { type PostgresSystemName, postgresServersIn } from '../servers.ts';
 
 /** `ageMs` is the wait of the oldest segment; `idleMs` is the time since one was archived or the server started. */

@@ -1,12 +1,12 @@
 /** Checks whether pg_basebackup on a standby would succeed, before the standby's data is deleted for it. */
 import { fallbackOnStackError } from '../../../base/errors.ts';
+import { numberOrNull, stringOrEmpty } from '../../../base/fields.ts';
 import { clip } from '../../../base/format.ts';
 import type { LibpqSettings } from '../../../config/libpq-options.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { numberOrNull, stringOrEmpty } from '../../kit/fields.ts';
-import { probeTimeoutMs } from '../../kit/inspection.ts';
-import { findSourceAddress } from '../../kit/links.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import { probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
+import { findSourceAddress } from '../../contract/diagnosis/links.ts';
 import type { PostgresClient } from '../client.ts';
 import { querySections, toJsonLiteral } from '../probes/sections.ts';
 import { queryPostgresOnce, withMonitoringClient } from '../query-once.ts';

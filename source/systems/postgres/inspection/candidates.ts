@@ -5,7 +5,7 @@ import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createObstacle } from '../../../model/member-reasons.ts';
-import { probeTimeoutMs } from '../../kit/inspection.ts';
+import { probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
 import { withMonitoringClient } from '../query-once.ts';
 import { findHbaRejection, mayReadHbaRulesSql, type RemoteClient, readHbaRules } from './hba.ts';
 

@@ -5,7 +5,7 @@ import {
   recordOrEmpty,
   stringOrEmpty,
   stringOrNull,
-} from '../../kit/fields.ts';
+} from '../../../base/fields.ts';
 import type { PostgresClient } from '../client.ts';
 import { describeRefusals } from '../client-problems.ts';
 import { querySections, type Sections, toJsonLiteral } from '../probes/sections.ts';

@@ -1,7 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { withSslPolicy } from '../../find/ssl-policy.ts';
-import { errorMessageOf, systemErrorCodeOf } from '../../kit/failures.ts';
+import { errorMessageOf, systemErrorCodeOf } from '../../clients/failures.ts';
 import {
   type EntryPoint,
   type KnownError,
@@ -10,7 +9,8 @@ import {
   probeFailed,
   probePassed,
   probeTimeoutMs,
-} from '../../kit/inspection.ts';
+} from '../../contract/diagnosis/inspection.ts';
+import { withSslPolicy } from '../../find/ssl-policy.ts';
 import { withPostgresClient } from '../query-once.ts';
 import { combineWithApplicationPolicy } from './application-policy.ts';
 import type { Login } from './logins.ts';

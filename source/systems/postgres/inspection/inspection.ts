@@ -9,7 +9,7 @@ import { plural } from '../../../base/format.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { judgeLimit } from '../../../model/limits.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
 import {
   type EntryPoint,
   type Gauge,
@@ -20,8 +20,8 @@ import {
   probeTimeoutMs,
   type SystemFindings,
   type SystemInspection,
-} from '../../kit/inspection.ts';
-import { findSourceAddress } from '../../kit/links.ts';
+} from '../../contract/diagnosis/inspection.ts';
+import { findSourceAddress } from '../../contract/diagnosis/links.ts';
 import { withMonitoringClient } from '../query-once.ts';
 import { type PostgresSystemName, postgresServersIn } from '../servers.ts';
 import { judgeArchiving, judgeReplay } from './backlogs.ts';

@@ -2,10 +2,10 @@ import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { readClientSettings } from '../../../config/clients/variables.ts';
 import type { LibpqSettings } from '../../../config/libpq-options.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
+import { leadsTo, type MemberPort, resolveClientPort } from '../../clients/listening.ts';
+import type { InspectionContext } from '../../contract/diagnosis/inspection.ts';
 import type { ReadOptionFile } from '../../find/libpq-restrictions.ts';
 import { joinHostPort } from '../../find/ports.ts';
-import type { InspectionContext } from '../../kit/inspection.ts';
-import { leadsTo, type MemberPort, resolveClientPort } from '../../kit/listening.ts';
 import { isPostgresSystem } from '../servers.ts';
 
 export type Login = {

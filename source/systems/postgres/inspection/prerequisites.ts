@@ -4,12 +4,12 @@
  */
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, numberOrNull, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { parseConnectionString, toLibpqSettings } from '../../../config/connection-string.ts';
 import type { LibpqSettings } from '../../../config/libpq-options.ts';
-import { arrayOrEmpty, numberOrNull, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { type PrerequisiteReader, probeTimeoutMs } from '../../kit/inspection.ts';
-import { listCertificateFiles, measureClock, requirePrograms } from '../../kit/prerequisites/facts.ts';
-import type { CertificateFile, RequiredProgram } from '../../kit/prerequisites/types.ts';
+import { listCertificateFiles, measureClock, requirePrograms } from '../../clients/read-prerequisites.ts';
+import { type PrerequisiteReader, probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
+import type { CertificateFile, RequiredProgram } from '../../contract/diagnosis/prerequisites.ts';
 import type { PostgresClient } from '../client.ts';
 import { providerSection } from '../probes/providers.ts';
 import { querySections, type Sections } from '../probes/sections.ts';

@@ -1,6 +1,6 @@
 import type { ClientSettings } from '../../../config/clients/settings.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { notProbed, type ProbeOutcome } from '../../kit/inspection.ts';
+import { notProbed, type ProbeOutcome } from '../../contract/diagnosis/inspection.ts';
 import { probeAsClient } from './client-probe.ts';
 import { defaultSecurity } from './logins.ts';
 

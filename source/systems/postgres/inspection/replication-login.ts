@@ -4,12 +4,12 @@
  */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { fallbackOnStackError } from '../../../base/errors.ts';
+import { stringOrEmpty, stringOrNull } from '../../../base/fields.ts';
 import { listLibpqServers } from '../../../config/connection-string.ts';
 import type { LibpqSettings } from '../../../config/libpq-options.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createObstacle } from '../../../model/member-reasons.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
 import type { PostgresClient } from '../client.ts';
 import { parsePasswordFile } from '../libpq.ts';
 import { querySections, toJsonLiteral } from '../probes/sections.ts';

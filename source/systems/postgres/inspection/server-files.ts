@@ -1,8 +1,8 @@
 /** Looks at a server's files through SQL, for a server that has no container. */
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { probeTimeoutMs } from '../../kit/inspection.ts';
-import type { MemberFiles } from '../../kit/prerequisites/types.ts';
+import { probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
+import type { MemberFiles } from '../../contract/diagnosis/prerequisites.ts';
 import { toJsonLiteral } from '../probes/sections.ts';
 import { withMonitoringClient } from '../query-once.ts';
 

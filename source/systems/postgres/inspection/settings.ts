@@ -1,5 +1,5 @@
 import type { MemberAccess } from '../../../model/access.ts';
-import { type LeaderSettings, probeTimeoutMs } from '../../kit/inspection.ts';
+import { type LeaderSettings, probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
 import { withMonitoringClient } from '../query-once.ts';
 
 /** Text settings are left out, because they hold each member's own paths and addresses, and may hold secrets. */

@@ -1,4 +1,4 @@
-import type { PrerequisiteReader, SystemInspection } from '../../kit/inspection.ts';
+import type { PrerequisiteReader, SystemInspection } from '../../contract/diagnosis/inspection.ts';
 import { findConfiguredDataDirectory } from '../data.ts';
 import { plainStreamFixes, streamCauses } from '../doctor/streams.ts';
 import { createPostgresInspection, postgresLogRules } from './inspection.ts';

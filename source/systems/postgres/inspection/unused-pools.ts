@@ -3,6 +3,7 @@
  * looks like a quiet one. The application's sockets differ, but long polling looks the same there, so it is only a note.
  */
 
+import { numberOrZero } from '../../../base/fields.ts';
 import { formatElapsed, plural, sanitizeLine } from '../../../base/format.ts';
 import { displayName } from '../../../base/replicas.ts';
 import type { Finding } from '../../../model/finding.ts';
@@ -10,10 +11,9 @@ import { createReason } from '../../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { countUnansweredConnections, readTcpSocketTables } from '../../../platform/processes.ts';
 import { countTcpSockets } from '../../../platform/sockets.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { numberOrZero } from '../../kit/fields.ts';
-import { type InspectionContext, probeTimeoutMs } from '../../kit/inspection.ts';
-import { findSourceAddress } from '../../kit/links.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import { type InspectionContext, probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
+import { findSourceAddress } from '../../contract/diagnosis/links.ts';
 import { queryPostgresOnce } from '../query-once.ts';
 
 const minUnanswered = 10;

@@ -6,9 +6,9 @@ import { requiresTls } from '../../../base/ssl-modes.ts';
 import { unsupportedOptionError } from '../../../config/libpq-options.ts';
 import type { TlsSetting } from '../../../model/access.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
-import { tlsNotOfferedCode } from '../../kit/failures.ts';
-import { reportHandshake } from '../../kit/prerequisites/handshakes.ts';
-import { memberTlsOptions } from '../../kit/tls.ts';
+import { tlsNotOfferedCode } from '../../clients/failures.ts';
+import { reportHandshake } from '../../clients/handshakes.ts';
+import { memberTlsOptions } from '../../clients/tls.ts';
 
 /** The SSLRequest message (PostgreSQL manual, "Message Formats"). The server replies with one byte, S or N. */
 const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);

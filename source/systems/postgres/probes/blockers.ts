@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { arrayOrEmpty, isUnknownRecord, numberOrZero, type UnknownRecord } from '../../../base/fields.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import { withTimeout } from '../../../base/wait.ts';
-import { arrayOrEmpty, isUnknownRecord, numberOrZero, type UnknownRecord } from '../../kit/fields.ts';
 import type { PostgresProbeResult } from '../types.ts';
 import { blocksVacuumSql, sessionFieldsSql } from './session-sql.ts';
 import type { PostgresStatusRow } from './status-query.ts';

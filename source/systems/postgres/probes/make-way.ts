@@ -4,7 +4,7 @@
  * probe makes a detour to another database meanwhile.
  */
 import { ignoreError } from '../../../base/debug.ts';
-import { arrayOrEmpty, numberOrZero, stringOrNull } from '../../kit/fields.ts';
+import { arrayOrEmpty, numberOrZero, stringOrNull } from '../../../base/fields.ts';
 import type { PostgresClient } from '../client.ts';
 import { closeSessions } from '../shutdown/open-sessions.ts';
 import { querySections } from './sections.ts';

@@ -1,9 +1,9 @@
+import type { UnknownRecord } from '../../../base/fields.ts';
+import { nullOnFailureOrTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import { createProbeError, errorMessageOf } from '../../kit/failures.ts';
-import type { UnknownRecord } from '../../kit/fields.ts';
-import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import { createProbeError, errorMessageOf } from '../../clients/failures.ts';
 import { classifyPostgresError, type PostgresClient } from '../client.ts';
 import { openMonitoringClient, type PeerAccess } from '../login/monitoring-client.ts';
 import { takeOwnTransactions } from '../own-transactions.ts';

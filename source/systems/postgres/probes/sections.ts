@@ -2,8 +2,9 @@
  * Queries that survive a missing or forbidden view or function, as on managed services and hardened servers. A query is a
  * list of sections, which are sent as one statement. The sections that a server refuses are left out.
  */
-import { systemErrorCodeOf } from '../../kit/failures.ts';
-import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+
+import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
+import { systemErrorCodeOf } from '../../clients/failures.ts';
 import type { PostgresClient } from '../client.ts';
 
 /** Each value is a SELECT that returns at most one row. Its key says what it reads, and is shown if that fails. */

@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
+import { numberOrNull, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { Probe } from '../../kit/connection.ts';
-import { numberOrNull, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import type { Probe } from '../../clients/connection.ts';
 import { parseConnectionString } from '../connection-string.ts';
 import type { ManagerStatus, PostgresManager, PostgresProbeResult, PostgresServerStatus } from '../types.ts';
 import { openPostgresProbe } from './probe.ts';

@@ -1,4 +1,3 @@
-import { createProbeError } from '../../kit/failures.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -8,7 +7,8 @@ import {
   stringOrEmpty,
   stringOrNull,
   type UnknownRecord,
-} from '../../kit/fields.ts';
+} from '../../../base/fields.ts';
+import { createProbeError } from '../../clients/failures.ts';
 import { incompleteRestoreSetting } from '../backup/restore-names.ts';
 import type { PostgresProbeResult } from '../types.ts';
 import type { Sections } from './sections.ts';

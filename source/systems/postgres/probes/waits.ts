@@ -11,8 +11,8 @@ import {
   stringOrEmpty,
   stringOrNull,
   type UnknownRecord,
-} from '../../kit/fields.ts';
-import { buildWaitTrees, flattenWaitTree, type WaitTree } from '../../kit/sessions.ts';
+} from '../../../base/fields.ts';
+import { buildWaitTrees, flattenWaitTree, type WaitTree } from '../../contract/sessions.ts';
 import type {
   Blockage,
   BlockingSession,

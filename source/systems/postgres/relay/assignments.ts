@@ -1,5 +1,5 @@
 /** Decides what a second run of `SET column = expression` does. A use of the old value is harmless only in known forms. */
-import type { ChangeAction } from '../../kit/relay/effects.ts';
+import type { ChangeAction } from '../../contract/relay/effects.ts';
 import { flatten, isName, isSyntax, readClause, splitAt, type Terms } from './sql-terms.ts';
 
 const accumulators = ['+', '-', '*', '/', 'not', 'concat', 'array_append', 'array_prepend', 'array_cat'];

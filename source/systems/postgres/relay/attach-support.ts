@@ -1,6 +1,6 @@
 /** What PostgreSQL is asked before a relay is attached to one of its clients. */
 import type { MemberAccess } from '../../../model/access.ts';
-import type { AttachSupport, KnownClient } from '../../kit/relay/attach-support.ts';
+import type { AttachSupport, KnownClient } from '../../contract/relay/attach-support.ts';
 import { findHbaRejection, type HbaRule, mayReadHbaRulesSql, readHbaRules } from '../inspection/hba.ts';
 import { isPostgresWritable } from '../markers.ts';
 import { withMonitoringClient, withPostgresClient } from '../query-once.ts';

@@ -1,9 +1,9 @@
 /** PostgreSQL through an attached relay. Only the way to the server is encrypted; the other stays in the client's loopback. */
 import type { Socket } from 'node:net';
+import { arrayOrEmpty } from '../../../base/fields.ts';
 import { authMethods } from '../../../base/ssl-modes.ts';
-import { arrayOrEmpty } from '../../kit/fields.ts';
-import type { ClientLogin } from '../../kit/relay/attach-support.ts';
-import { type AttachedProtocol, type Greeting, peek, tlsHandshakeByte } from '../../kit/relay/attached.ts';
+import type { ClientLogin } from '../../contract/relay/attach-support.ts';
+import { type AttachedProtocol, type Greeting, peek, tlsHandshakeByte } from '../../contract/relay/attached.ts';
 import { openPostgresSocket } from '../login/socket.ts';
 import type { PreparedTransactions } from './commits.ts';
 import { createSqlDescriber } from './effect.ts';

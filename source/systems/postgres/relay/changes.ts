@@ -1,6 +1,6 @@
 /** Reads from an SQL command which tables it changes, and how. What it cannot tell is `opaque`. */
-import { type Change, type ChangeAction, computedValue, timeValue } from '../../kit/relay/effects.ts';
-import { removeSchema } from '../../kit/relay/rows.ts';
+import { type Change, type ChangeAction, computedValue, timeValue } from '../../contract/relay/effects.ts';
+import { removeSchema } from '../../contract/relay/rows.ts';
 import { classifyAssignment } from './assignments.ts';
 import { flatten, isName, isSyntax, readClause, readQualifiedName, splitAt, type Terms } from './sql-terms.ts';
 

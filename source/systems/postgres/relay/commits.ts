@@ -3,8 +3,8 @@
  * the tag COMMIT or ROLLBACK, or until ReadyForQuery says "idle". The COMMIT of a failed transaction has the tag ROLLBACK
  * (src/backend/tcop/utility.c).
  */
-import type { CommandResult, Fate } from '../../kit/relay/effects.ts';
-import type { RelayedStatement } from '../../kit/relay/types.ts';
+import type { CommandResult, Fate } from '../../contract/relay/effects.ts';
+import type { RelayedStatement } from '../../contract/relay/types.ts';
 import { isSyntax, parseCommands, type Terms } from './sql-terms.ts';
 
 type OpenCommand = { readonly statement: RelayedStatement; readonly result: CommandResult };

@@ -1,7 +1,7 @@
 /** Describes one execution of an SQL statement. */
-import type { StatementEffect } from '../../kit/relay/effects.ts';
-import { maxStatementLength } from '../../kit/relay/messages.ts';
-import type { RelayTarget } from '../../kit/relay/types.ts';
+import type { StatementEffect } from '../../contract/relay/effects.ts';
+import { maxStatementLength } from '../../contract/relay/messages.ts';
+import type { RelayTarget } from '../../contract/relay/types.ts';
 import { createChange, readChanges } from './changes.ts';
 import { readParameters } from './parameters.ts';
 import { toSqlShape } from './shape.ts';

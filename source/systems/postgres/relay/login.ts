@@ -1,7 +1,7 @@
 /** The start of a relayed connection. The client logs in by itself, and the relay only checks how. */
 import type { AuthMethod } from '../../../base/ssl-modes.ts';
-import { malformedMessageError } from '../../kit/relay/messages.ts';
-import type { RelayLink } from '../../kit/relay/types.ts';
+import { malformedMessageError } from '../../contract/relay/messages.ts';
+import type { RelayLink } from '../../contract/relay/types.ts';
 import { bindingMechanism, type ScramAccount, type ScramBridge, startScramBridge } from './scram.ts';
 import { editBody, encodeMessage, findStringEnd, headerBytes } from './wire.ts';
 

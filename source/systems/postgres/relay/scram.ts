@@ -4,7 +4,7 @@
  * of its own address, and a client must still prove that it has that password too.
  */
 import { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
-import { malformedMessageError } from '../../kit/relay/messages.ts';
+import { malformedMessageError } from '../../contract/relay/messages.ts';
 
 export const bindingMechanism = 'SCRAM-SHA-256-PLUS';
 /** The same limit as node-postgres's, so that a server cannot block the process. */

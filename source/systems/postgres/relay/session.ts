@@ -10,8 +10,8 @@ import {
   maxPendingChanges,
   maxPendingStatements,
   maxStatementLength,
-} from '../../kit/relay/messages.ts';
-import type { RelayedStatement, RelayLink, RelaySession } from '../../kit/relay/types.ts';
+} from '../../contract/relay/messages.ts';
+import type { RelayedStatement, RelayLink, RelaySession } from '../../contract/relay/types.ts';
 import { CommitTracker, type PreparedTransactions } from './commits.ts';
 import { demoteQuery, guardName, PostgresDemotion } from './demotion.ts';
 import { createLoginFilter } from './login.ts';

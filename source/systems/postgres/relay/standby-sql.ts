@@ -1,5 +1,5 @@
 /**
- * Where a standby differs from a read-only transaction on a primary. test/drills/relay/true-demotion.integration.test.ts
+ * Where a standby differs from a read-only transaction on a primary. test/rehearsal/relay/true-demotion.integration.test.ts
  * compares each rule with a real standby.
  */
 import { tokenizeSql } from '../../../base/redact/sql-tokens.ts';

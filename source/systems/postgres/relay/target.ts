@@ -1,14 +1,14 @@
 import { StackError } from '../../../base/errors.ts';
+import { firstAnswer } from '../../../base/first-answer.ts';
 import { isSocketDirectory } from '../../../base/members.ts';
 import { type AuthMethod, authMethods } from '../../../base/ssl-modes.ts';
 import { isPostgresUri } from '../../../config/connection-string.ts';
 import { securityVariables, unsupportedOptionError } from '../../../config/libpq-options.ts';
 import type { ListedMember } from '../../../config/project-file.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { noEndpointError } from '../../kit/failures.ts';
-import { firstAnswer } from '../../kit/first-answer.ts';
-import type { HostAndPort, RelaySource, RelayTarget } from '../../kit/relay/types.ts';
-import { formatUrlLogin, redirectUrl } from '../../kit/relay/urls.ts';
+import { noEndpointError } from '../../clients/failures.ts';
+import type { HostAndPort, RelaySource, RelayTarget } from '../../contract/relay/types.ts';
+import { formatUrlLogin, redirectUrl } from '../../contract/relay/urls.ts';
 import { resolveStartLogins, toListedMember } from '../libpq.ts';
 import { openPostgresSocket } from '../login/socket.ts';
 import { isPostgresWritable } from '../markers.ts';

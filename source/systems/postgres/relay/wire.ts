@@ -1,5 +1,5 @@
 /** PostgreSQL's messages: a type byte, a length that counts itself, and a body (its manual, "Message Formats"). */
-import { type FindMessageEnd, malformedMessageError } from '../../kit/relay/messages.ts';
+import { type FindMessageEnd, malformedMessageError } from '../../contract/relay/messages.ts';
 
 export const headerBytes = 5;
 const lengthBytes = 4;

@@ -4,7 +4,7 @@
  */
 
 import type { Endpoint } from '../../../platform/platform.ts';
-import { errorMessageOf, systemErrorCodeOf } from '../../kit/failures.ts';
+import { errorMessageOf, systemErrorCodeOf } from '../../clients/failures.ts';
 
 type OpenSession = {
   readonly server: string;

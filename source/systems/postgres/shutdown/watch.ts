@@ -4,12 +4,12 @@
  * whether it is refused, and does so only as often as that is worth its cost.
  */
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, numberOrZero, recordOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
 import { isTunnel } from '../../../base/topology.ts';
 import { withTimeout } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
-import type { PollHints } from '../../kit/connection.ts';
-import { arrayOrEmpty, numberOrZero, recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import type { PollHints } from '../../clients/connection.ts';
 import { openPostgresClient, type PostgresClient } from '../client.ts';
 import { querySections, type Sections } from '../probes/sections.ts';
 import { parseClientIdentity } from '../probes/waits.ts';

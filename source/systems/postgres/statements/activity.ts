@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import type { MemberActivity } from '../../kit/sessions.ts';
-import type { StatementLoad } from '../../kit/statements.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import type { MemberActivity } from '../../contract/sessions.ts';
+import type { StatementLoad } from '../../contract/statements.ts';
 import { classifyPostgresError, type PostgresClient } from '../client.ts';
 import { openMonitoringClient } from '../login/monitoring-client.ts';
 import { countOwnTransaction } from '../own-transactions.ts';

@@ -4,8 +4,8 @@
  * counters, but no ID and no text (contrib/pg_stat_statements/expected/privileges.out).
  */
 
-import { isOwnStatement } from '../../kit/own-statements.ts';
-import { AmountWindow, maxStatements, type StatementLoad } from '../../kit/statements.ts';
+import { isOwnStatement } from '../../clients/own-statements.ts';
+import { AmountWindow, maxStatements, type StatementLoad } from '../../contract/statements.ts';
 import type { PostgresClient } from '../client.ts';
 import { toStatementText } from './text.ts';
 

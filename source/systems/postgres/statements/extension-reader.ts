@@ -1,7 +1,7 @@
 /** Decides where and when pg_stat_statements is read. */
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { StatementLoad } from '../../kit/statements.ts';
+import type { StatementLoad } from '../../contract/statements.ts';
 import { withPostgresClient } from '../query-once.ts';
 import { findExtension, type Queryable, StatementCounters } from './counters.ts';
 

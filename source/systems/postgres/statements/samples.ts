@@ -2,8 +2,8 @@
  * Estimates the load of statements from pg_stat_activity. An idle session still shows its last statement, with its start
  * and end, so a sample also sees calls that ended since the previous one.
  */
-import type { Session } from '../../kit/sessions.ts';
-import { AmountWindow, type StatementLoad } from '../../kit/statements.ts';
+import type { Session } from '../../contract/sessions.ts';
+import { AmountWindow, type StatementLoad } from '../../contract/statements.ts';
 import { toStatementText } from './text.ts';
 
 /** `startedAt` is epoch ms on the server's clock. `tookMs` is the statement's duration, so far if it is running. */

@@ -1,5 +1,5 @@
 /** The queries about a failing statement. They need no privileges, and neither read nor lock an application's table. */
-import type { StatementTarget } from '../../kit/work.ts';
+import type { StatementTarget } from '../../contract/diagnosis/work.ts';
 import { toJsonLiteral } from '../probes/sections.ts';
 
 /** Each `sql` is the object's name as a statement needs it: quoted, and with its schema. */

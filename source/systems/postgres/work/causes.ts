@@ -1,9 +1,9 @@
 /** Finds in the catalog why a statement fails. No fix here changes a row, or lifts a rule that the rows must meet. */
 
 import { formatList } from '../../../base/format.ts';
-import { isLeftToDefault } from '../../kit/client-errors/statement-target.ts';
-import { quoteIdentifier } from '../../kit/sql-identifier.ts';
-import type { CatalogCause, FailedStatement, WorkReading } from '../../kit/work.ts';
+import { isLeftToDefault } from '../../advice/client-errors/statement-target.ts';
+import { quoteIdentifier } from '../../clients/sql-identifier.ts';
+import type { CatalogCause, FailedStatement, WorkReading } from '../../contract/diagnosis/work.ts';
 import type { Catalog, TableFacts } from './catalog.ts';
 
 type Failure = FailedStatement & { readonly database: string };

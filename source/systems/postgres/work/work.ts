@@ -1,7 +1,7 @@
 /** Reads what PostgreSQL knows about a statement that keeps failing. */
 import { StackError } from '../../../base/errors.ts';
-import { probeTimeoutMs } from '../../kit/inspection.ts';
-import type { StatementWork, WorkReading } from '../../kit/work.ts';
+import { probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
+import type { StatementWork, WorkReading } from '../../contract/diagnosis/work.ts';
 import { inDatabase, withMonitoringClient } from '../query-once.ts';
 import { buildSessionSql, buildWorkSql, type Catalog } from './catalog.ts';
 import { findCatalogCause } from './causes.ts';

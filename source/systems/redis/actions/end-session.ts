@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import type { Action, ActionDependencies, ActionTarget } from '../../contract/actions/types.ts';
 import type { RedisCommand } from '../probes/client.ts';
 
 const timeoutMs = 3_000;

@@ -1,10 +1,10 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, numberOrNull, stringOrEmpty } from '../../../base/fields.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { Member } from '../../../base/topology.ts';
 import { retryOnce } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { arrayOrEmpty, numberOrNull, stringOrEmpty } from '../../kit/fields.ts';
 import { parseRedisInfo } from '../probes/probe.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { readSoleMasterName } from '../sentinel/failover.ts';

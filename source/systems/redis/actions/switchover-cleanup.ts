@@ -7,7 +7,7 @@ import { StackError } from '../../../base/errors.ts';
 import { mostFrequent } from '../../../base/members.ts';
 import { pollUntilTrue, retryOnce } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { RedisSwitchoverUndo } from '../../kit/types.ts';
+import type { RedisSwitchoverUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
 import {
   demoteToReplica,

@@ -1,8 +1,8 @@
 /** The busiest commands, from the growth of INFO commandstats. MONITOR would slow the server down. */
 import { ignoreError } from '../../../base/debug.ts';
-import type { OpenProbe } from '../../kit/connection.ts';
-import type { MemberActivity, Session } from '../../kit/sessions.ts';
-import { AmountWindow, type StatementLoad } from '../../kit/statements.ts';
+import type { OpenProbe } from '../../clients/connection.ts';
+import type { MemberActivity, Session } from '../../contract/sessions.ts';
+import { AmountWindow, type StatementLoad } from '../../contract/statements.ts';
 import { createRedisCommandProbe } from '../probes/client.ts';
 import { readOwnCommandCount } from '../probes/own-commands.ts';
 import { readRedisSessions } from './sessions.ts';

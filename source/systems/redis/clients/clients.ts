@@ -1,7 +1,7 @@
+import { arrayOrEmpty, numberOrZero } from '../../../base/fields.ts';
 import { formatBytes } from '../../../base/format.ts';
-import type { OpenProbe } from '../../kit/connection.ts';
-import { arrayOrEmpty, numberOrZero } from '../../kit/fields.ts';
-import type { ClientQueries, RefusalCounter } from '../../kit/sessions.ts';
+import type { OpenProbe } from '../../clients/connection.ts';
+import type { ClientQueries, RefusalCounter } from '../../contract/sessions.ts';
 import { createRedisCommandProbe, parseInfoReply } from '../probes/client.ts';
 import { openRedisSession } from '../probes/session.ts';
 import { openRedisActivityProbe } from './activity.ts';

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { OpenProbe } from '../../kit/connection.ts';
-import { arrayOrEmpty, numberOrZero } from '../../kit/fields.ts';
-import type { KeyScanResult, LargeKey } from '../../kit/sessions.ts';
+import { arrayOrEmpty, numberOrZero } from '../../../base/fields.ts';
+import type { OpenProbe } from '../../clients/connection.ts';
+import type { KeyScanResult, LargeKey } from '../../contract/sessions.ts';
 import { createRedisCommandProbe, type SendRedisCommands } from '../probes/client.ts';
 
 /** Keys per SCAN call. Redis blocks other clients during the call, and this many keys take less than a millisecond. */

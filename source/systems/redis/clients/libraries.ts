@@ -1,4 +1,4 @@
-import type { ClientLibrary } from '../../kit/drills/client-libraries.ts';
+import type { ClientLibrary } from '../../../model/drills/client-libraries.ts';
 
 const ignoreErrors = { setup: "client.on('error', console.error)" };
 const ioredisChanges = {

@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import { hostOfAddress } from '../../../base/members.ts';
 import { redactRedisCommand } from '../../../base/redact/arguments.ts';
-import type { OpenProbe } from '../../kit/connection.ts';
-import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
-import type { Session, SlowCommand } from '../../kit/sessions.ts';
+import type { OpenProbe } from '../../clients/connection.ts';
+import type { Session, SlowCommand } from '../../contract/sessions.ts';
 import {
   createRedisCommandProbe,
   parseInfoReply,

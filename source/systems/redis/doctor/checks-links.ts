@@ -1,9 +1,9 @@
 import type { Finding } from '../../../model/finding.ts';
-import { type CauseSearch, toCauses } from '../../kit/cause-search.ts';
-import { createFinding, type DoctorCheck } from '../../kit/check.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import { diagnoseReplicationFromLog } from '../../kit/facts-state.ts';
-import type { CrashCause } from '../../kit/restart-causes.ts';
+import { diagnoseReplicationFromLog } from '../../advice/facts-state.ts';
+import type { CrashCause } from '../../advice/restart-causes.ts';
+import { type CauseSearch, toCauses } from '../../contract/diagnosis/cause-search.ts';
+import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { RedisRow } from '../types.ts';
 
 const replication = 'redis src/replication.c';

@@ -1,8 +1,8 @@
 import { formatDuration, formatList } from '../../../base/format.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { createFinding, type DoctorCheck } from '../../kit/check.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
-import { countSystemMembers, listProbeResults } from '../../kit/facts-state.ts';
+import { countSystemMembers, listProbeResults } from '../../advice/facts-state.ts';
+import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { findRedisReplicationSets } from '../replication-sets.ts';
 import { changedPasswordSearch, nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';

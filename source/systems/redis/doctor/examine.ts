@@ -1,6 +1,6 @@
+import { numberOrNull, numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { numberOrNull, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
-import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
+import { doctorQueryTimeoutMs } from '../../clients/read-failures.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession } from '../probes/session.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';

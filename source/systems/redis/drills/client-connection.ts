@@ -1,10 +1,10 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
+import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { ClientConnection, ServerIdentity } from '../../kit/drills/client-route.ts';
-import { ledgerRequestTimeoutMs, type WriteOutcome } from '../../kit/drills/ledger-store.ts';
-import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
+import type { ClientConnection, ServerIdentity } from '../../contract/drills/client-route.ts';
+import { ledgerRequestTimeoutMs, type WriteOutcome } from '../../contract/drills/ledger-store.ts';
 import { parseInfoReply, type RedisClient, type RedisCommand, translateRedisError } from '../probes/client.ts';
 import { classifyRedisWriteError, ledgerKeyOf, openRedisMemberClient, placeholderElement } from './ledger.ts';
 import { registerAdvertisedServer, type ServerDirectory } from './server-directory.ts';

@@ -1,9 +1,9 @@
 /** Reaches Redis as a client library does: at one address, through a Sentinel, or by following a cluster's redirections. */
 import { StackError } from '../../../base/errors.ts';
+import { stringOrEmpty } from '../../../base/fields.ts';
+import { firstAnswer } from '../../../base/first-answer.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
-import type { ClientRoute, ClientRouteSource } from '../../kit/drills/client-route.ts';
-import { stringOrEmpty } from '../../kit/fields.ts';
-import { firstAnswer } from '../../kit/first-answer.ts';
+import type { ClientRoute, ClientRouteSource } from '../../contract/drills/client-route.ts';
 import type { RedisCommand } from '../probes/client.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
 import { withConnection } from './client-connection.ts';

@@ -1,9 +1,9 @@
 /** The routes to a Redis Cluster: one for each shard, because shards fail over independently. */
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { ClientRoute } from '../../kit/drills/client-route.ts';
-import { finalReadTimeoutMs } from '../../kit/drills/ledger-store.ts';
-import { arrayOrEmpty } from '../../kit/fields.ts';
+import type { ClientRoute } from '../../contract/drills/client-route.ts';
+import { finalReadTimeoutMs } from '../../contract/drills/ledger-store.ts';
 import { type RedisRouteConnection, withConnection } from './client-connection.ts';
 import { ledgerKeyOf } from './ledger.ts';
 import { createMasterRoute } from './master-route.ts';

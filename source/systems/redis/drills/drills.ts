@@ -7,7 +7,7 @@ import {
   holdUntilRecovered,
   nothingToUndo,
   optionalNameToList,
-} from '../../kit/drills/drill-support.ts';
+} from '../../contract/drills/drill-support.ts';
 import { predictRedisDowntime } from './predict.ts';
 
 /** The old master is demoted after the Sentinel's next INFO poll, sent every 10 s (sentinel.c, SENTINEL_INFO_PERIOD). */

@@ -1,5 +1,5 @@
-import type { LossUnknown } from '../../kit/drills/outage-types.ts';
-import { stringOrEmpty } from '../../kit/fields.ts';
+import { stringOrEmpty } from '../../../base/fields.ts';
+import type { LossUnknown } from '../../../model/drills/outage.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 
 export const evictionCommands: readonly RedisCommand[] = [

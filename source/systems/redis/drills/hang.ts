@@ -7,7 +7,7 @@
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { waitUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { SystemUndo } from '../../kit/types.ts';
+import type { SystemUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
 import type { RedisCommand } from '../probes/client.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';

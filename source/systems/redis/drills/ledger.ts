@@ -3,9 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { formatMemberWithAddress } from '../../kit/connection.ts';
-import type { ConnectionPurpose } from '../../kit/connection-budget.ts';
+import { formatMemberWithAddress } from '../../clients/connection.ts';
+import type { ConnectionPurpose } from '../../clients/connection-budget.ts';
+import { createProbeError, errorMessageOf, noEndpointError, toSocketError } from '../../clients/failures.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -13,9 +15,7 @@ import {
   ledgerRequestTimeoutMs,
   requireLedgerMemberAccess,
   type WriteOutcome,
-} from '../../kit/drills/ledger-store.ts';
-import { createProbeError, errorMessageOf, noEndpointError, toSocketError } from '../../kit/failures.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
+} from '../../contract/drills/ledger-store.ts';
 import { openRedisClient, type RedisClient, type RedisCommand, translateRedisError } from '../probes/client.ts';
 import { evictionCommands, explainEviction } from './evictions.ts';
 

@@ -1,9 +1,9 @@
 /** The test writes on one Redis master. They are the elements of one set, whose key contains the id of the run. */
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
-import type { ClientRoute, TestData } from '../../kit/drills/client-route.ts';
-import { finalReadTimeoutMs } from '../../kit/drills/ledger-store.ts';
-import { createProbeError } from '../../kit/failures.ts';
-import { firstAnswer } from '../../kit/first-answer.ts';
+import { firstAnswer } from '../../../base/first-answer.ts';
+import { createProbeError } from '../../clients/failures.ts';
+import type { ClientRoute, TestData } from '../../contract/drills/client-route.ts';
+import { finalReadTimeoutMs } from '../../contract/drills/ledger-store.ts';
 import { type RedisCommand, translateRedisError } from '../probes/client.ts';
 import {
   awaitReply,

@@ -1,6 +1,6 @@
+import { numberOrZero } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { OpenConnections } from '../../kit/drills/single-server.ts';
-import { numberOrZero } from '../../kit/fields.ts';
+import type { OpenConnections } from '../../contract/drills/single-server.ts';
 import { parseRedisClientList } from '../clients/sessions.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession } from '../probes/session.ts';

@@ -1,4 +1,5 @@
-import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
+import type { DowntimePrediction } from '../../../model/drills/report.ts';
+import { causesPeerTimeouts, makesMemberUnavailable } from '../../contract/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
   governedBy,
@@ -8,9 +9,8 @@ import {
   predictionStep,
   predictNoDowntime,
   sumPredictionSteps,
-} from '../../kit/drills/prediction-steps.ts';
-import type { DowntimePrediction } from '../../kit/drills/report-types.ts';
-import type { Fault } from '../../kit/drills/types.ts';
+} from '../../contract/drills/prediction-steps.ts';
+import type { Fault } from '../../contract/drills/types.ts';
 import { longestSentinelTimeouts } from '../sentinel/rules.ts';
 
 /** Sentinels query each other once a second (sentinel.c, SENTINEL_ASK_PERIOD) and ping each node at least as often. */

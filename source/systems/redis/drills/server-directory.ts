@@ -1,11 +1,11 @@
+import { omitNullish, stringOrEmpty } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { findMemberByAddress, resolveAdvertisedHost } from '../../../base/members.ts';
 import { parseSslMode } from '../../../base/ssl-modes.ts';
 import type { MemberAccess } from '../../../model/access.ts';
+import type { ClientRouteSource } from '../../contract/drills/client-route.ts';
+import { requireLedgerMemberAccess } from '../../contract/drills/ledger-store.ts';
 import { joinHostPort } from '../../find/ports.ts';
-import type { ClientRouteSource } from '../../kit/drills/client-route.ts';
-import { requireLedgerMemberAccess } from '../../kit/drills/ledger-store.ts';
-import { omitNullish, stringOrEmpty } from '../../kit/fields.ts';
 
 /** The Redis servers that a client knows, by name. It starts with the seeds, and grows as those refer to others. */
 export type ServerDirectory = {

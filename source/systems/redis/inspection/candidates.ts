@@ -1,12 +1,12 @@
 /** Checks whether a replica could be promoted, and would then serve the master's clients. The Sentinels check neither. */
 
+import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import { formatBytes, formatList, plural } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createObstacle } from '../../../model/member-reasons.ts';
 import { requireCapability } from '../../../platform/platform.ts';
-import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
-import type { InspectionContext } from '../../kit/inspection.ts';
+import type { InspectionContext } from '../../contract/diagnosis/inspection.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import type { RedisSession } from '../probes/session.ts';
 import { withRedisSession } from './client-probe.ts';

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { errorMessageOf } from '../../kit/failures.ts';
+import { errorMessageOf } from '../../clients/failures.ts';
 import {
   type EntryPoint,
   type KnownError,
@@ -8,7 +8,7 @@ import {
   type ProbeOutcome,
   probePassed,
   probeTimeoutMs,
-} from '../../kit/inspection.ts';
+} from '../../contract/diagnosis/inspection.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { redisRefusals } from '../rows.ts';
 

@@ -1,6 +1,6 @@
 /** Redis logs no errors of clients, but from 6.2 on it counts the failures of each command (INFO commandstats). */
 import type { MemberAccess } from '../../../model/access.ts';
-import type { CommandCounts } from '../../kit/work.ts';
+import type { CommandCounts } from '../../contract/diagnosis/work.ts';
 import { parseErrorCounts } from '../probes/error-counts.ts';
 import { withRedisSession } from './client-probe.ts';
 

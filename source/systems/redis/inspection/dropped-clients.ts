@@ -1,4 +1,4 @@
-import type { LogRules } from '../../kit/inspection.ts';
+import type { LogRules } from '../../contract/diagnosis/inspection.ts';
 
 const source = 'redis src/networking.c';
 

@@ -3,11 +3,10 @@
  * gauges (usage against a limit) and findings. If a check fails, `unchecked.attempt` notes that and returns null.
  */
 
+import { numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { judgeLimit } from '../../../model/limits.ts';
-import { readMemberConfig } from '../../find/config.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
 import {
   type EntryPoint,
   type Gauge,
@@ -16,7 +15,8 @@ import {
   probeTimeoutMs,
   type SystemFindings,
   type SystemInspection,
-} from '../../kit/inspection.ts';
+} from '../../contract/diagnosis/inspection.ts';
+import { readMemberConfig } from '../../find/config.ts';
 import { findRedisDataDirectory } from '../data.ts';
 import { redisDiscovery } from '../discovery.ts';
 import { linkCauses, linkRestoredPattern } from '../doctor/checks-links.ts';

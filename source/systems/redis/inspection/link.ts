@@ -2,18 +2,18 @@
 
 import { createHash } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import { nameSetting } from '../../../config/clients/settings.ts';
 import type { LinkProblem } from '../../../model/link.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
-import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import {
   adviseSetting,
   type LinkAttempt,
   type LinkCheck,
   type MemberLink,
   nameServerPassword,
-} from '../../kit/links.ts';
+} from '../../contract/diagnosis/links.ts';
 import { listStalePeers } from '../shards.ts';
 import { withRedisSession } from './client-probe.ts';
 import { readUsers } from './users.ts';

@@ -5,16 +5,16 @@
 
 import { createHash } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, numberOrNull, stringOrEmpty, stringOrNull, type UnknownRecord } from '../../../base/fields.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createObstacle, createReason } from '../../../model/member-reasons.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import { listCertificateFiles, measureClock } from '../../clients/read-prerequisites.ts';
+import type { InspectionContext, PrerequisiteReader } from '../../contract/diagnosis/inspection.ts';
+import type { CertificateFile, RequiredProgram } from '../../contract/diagnosis/prerequisites.ts';
 import { optionValue } from '../../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
 import type { DiscoveryRules } from '../../find/discovery-types.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { arrayOrEmpty, numberOrNull, stringOrEmpty, stringOrNull, type UnknownRecord } from '../../kit/fields.ts';
-import type { InspectionContext, PrerequisiteReader } from '../../kit/inspection.ts';
-import { listCertificateFiles, measureClock } from '../../kit/prerequisites/facts.ts';
-import type { CertificateFile, RequiredProgram } from '../../kit/prerequisites/types.ts';
 import { redisDiscovery, sentinelDiscovery } from '../discovery.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import type { RedisSession } from '../probes/session.ts';

@@ -1,7 +1,7 @@
+import { numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
-import type { InspectionContext } from '../../kit/inspection.ts';
-import { judgeAttempts, judgeBacklog, minRepeatedAttempts } from '../../kit/prerequisites/backlogs.ts';
+import { judgeAttempts, judgeBacklog, minRepeatedAttempts } from '../../advice/backlogs.ts';
+import type { InspectionContext } from '../../contract/diagnosis/inspection.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import type { RedisSession } from '../probes/session.ts';
 import { withRedisSession } from './client-probe.ts';

@@ -8,7 +8,7 @@ import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
 import { type ContainerLog, readLogLines } from '../../../platform/log-lines.ts';
 import { requireCapability } from '../../../platform/platform.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
 
 /** `configFile` is from INFO. @throws StackError */
 export async function findUnwritableFolder(target: ExaminedMember, configFile: string): Promise<readonly Finding[]> {

@@ -1,4 +1,4 @@
-import { stringOrEmpty } from '../../kit/fields.ts';
+import { stringOrEmpty } from '../../../base/fields.ts';
 import type { RedisCommand } from '../probes/client.ts';
 import type { RedisSession } from '../probes/session.ts';
 

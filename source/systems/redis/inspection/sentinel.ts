@@ -1,14 +1,19 @@
 /** Checks that each Sentinel tells clients the master's address, and that it can take part in a failover vote. */
 
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createObstacle } from '../../../model/member-reasons.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { errorMessageOf } from '../../kit/failures.ts';
-import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { type EntryPoint, probeFailed, probePassed, type SystemInspection } from '../../kit/inspection.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import { errorMessageOf } from '../../clients/failures.ts';
+import {
+  type EntryPoint,
+  probeFailed,
+  probePassed,
+  type SystemInspection,
+} from '../../contract/diagnosis/inspection.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { knownRedisErrors, skipIfNotPermitted, withRedisSession } from './client-probe.ts';
 import { findSentinelProblem, findUserLeftBehind } from './link.ts';

@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
-import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import type { LeaderSettings } from '../../kit/inspection.ts';
+import type { LeaderSettings } from '../../contract/diagnosis/inspection.ts';
 import type { RedisCommand } from '../probes/client.ts';
 import { withRedisSession } from './client-probe.ts';
 

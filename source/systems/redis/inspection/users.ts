@@ -1,5 +1,5 @@
 /** ACL users are not replicated (redis/redis#6738), so a replica may lack one that the master's clients need. */
-import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import type { RedisCommand } from '../probes/client.ts';
 import type { RedisSession } from '../probes/session.ts';
 

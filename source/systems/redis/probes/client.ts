@@ -5,23 +5,23 @@ import { debug } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { Credentials, MemberAccess } from '../../../model/access.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
-import { loginOwnerOf, trackLogin } from '../../find/login-backoff.ts';
 import {
   createPersistentProbe,
   formatMemberWithAddress,
   type Probe,
   type ProbeConnection,
-} from '../../kit/connection.ts';
-import { type ConnectionPurpose, ConnectionSlot, loginRequest } from '../../kit/connection-budget.ts';
+} from '../../clients/connection.ts';
+import { type ConnectionPurpose, ConnectionSlot, loginRequest } from '../../clients/connection-budget.ts';
 import {
   createProbeError,
   errorMessageOf,
   missingPasswordError,
   systemErrorCodeOf,
   toSocketError,
-} from '../../kit/failures.ts';
-import { reportHandshake } from '../../kit/prerequisites/handshakes.ts';
-import { memberTlsOptions } from '../../kit/tls.ts';
+} from '../../clients/failures.ts';
+import { reportHandshake } from '../../clients/handshakes.ts';
+import { memberTlsOptions } from '../../clients/tls.ts';
+import { loginOwnerOf, trackLogin } from '../../find/login-backoff.ts';
 import { countOwnError } from './error-counts.ts';
 import { countOwnCommand } from './own-commands.ts';
 

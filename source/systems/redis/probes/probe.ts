@@ -1,7 +1,7 @@
+import { arrayOrEmpty, numberOrNull, numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import { createProbeError } from '../../kit/failures.ts';
-import { arrayOrEmpty, numberOrNull, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import { createProbeError } from '../../clients/failures.ts';
 import type { RedisClusterView, RedisProbeResult } from '../types.ts';
 import {
   openRedisClient,

@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
+import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { formatMemberWithAddress } from '../../kit/connection.ts';
-import { noEndpointError } from '../../kit/failures.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
+import { formatMemberWithAddress } from '../../clients/connection.ts';
+import { noEndpointError } from '../../clients/failures.ts';
 import type { RedisClient, RedisCommand } from './client.ts';
 
 export type RedisSession = {

@@ -2,11 +2,11 @@
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
 import { displayName } from '../../../base/replicas.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
-import { type InspectionContext, probeTimeoutMs } from '../../kit/inspection.ts';
+import { type InspectionContext, probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
 import { readRedisSessions } from '../clients/sessions.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import {

@@ -1,6 +1,6 @@
 /** What Redis is asked before a relay is attached to one of its clients. */
-import { arrayOrEmpty } from '../../kit/fields.ts';
-import type { AttachSupport } from '../../kit/relay/attach-support.ts';
+import { arrayOrEmpty } from '../../../base/fields.ts';
+import type { AttachSupport } from '../../contract/relay/attach-support.ts';
 import { openRedisSession } from '../probes/session.ts';
 import { RedisKeyReader } from './key-reader.ts';
 

@@ -1,7 +1,7 @@
 /** Redis through an attached relay. A Sentinel needs none, because the addresses that it gives out are redirected. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { type AttachedProtocol, peek, tlsHandshakeByte } from '../../kit/relay/attached.ts';
+import { type AttachedProtocol, peek, tlsHandshakeByte } from '../../contract/relay/attached.ts';
 import { parseWriteCommands } from './commands.ts';
 import { describeCommand } from './effect.ts';
 import { RedisRelaySession } from './session.ts';

@@ -1,6 +1,6 @@
 /** What the relay knows about Redis commands. Names are in upper case. */
 import { createHash } from 'node:crypto';
-import { arrayOrEmpty } from '../../kit/fields.ts';
+import { arrayOrEmpty } from '../../../base/fields.ts';
 
 export type IsWrite = (name: string, subcommand: string) => boolean;
 

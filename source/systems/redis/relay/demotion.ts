@@ -1,8 +1,8 @@
 /**
  * Makes a relayed connection answer as a replica does. Redis has no read-only mode for a single connection.
- * test/drills/relay/true-demotion.integration.test.ts compares the answers with those of a real replica.
+ * test/rehearsal/relay/true-demotion.integration.test.ts compares the answers with those of a real replica.
  */
-import { maxPendingChanges } from '../../kit/relay/messages.ts';
+import { maxPendingChanges } from '../../contract/relay/messages.ts';
 import { type IsWrite, isScript } from './commands.ts';
 import { createEndFinder, formatBlob } from './wire.ts';
 

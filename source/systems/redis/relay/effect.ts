@@ -1,5 +1,5 @@
 /** Describes one execution of a Redis command (redis.io/docs/latest/commands). */
-import type { Change, ChangeAction, StatementEffect } from '../../kit/relay/effects.ts';
+import type { Change, ChangeAction, StatementEffect } from '../../contract/relay/effects.ts';
 import { type IsWrite, isScript, nameKey, toCommandShape } from './commands.ts';
 import { readWords } from './wire.ts';
 

@@ -4,8 +4,9 @@
  * caching reference", on the broadcasting mode).
  */
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty } from '../../../base/fields.ts';
+import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { arrayOrEmpty } from '../../kit/fields.ts';
 import {
   keyValueColumn,
   maxChangedRows,
@@ -16,8 +17,7 @@ import {
   readingTimeoutMs,
   type UnreadTable,
   type WritingStatement,
-} from '../../kit/relay/rows.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
+} from '../../contract/relay/rows.ts';
 import { openRedisMemberClient } from '../drills/ledger.ts';
 import { type RedisClient, type RedisCommand, translateRedisError } from '../probes/client.ts';
 import { nameKey } from './commands.ts';

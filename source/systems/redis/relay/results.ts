@@ -1,5 +1,5 @@
 /** Reads from Redis's answers whether commands took effect (Redis documentation, "Transactions"). */
-import type { CommandResult, Fate } from '../../kit/relay/effects.ts';
+import type { CommandResult, Fate } from '../../contract/relay/effects.ts';
 import { isScript } from './commands.ts';
 import { splitElements } from './wire.ts';
 

@@ -1,12 +1,12 @@
 /** Pairs Redis's answers with their commands. Each command gets one answer, in order, except around subscriptions. */
-import type { CommandResult } from '../../kit/relay/effects.ts';
+import type { CommandResult } from '../../contract/relay/effects.ts';
 import {
   createMessageFilter,
   malformedMessageError,
   maxPendingChanges,
   maxPendingStatements,
-} from '../../kit/relay/messages.ts';
-import type { RelayedStatement, RelayLink, RelaySession } from '../../kit/relay/types.ts';
+} from '../../contract/relay/messages.ts';
+import type { RelayedStatement, RelayLink, RelaySession } from '../../contract/relay/types.ts';
 import { formatCommand, type IsWrite, isBlocking, isConnectionCommand } from './commands.ts';
 import { type ChangeAnswer, type DemotedCommand, RedisDemotion, readOnlyText, unblockedAnswer } from './demotion.ts';
 import { emptyAnswer, inspectedBytes, readQueuedResults, readResult, withoutAnswer } from './results.ts';

@@ -1,5 +1,5 @@
 /** Finds the ends of RESP2 and RESP3 messages (Redis documentation, "Redis serialization protocol specification"). */
-import { type FindMessageEnd, malformedMessageError } from '../../kit/relay/messages.ts';
+import { type FindMessageEnd, malformedMessageError } from '../../contract/relay/messages.ts';
 
 const newline = 10;
 const maxRequestLineBytes = 65_536;

@@ -1,10 +1,10 @@
 import { StackError } from '../../../base/errors.ts';
+import { stringOrEmpty } from '../../../base/fields.ts';
 import { formatList } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
-import { findMemberAccess, respondingMemberNames } from '../../kit/actions/targets.ts';
-import { stringOrEmpty } from '../../kit/fields.ts';
-import { createActionPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies } from '../../kit/types.ts';
+import { createActionPreview } from '../../contract/actions/preview.ts';
+import { findMemberAccess, respondingMemberNames } from '../../contract/actions/targets.ts';
+import type { Action, ActionDependencies } from '../../contract/actions/types.ts';
 
 const queryTimeoutMs = 2_000;
 

@@ -1,5 +1,5 @@
 import type { ChangeEvent, Fact } from '../../../base/events.ts';
-import { createChangeEvent, pairRowsByName } from '../../kit/changes.ts';
+import { createChangeEvent, pairRowsByName } from '../../contract/changes.ts';
 import type { FactInterpretation } from '../../system.ts';
 import {
   describeSentinelDisagreement,

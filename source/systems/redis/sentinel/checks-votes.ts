@@ -1,9 +1,9 @@
 import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { type CauseSearch, readFactsOf, toCauses } from '../../kit/cause-search.ts';
-import { createFinding, type DoctorCheck } from '../../kit/check.ts';
-import type { DoctorFacts } from '../../kit/doctor-facts.ts';
+import { type CauseSearch, readFactsOf, toCauses } from '../../contract/diagnosis/cause-search.ts';
+import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import { readSentinelFacts, type SentinelFacts } from './examine.ts';
 import { countStalePeers } from './peers.ts';
 

@@ -5,7 +5,7 @@ import {
   faultObservationMs,
   holdForDuration,
   optionalNameToList,
-} from '../../kit/drills/drill-support.ts';
+} from '../../contract/drills/drill-support.ts';
 import { sentinelTiltMessage } from './event-builders.ts';
 
 export const sentinelDrills: DrillSupport = {

@@ -1,7 +1,7 @@
 import type { ChangeEvent } from '../../../base/events.ts';
 import { formatList } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import { createChangeEvent, eventFactFields } from '../../kit/changes.ts';
+import { createChangeEvent, eventFactFields } from '../../contract/changes.ts';
 
 /** `sdown`: one Sentinel considers the master down. `odown`: a quorum of Sentinels agrees on that. */
 export type SentinelDownFlag = 'sdown' | 'odown';

@@ -1,7 +1,7 @@
 import type { PushNotification } from '../../../base/events.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { Member } from '../../../base/topology.ts';
-import { createChangeEvent } from '../../kit/changes.ts';
+import { createChangeEvent } from '../../contract/changes.ts';
 import {
   describeSentinelDisagreement,
   masterAgreementEvent,

@@ -1,9 +1,9 @@
+import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
+import { nullOnFailureOrTimeout } from '../../../base/timeout.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { requireCapability } from '../../../platform/platform.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
-import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
-import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../clients/read-failures.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { mayLoseNames } from './host-names.ts';

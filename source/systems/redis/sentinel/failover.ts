@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
 
 const timeoutMs = 1_000;

@@ -7,8 +7,8 @@ import { isIP } from 'node:net';
 import { findMemberByAddress, hostOfAddress } from '../../../base/members.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
-import type { CauseContext, CauseSearch } from '../../kit/cause-search.ts';
-import type { ExaminedMember } from '../../kit/connection.ts';
+import type { ExaminedMember } from '../../clients/connection.ts';
+import type { CauseContext, CauseSearch } from '../../contract/diagnosis/cause-search.ts';
 
 /** Whether a Sentinel's names come from the engine, which forgets a stopped container. DNS and orchestrators do not. */
 export function mayLoseNames({ platform, details }: ExaminedMember): boolean {

@@ -1,7 +1,7 @@
 import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
-import { describeToleratedLoss, type SystemOperations } from '../../kit/actions/operations.ts';
-import type { ScaleDownRules } from '../../kit/actions/scale-down.ts';
+import { describeToleratedLoss, type SystemOperations } from '../../contract/actions/operations.ts';
+import type { ScaleDownRules } from '../../contract/actions/scale-down.ts';
 import { createRedisConsole } from '../console.ts';
 import { sentinelActions } from './actions.ts';
 

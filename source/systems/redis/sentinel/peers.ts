@@ -9,7 +9,7 @@ import type { Finding, FindingCode } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
 import type { MemberWithAvailability } from '../../../model/presence.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
-import { redisRiskyFixes } from '../../kit/risky-fixes/redis.ts';
+import { redisRiskyFixes } from '../../advice/risky-fixes/redis.ts';
 import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from './types.ts';
 
 /** Docker's networks are /16 at most. */

@@ -1,7 +1,13 @@
+import {
+  arrayOrEmpty,
+  isUnknownRecord,
+  numberOrZero,
+  stringOrEmpty,
+  type UnknownRecord,
+} from '../../../base/fields.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import { createProbeError } from '../../kit/failures.ts';
-import { arrayOrEmpty, isUnknownRecord, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import { createProbeError } from '../../clients/failures.ts';
 import {
   openRedisClient,
   parseInfoReply,

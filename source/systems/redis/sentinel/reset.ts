@@ -1,10 +1,10 @@
 import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
+import { numberOrZero } from '../../../base/fields.ts';
 import { formatList } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
 import { pollUntilTrue } from '../../../base/wait.ts';
-import { numberOrZero } from '../../kit/fields.ts';
-import type { ActionDependencies } from '../../kit/types.ts';
+import type { ActionDependencies } from '../../contract/actions/types.ts';
 import {
   findNodeByAddress,
   openRedisNodes,

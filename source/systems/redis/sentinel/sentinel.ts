@@ -1,4 +1,4 @@
-import { latencyMetric } from '../../kit/metrics.ts';
+import { latencyMetric } from '../../contract/metrics.ts';
 import type { System } from '../../system.ts';
 import { splitRedisByMaster } from '../clusters.ts';
 import { sentinelDiscovery } from '../discovery.ts';

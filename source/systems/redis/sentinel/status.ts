@@ -1,6 +1,6 @@
 import * as format from '../../../base/format.ts';
 import { cell, rightAlignedCell } from '../../../text/plain-table.ts';
-import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../../kit/status.ts';
+import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../../contract/status.ts';
 import type { SentinelReport, SentinelRow } from './types.ts';
 
 function masterStatusOf({ odown, sdown }: SentinelRow): string | null {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../../../base/debug.ts';
 import type { PushNotification } from '../../../base/events.ts';
+import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
 import { openRedisClient } from '../probes/client.ts';
 import { createSentinelEventReader, type SentinelEvent } from './events.ts';
 import { parseSentinelStatus, sentinelStatusCommands } from './probe.ts';

@@ -1,4 +1,4 @@
-import type { DescribeTopology } from '../../kit/topology.ts';
+import type { DescribeTopology } from '../../contract/topology.ts';
 import type { SentinelReport } from './types.ts';
 
 function describeView({ odown, sdown }: SentinelReport['members'][number]): string {

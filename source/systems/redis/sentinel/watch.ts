@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
 import { formatSeconds } from '../../../base/format.ts';
+import { withMemberTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { errorMessageOf } from '../../kit/failures.ts';
-import { withMemberTimeout } from '../../kit/timeout.ts';
+import { errorMessageOf } from '../../clients/failures.ts';
 import type { FailoverSubscription } from '../../system.ts';
 import { openRedisClient, type RedisClient } from '../probes/client.ts';
 import { createSentinelDeduplicator, interpretSentinelMessage } from './messages.ts';

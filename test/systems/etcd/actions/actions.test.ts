@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MemberAccess } from '../../../../source/model/access.ts';
+import type { Action } from '../../../../source/systems/contract/actions/types.ts';
 import { etcdActions } from '../../../../source/systems/etcd/actions/actions.ts';
-import type { Action } from '../../../../source/systems/kit/types.ts';
 import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';

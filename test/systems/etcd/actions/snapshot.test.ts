@@ -2,8 +2,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
+import type { EtcdGateway } from '../../../../source/systems/clients/etcd-api/gateway.ts';
 import { saveEtcdSnapshot } from '../../../../source/systems/etcd/actions/snapshot.ts';
-import type { EtcdGateway } from '../../../../source/systems/kit/etcd-api/gateway.ts';
 import { errorWithCode } from '../../../helpers/code-matchers.ts';
 
 const database = randomBytes(100_000);

@@ -1,8 +1,8 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { openLedger } from '../../../../source/drills/observe/ledgers.ts';
+import { openLedger } from '../../../../source/ledger/ledgers.ts';
 import type { MemberAccess } from '../../../../source/model/access.ts';
-import type { Ledger } from '../../../../source/systems/kit/drills/ledger-types.ts';
+import type { Ledger } from '../../../../source/model/drills/ledger.ts';
 import { accessTo } from '../../fake-server.ts';
 
 type Reply = { readonly status?: number; readonly body: unknown } | 'hangs' | 'resets';

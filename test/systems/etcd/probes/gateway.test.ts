@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { etcdPrefixRange, openEtcdGateway, toBase64 } from '../../../../source/systems/kit/etcd-api/gateway.ts';
+import { etcdPrefixRange, openEtcdGateway, toBase64 } from '../../../../source/systems/clients/etcd-api/gateway.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { errorWithCode } from '../../../helpers/code-matchers.ts';
 import { accessTo } from '../../fake-server.ts';

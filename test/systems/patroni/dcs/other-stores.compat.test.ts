@@ -3,8 +3,8 @@
 // Patroni on Raft, ZooKeeper and Consul. The stacks run side by side, because they mostly wait for leases to expire.
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import type { DrillReport } from '../../../../source/model/drills/report.ts';
 import type { Report } from '../../../../source/model/report.ts';
-import type { DrillReport } from '../../../../source/systems/kit/drills/report-types.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import { defineForeignStack, waitForReport } from '../../../helpers/foreign-stack.ts';
 import { buildAlternativeImage } from '../../../helpers/other-image.ts';

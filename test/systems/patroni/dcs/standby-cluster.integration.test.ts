@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { DrillReport } from '../../../../source/systems/kit/drills/report-types.ts';
+import type { DrillReport } from '../../../../source/model/drills/report.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import { etcdService, foreignStackForFile } from '../../../helpers/foreign-stack.ts';
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { openLedger } from '../../../../source/drills/observe/ledgers.ts';
-import type { Ledger } from '../../../../source/systems/kit/drills/ledger-types.ts';
+import { openLedger } from '../../../../source/ledger/ledgers.ts';
+import type { Ledger } from '../../../../source/model/drills/ledger.ts';
 import { type FakePostgresReply, startPostgres } from '../../../drills/fake-postgres.ts';
 import { accessTo, type FakeServer, startServer } from '../../fake-server.ts';
 

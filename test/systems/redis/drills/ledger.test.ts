@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { deleteTestWrites, openLedger } from '../../../../source/drills/observe/ledgers.ts';
-import { tallyWrites } from '../../../../source/drills/observe/tally.ts';
-import type { Ledger } from '../../../../source/systems/kit/drills/ledger-types.ts';
+import { deleteTestWrites, openLedger } from '../../../../source/ledger/ledgers.ts';
+import { tallyWrites } from '../../../../source/ledger/tally.ts';
+import type { Ledger } from '../../../../source/model/drills/ledger.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort, type FakeServer, startServer } from '../../fake-server.ts';
 

@@ -1,5 +1,12 @@
 import { logIgnoredError } from '../../../../base/debug.ts';
 import { StackError } from '../../../../base/errors.ts';
+import {
+  arrayOrEmpty,
+  numberOrNull,
+  recordOrEmpty,
+  stringOrEmpty,
+  type UnknownRecord,
+} from '../../../../base/fields.ts';
 import { findMemberByAddress } from '../../../../base/members.ts';
 import type { Member } from '../../../../base/topology.ts';
 import { startCountdown } from '../../../../base/wait.ts';
@@ -10,9 +17,8 @@ import {
   fromBase64,
   openEtcdGateway,
   toBase64,
-} from '../../../kit/etcd-api/gateway.ts';
-import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../kit/fields.ts';
-import { openMemberHttpClient } from '../../../kit/http.ts';
+} from '../../../clients/etcd-api/gateway.ts';
+import { openMemberHttpClient } from '../../../clients/http.ts';
 
 /** The location and contents of Patroni's leader key in etcd (patroni/dcs/__init__.py). */
 export type PatroniLeaderKey = {

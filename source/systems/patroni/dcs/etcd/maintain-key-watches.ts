@@ -1,7 +1,7 @@
 import { logIgnoredError } from '../../../../base/debug.ts';
 import type { PushNotification } from '../../../../base/events.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
-import { etcdKeyRange } from '../../../kit/etcd-api/gateway.ts';
+import { etcdKeyRange } from '../../../clients/etcd-api/gateway.ts';
 import { findNonEtcdDcs } from '../assess.ts';
 import { PatroniKeyWatcher } from './watch-leader-key.ts';
 

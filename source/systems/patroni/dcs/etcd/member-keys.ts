@@ -1,7 +1,7 @@
 import { ignoreError } from '../../../../base/debug.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty } from '../../../../base/fields.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
-import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../../kit/etcd-api/gateway.ts';
-import { arrayOrEmpty, recordOrEmpty, stringOrEmpty } from '../../../kit/fields.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../../clients/etcd-api/gateway.ts';
 import { parseEtcdJsonValue } from './patroni-keys.ts';
 
 const timeoutMs = 500;

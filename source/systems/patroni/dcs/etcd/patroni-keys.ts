@@ -1,7 +1,4 @@
 import type { PushNotification } from '../../../../base/events.ts';
-import { findMemberByAddress } from '../../../../base/members.ts';
-import { compareByName, type Member } from '../../../../base/topology.ts';
-import { fromBase64 } from '../../../kit/etcd-api/gateway.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -10,7 +7,10 @@ import {
   stringOrEmpty,
   timeOrNull,
   type UnknownRecord,
-} from '../../../kit/fields.ts';
+} from '../../../../base/fields.ts';
+import { findMemberByAddress } from '../../../../base/members.ts';
+import { compareByName, type Member } from '../../../../base/topology.ts';
+import { fromBase64 } from '../../../clients/etcd-api/gateway.ts';
 import { maintenanceModeEvent } from '../../changes.ts';
 
 /** Which etcd member reported a change, and when (monotonic ms). For a late report, `lateSince` is the earliest possible time. */

@@ -6,9 +6,18 @@
 
 import { ignoreError } from '../../../../base/debug.ts';
 import { StackError } from '../../../../base/errors.ts';
+import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../../../../base/fields.ts';
 import { formatList } from '../../../../base/format.ts';
 import { pollUntil } from '../../../../base/wait.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
+import { patroniRiskyFixes } from '../../../advice/risky-fixes/patroni.ts';
+import {
+  type EtcdGateway,
+  etcdPrefixRange,
+  fromBase64,
+  openEtcdGateway,
+  toBase64,
+} from '../../../clients/etcd-api/gateway.ts';
 import {
   type ColdStartContext,
   type ColdStartRequirements,
@@ -16,16 +25,7 @@ import {
   noRequiredMembers,
   type RequiredMembers,
   serviceNamesOfMembers,
-} from '../../../kit/actions/cold-start.ts';
-import {
-  type EtcdGateway,
-  etcdPrefixRange,
-  fromBase64,
-  openEtcdGateway,
-  toBase64,
-} from '../../../kit/etcd-api/gateway.ts';
-import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../../../kit/fields.ts';
-import { patroniRiskyFixes } from '../../../kit/risky-fixes/patroni.ts';
+} from '../../../contract/actions/cold-start.ts';
 import { parseEtcdJsonValue } from './patroni-keys.ts';
 
 export const patroniRestartRequirements: ColdStartRequirements = {

@@ -1,11 +1,16 @@
 import { ignoreError } from '../../../../base/debug.ts';
 import type { PushNotification } from '../../../../base/events.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../../base/fields.ts';
 import { withTimeout } from '../../../../base/wait.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
-import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../../kit/etcd-api/gateway.ts';
-import { etcdResponseRevision, type WatchedRange, watchEtcdRangeWithRetry } from '../../../kit/etcd-api/stream.ts';
-import { errorMessageOf } from '../../../kit/failures.ts';
-import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../kit/fields.ts';
+import {
+  type EtcdGateway,
+  type EtcdRange,
+  etcdPrefixRange,
+  openEtcdGateway,
+} from '../../../clients/etcd-api/gateway.ts';
+import { etcdResponseRevision, type WatchedRange, watchEtcdRangeWithRetry } from '../../../clients/etcd-api/stream.ts';
+import { errorMessageOf } from '../../../clients/failures.ts';
 import type { FailoverSubscription } from '../../../system.ts';
 import { etcdClusterIdOf, fetchPatroniScope, type PatroniLeaderKey, readLeaderKey } from './leader-key.ts';
 import { KeyChangeTranslator } from './patroni-keys.ts';

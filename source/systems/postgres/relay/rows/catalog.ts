@@ -1,5 +1,5 @@
 /** Lists a database's tables, and finds those that a statement can reach. */
-import { removeSchema, type WritingStatement } from '../../../kit/relay/rows.ts';
+import { removeSchema, type WritingStatement } from '../../../contract/relay/rows.ts';
 
 export type Table = {
   readonly oid: number;

@@ -3,8 +3,9 @@
  * the last reading while the other takes a new one.
  */
 import { StackError } from '../../../../base/errors.ts';
+import { withMemberTimeout } from '../../../../base/timeout.ts';
 import type { MemberAccess } from '../../../../model/access.ts';
-import { noEndpointError, toSocketError } from '../../../kit/failures.ts';
+import { noEndpointError, toSocketError } from '../../../clients/failures.ts';
 import {
   type ListStatements,
   maxChangedRows,
@@ -14,8 +15,7 @@ import {
   readingTimeoutMs,
   type UnreadTable,
   type WritingStatement,
-} from '../../../kit/relay/rows.ts';
-import { withMemberTimeout } from '../../../kit/timeout.ts';
+} from '../../../contract/relay/rows.ts';
 import { classifyPostgresError, openPostgresClient } from '../../client.ts';
 import { type Table, TableReach } from './catalog.ts';
 import { type RowVersion, Snapshot } from './snapshot.ts';

@@ -3,7 +3,7 @@
  * snapshot can see it, so two snapshots differ exactly in the positions that only one of them sees (PostgreSQL manual,
  * "System Columns" and "Routine Vacuuming").
  */
-import { maxChangedRows, type Row, readingTimeoutMs } from '../../../kit/relay/rows.ts';
+import { maxChangedRows, type Row, readingTimeoutMs } from '../../../contract/relay/rows.ts';
 import type { PostgresClient } from '../../client.ts';
 import { type Link, linksSql, type Table, tablesSql } from './catalog.ts';
 

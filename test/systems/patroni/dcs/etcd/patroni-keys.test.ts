@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { toBase64 } from '../../../../../source/systems/kit/etcd-api/gateway.ts';
+import { toBase64 } from '../../../../../source/systems/clients/etcd-api/gateway.ts';
 import { KeyChangeTranslator } from '../../../../../source/systems/patroni/dcs/etcd/patroni-keys.ts';
 
 const historyKey = (timelines: readonly number[]) => ({

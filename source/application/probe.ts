@@ -1,0 +1,377 @@
+import type { HealthCheckedApp } from '../base/app.ts';
+import { median } from '../base/median.ts';
+import { pause, waitUntil, withTimeout } from '../base/wait.ts';
+import { type Availability, assessAvailability, type Interval, lengthOf } from '../ledger/outages.ts';
+import type { AppObservations } from '../model/drills/app.ts';
+import type { WriteAttempt } from '../model/drills/ledger.ts';
+import type { AppDrillResult, DrillReason } from '../model/drills/report.ts';
+import { maxLateAnswerMs, slowResponseMs } from '../stack/late-members.ts';
+import { appSteadyMs, maxAppRecoveryMs } from '../systems/contract/drills/durations.ts';
+import { type AppResponse, type CheckApp, checkApp, redactedAppName } from './app.ts';
+import { createAppWriter } from './app-writes.ts';
+import { createPace, firstTimeoutMs } from './pace.ts';
+import type { ProgressRecorder } from './progress.ts';
+import { findAppRuntime } from './runtime.ts';
+
+/** The interval and the timeouts are those for a fast application; see pace.ts. */
+const probeIntervalMs = 100;
+const requestTimeoutMs = 1_000;
+/** Commands can be slow to start, so they get a longer timeout and run one at a time. */
+const commandTimeoutMs = 5_000;
+/** Gaps between successful responses up to this long are normal. A longer gap is an outage. */
+const outageThresholdMs = 1_000;
+
+export type AppCheckSample = { readonly at: number; readonly endedAt: number; readonly failure: DrillReason | null };
+
+/** What the checks' times do not show. */
+type ProbeFindings = Pick<AppObservations, 'unproven' | 'connectsPerRequest' | 'runtime'> & {
+  readonly isRedirected?: true;
+  /** It replaced the connections that an imitation broke, and no check failed. */
+  readonly hasReconnectedSilently?: true;
+  /** Why the application did not work while the fault held, and when the wait for it ended. */
+  readonly unrecovered?: { readonly reason: DrillReason; readonly at: number };
+};
+
+/**
+ * Health-checks an application repeatedly until stopped. Times are monotonic ms. A check that has timed out is left open
+ * for `patienceMs`, to see whether it is ever answered.
+ */
+export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp, patienceMs = 0) {
+  const samples: AppCheckSample[] = [];
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const request = 'write' in app ? app.write : app;
+  const isCommand = 'command' in request;
+  const pace = createPace(isCommand ? commandTimeoutMs : requestTimeoutMs);
+  const writer = 'write' in app ? createAppWriter(app, firstTimeoutMs + patienceMs) : null;
+  /** The times at which the unanswered checks were sent. */
+  const unanswered = new Set<number>();
+  const findings: ProbeFindings = {};
+  const record = (more: ProbeFindings): void => void Object.assign(findings, more);
+  let software = '';
+  let isPaused = false;
+  let mayOverlap = true;
+  let responses = 0;
+  let inProgress = 0;
+
+  function onResponse(response: AppResponse): void {
+    responses += 1;
+    software = response.software ?? '';
+    if (response.isFromOtherPage) record({ isRedirected: true });
+  }
+
+  async function send(at: number, timeoutMs: number): Promise<DrillReason | null> {
+    inProgress += 1;
+    const failure = await (writer?.write(onResponse) ?? check(request, timeoutMs + patienceMs, onResponse));
+    inProgress -= 1;
+    if (failure === null) pace.recordSuccess(performance.now() - at);
+    if (failure?.code !== 'app.timeout') unanswered.delete(at);
+    return failure;
+  }
+
+  /** Resolves when the next check may follow. */
+  async function checkOnce(): Promise<void> {
+    const at = performance.now();
+    const timeoutMs = pace.timeoutMs();
+    const answer = send(at, timeoutMs);
+    const recorded = withTimeout(answer, timeoutMs, () => {
+      if (patienceMs > 0) unanswered.add(at);
+      return { code: 'app.timeout', text: `no answer within ${timeoutMs / 1_000} s` };
+    }).then((failure) => {
+      if (!signal.aborted) samples.push({ at, endedAt: performance.now(), failure });
+    });
+    await (isCommand ? recorded : withTimeout(answer, pace.overdueMs(), () => null));
+  }
+
+  async function checkLoop(): Promise<void> {
+    while (!signal.aborted) {
+      const isHeldBack = isPaused || (!mayOverlap && inProgress > 0);
+      const pending = isHeldBack ? null : checkOnce();
+      if (isCommand) await pending;
+      await Promise.all([pending, pause(probeIntervalMs, signal)]);
+    }
+  }
+
+  void checkLoop();
+  return {
+    name: redactedAppName(app),
+    isDiscovered: 'isDiscovered' in app,
+    /** Present if the checks are writes. */
+    writer,
+    pace,
+    samples: (): readonly AppCheckSample[] => samples,
+    /** Counts the checks that were left open and have had no answer. */
+    countUnanswered: (since = 0): number => [...unanswered].filter((at) => at >= since).length,
+    /** Counts the expected responses, even those that came too late. */
+    countResponses: (): number => responses,
+    isIdle: (): boolean => inProgress === 0 && (writer?.isIdle() ?? true),
+    findings,
+    record,
+    findRuntime: () => findAppRuntime(request, software),
+    /** Use it only before the fault, where a gap is no downtime. */
+    setPaused(value: boolean): void {
+      isPaused = value;
+    },
+    /** From now on, not even an overdue check is overtaken. */
+    stopOverlapping(): void {
+      mayOverlap = false;
+    },
+    /** The checks in the form that the charts of writes take. */
+    attempts: (): readonly WriteAttempt[] => samples.map(toAttempt),
+    /** Returns the failure reason of the latest check, or null if it succeeded. */
+    error: (): string | null => (samples.length === 0 ? 'no answer yet' : (findLatest(samples).failure?.text ?? null)),
+    stop(): void {
+      stopping.abort();
+      void writer?.stop();
+    },
+  };
+}
+
+export type AppProbe = ReturnType<typeof startAppProbe>;
+
+function toAttempt({ at, endedAt, failure }: AppCheckSample): WriteAttempt {
+  const outcome = failure === null ? 'acked' : 'failed';
+  return { id: '', member: '', sentAt: at, endedAt, outcome, isToOldPrimary: false, why: null };
+}
+
+const listDurations = (checks: readonly AppCheckSample[]): number[] =>
+  checks.filter(({ failure }) => failure === null).map(({ at, endedAt }) => endedAt - at);
+
+function assessChecks(checks: readonly AppCheckSample[], faultAt: number, steadyMs = appSteadyMs): Availability {
+  // A check that timed out belongs to the moment at which it was sent, not to that at which we stopped waiting.
+  const dated = checks.map((check) =>
+    check.failure?.code === 'app.timeout' ? { ...check, endedAt: check.at } : check,
+  );
+  // Responses from a slow application are always one response time apart.
+  const toleratedGapMs = outageThresholdMs + (median(listDurations(checks)) ?? 0);
+  const to = longest(checks.map(({ endedAt }) => endedAt));
+  return assessAvailability(dated.map(toAttempt), { faultAt, to, toleratedGapMs, steadyMs });
+}
+
+/** Whether the checks have succeeded for long enough, after `since` and after the last failure. */
+export const isAppSteady = ({ samples }: Pick<AppProbe, 'samples'>, since: number, steadyMs = appSteadyMs): boolean =>
+  assessChecks(samples(), since, steadyMs).ending === 'steady';
+
+/** How long it takes to see that the checks are steady: a slow one may straddle each end of the period. */
+export const measureProofMs = ({ pace }: AppProbe): number => appSteadyMs + 2 * pace.usualMs();
+
+/** An application that fails on and off has a few good seconds by chance, so it is watched for longer. */
+const flapping = { minOutages: 8, steadyMs: 10_000 };
+
+/** Waits until all applications are steady, or until the timeout. One that has already missed its limit gets less time. */
+export async function waitForAppRecovery(
+  probes: readonly AppProbe[],
+  signal: AbortSignal,
+  timeoutMs = maxAppRecoveryMs,
+): Promise<void> {
+  const since = performance.now();
+  function isDecided(probe: AppProbe): boolean {
+    if (probe.findings.unrecovered !== undefined && performance.now() - since >= recoveryGraceMs) return true;
+    if (!isAppSteady(probe, since)) return false;
+    const startedAt = probe.samples()[0]?.at ?? since;
+    const { outages, ending } = assessChecks(probe.samples(), startedAt, flapping.steadyMs);
+    return outages.length < flapping.minOutages || ending === 'steady';
+  }
+  await waitUntil(() => probes.every(isDecided), { intervalMs: probeIntervalMs, timeoutMs, signal });
+}
+
+/** Stops the checks. If one has just failed, it first waits briefly, to tell a single failure from a relapse. */
+export async function endAppChecks(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
+  const endings = probes.map(async (probe) => {
+    const isDecided = (): boolean => probe.findings.unrecovered !== undefined || isAppSteady(probe, 0);
+    await waitUntil(isDecided, { intervalMs: probeIntervalMs, timeoutMs: 2 * measureProofMs(probe), signal });
+    probe.stop();
+  });
+  await Promise.all(endings);
+}
+
+/** Waits briefly until the applications are healthy before a fault, and longer for one that merely answers late. */
+export async function waitForHealthyApps(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
+  const areHealthy = () => probes.every((probe) => probe.error() === null);
+  await waitUntil(areHealthy, { intervalMs: probeIntervalMs, timeoutMs: slowResponseMs, signal });
+
+  // A discovered application that is unhealthy is left out, so it must not delay every drill.
+  const required = probes.filter((probe) => !probe.isDiscovered);
+  const isLate = ({ samples }: AppProbe) =>
+    samples().length === 0 || findLatest(samples()).failure?.code === 'app.timeout';
+  const isLearningPace = ({ error, pace }: AppProbe) => error() === null && !pace.isKnown();
+  const haveAnswered = () => !required.some(isLate) && !probes.some(isLearningPace);
+  await waitUntil(haveAnswered, { intervalMs: probeIntervalMs, timeoutMs: maxLateAnswerMs, signal });
+}
+
+type Session = { readonly recorder: ProgressRecorder; readonly signal: AbortSignal };
+
+/** An application's writes are read back if any of this many last checks succeeded. */
+const recentChecks = 10;
+
+/** Call it before the fault, when the applications are healthy. @throws StackError `precondition` */
+export async function proveAppReads(probes: readonly AppProbe[], { recorder, signal }: Session): Promise<void> {
+  for (const { name, writer, findRuntime, record } of probes) {
+    // The fault may end the application's process.
+    const runtime = await findRuntime();
+    if (runtime !== 'unknown') record({ runtime });
+    if (writer === null) continue;
+    recorder.note('app', `${name} stores ids that begin with ${writer.result().idPrefix}; they stay in its database`);
+    await writer.proveRead(signal);
+  }
+}
+
+/** Stops the checks, and reads the applications' writes back. */
+export async function readBackAppWrites(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
+  for (const probe of probes) probe.stop();
+  const reads = probes.map(({ writer, samples }) => {
+    const isHealthy = samples()
+      .slice(-recentChecks)
+      .some(({ failure }) => failure === null);
+    return writer?.readBack(signal, isHealthy);
+  });
+  await Promise.all(reads);
+}
+
+const findLatest = (samples: readonly AppCheckSample[]) => samples.reduce((a, b) => (b.at >= a.at ? b : a));
+
+/** An application is not blamed for a database outage unless it also fails for this long while the database is writable. */
+const recoveryGraceMs = 10_000;
+
+type DrillTimes = {
+  readonly injectedAt: number;
+  /** When the application's databases accepted writes again. Null if unknown. */
+  readonly writableAt: number | null;
+  /** The intervals in which at least one of its databases acknowledged no writes. */
+  readonly databaseOutages?: readonly Interval[];
+  /** The application may store its writes in a database that the fault did not touch. */
+  readonly hasOtherDatabase?: boolean;
+  readonly isImitation?: boolean;
+  readonly isStopped?: boolean;
+};
+
+type MeasuredApp = Pick<AppProbe, 'name' | 'samples'> & Partial<Pick<AppProbe, 'writer' | 'findings'>>;
+
+/** Measures an application's longest downtime, its recovery time, and whether it is still failing at the end. */
+export function measureAppDowntime(app: MeasuredApp, times: DrillTimes): AppDrillResult {
+  const { unrecovered, isRedirected, hasReconnectedSilently, ...observations } = app.findings ?? {};
+  const checks = app.samples().toSorted((a, b) => a.endedAt - b.endedAt);
+  const durations = listDurations(checks);
+  const lastFailure = unrecovered?.reason ?? checks.findLast(({ failure }) => failure !== null)?.failure;
+
+  return {
+    app: app.name,
+    requests: checks.length,
+    failed: checks.length - durations.length,
+    slowestMs: durations.length === 0 ? null : Math.round(longest(durations)),
+    ...(unrecovered ? measureMissedLimit(app, unrecovered.at, times) : measureEnding(checks, times)),
+    why: lastFailure?.text ?? null,
+    ...(lastFailure && { code: lastFailure.code }),
+    ...(app.writer && { writes: app.writer.result() }),
+    ...(times.isImitation ? findUnnoticedImitation(app, times) : findUnnoticedOutage(app, times)),
+    ...observations,
+  };
+}
+
+/** `backMs` runs from the fault to the recovery, and `ownMs` is the part of it after the databases were back. */
+type Recovery = Pick<AppDrillResult, 'outageMs' | 'backMs' | 'ownMs'>;
+type Failing = Pick<AppDrillResult, 'failingSinceMs' | 'failingForMs' | 'excused' | 'neededUndo'>;
+const unknownRecovery: Recovery = { outageMs: null, backMs: null, ownMs: null };
+
+/** Checks that succeeded before `gaveUpAt` are no recovery: they used other connections, or only filled a queue. */
+function measureMissedLimit(app: MeasuredApp, gaveUpAt: number, times: DrillTimes): Recovery & Failing {
+  const [firstOutage] = assessChecks(app.samples(), times.injectedAt).outages;
+  const hasFailedChecks = firstOutage !== undefined && firstOutage.start < gaveUpAt;
+  const failing = measureFailing(
+    { start: hasFailedChecks ? firstOutage.start : times.injectedAt, end: gaveUpAt },
+    times,
+  );
+  const isUnreadable = app.findings?.unrecovered?.reason.code === 'app.write-unreadable';
+  return { ...unknownRecovery, ...failing, ...(!isUnreadable && isAppSteady(app, gaveUpAt) && { neededUndo: true }) };
+}
+
+/** An application that is not steady at the end keeps the figures of its last recovery, if it had one. */
+function measureEnding(checks: readonly AppCheckSample[], times: DrillTimes): Recovery & Failing {
+  const availability = assessChecks(checks, times.injectedAt);
+  const { outages, ending } = availability;
+  const [firstOutage] = outages;
+  if (ending === 'steady' || firstOutage === undefined) return measureRecovery(availability, times);
+
+  const relapse = outages.findLast(({ start }, index) => start - (outages[index - 1]?.end ?? start) >= appSteadyMs);
+  const { start } = relapse ?? firstOutage;
+  const earlierChecks = checks.filter(({ endedAt }) => endedAt <= start);
+  const recovery = relapse ? measureRecovery(assessChecks(earlierChecks, times.injectedAt), times) : unknownRecovery;
+  return { ...recovery, ...measureFailing({ start, end: checks.at(-1)?.endedAt ?? start }, times) };
+}
+
+function measureRecovery({ outages, downtimeMs }: Availability, times: DrillTimes): Recovery {
+  const { injectedAt, writableAt, databaseOutages = [] } = times;
+  const outageMs = Math.round(downtimeMs);
+  const lastOutage = outages.at(-1);
+  if (lastOutage === undefined) return { outageMs, backMs: 0, ownMs: null };
+
+  const backMs = Math.round(lastOutage.end - injectedAt);
+  const ownMs = writableAt === null ? null : Math.round(appDelayMs(lastOutage, writableAt, databaseOutages));
+  return { outageMs, backMs, ownMs };
+}
+
+function measureFailing(failing: Interval, times: DrillTimes): Failing {
+  const excused = findExcuse(failing, times);
+  return {
+    failingSinceMs: Math.max(0, Math.round(failing.start - times.injectedAt)),
+    failingForMs: Math.round(lengthOf(failing)),
+    ...(excused !== null && { excused }),
+  };
+}
+
+/** Returns why an application is not to blame for failing during this interval; null if it is. */
+function findExcuse(failing: Interval, { isStopped, databaseOutages = [] }: DrillTimes): 'stopped' | 'database' | null {
+  if (isStopped) return 'stopped';
+
+  const outages = outagesDuring(failing, databaseOutages);
+  return outages.length > 0 && uncoveredMs(failing, outages) < recoveryGraceMs ? 'database' : null;
+}
+
+/** The share leaves room for the check that the outage's end overtakes, and for a stray timeout. */
+const unnoticed = { minChecks: 3, minShare: 0.8 };
+
+/** A check that succeeds while the database is down does not depend on it. One that waits for the database does. */
+function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: DrillTimes): AppObservations {
+  function isUnnoticed({ start, end }: Interval): boolean {
+    const sent = samples().filter(({ at }) => at > start && at < end);
+    const prompt = sent.filter(({ at, endedAt }) => endedAt < end && endedAt - at < (end - start) / 4);
+    const succeeded = prompt.filter(({ failure }) => failure === null).length;
+    return succeeded >= unnoticed.minChecks && succeeded >= unnoticed.minShare * sent.length;
+  }
+
+  const { databaseOutages = [], injectedAt, hasOtherDatabase } = times;
+  const outages = databaseOutages.filter((outage) => outage.end > injectedAt && lengthOf(outage) > outageThresholdMs);
+  if (outages.length === 0 || !outages.every(isUnnoticed)) return {};
+
+  const unnoticedOutageMs = Math.round(longest(outages.map(lengthOf)));
+  if (hasOtherDatabase || writer?.result().readBack) return { unnoticedOutageMs };
+  if (findings?.isRedirected) return { unnoticedOutageMs, unproven: 'redirected' };
+  return writer ? { unnoticedOutageMs, unproven: 'not-read-back' } : { unnoticedOutageMs };
+}
+
+/** Only a read tells an application that repeats a failed write from one that drops it. */
+function findUnnoticedImitation({ writer, findings }: MeasuredApp, { hasOtherDatabase }: DrillTimes): AppObservations {
+  if (!findings?.hasReconnectedSilently || !writer || hasOtherDatabase) return {};
+  return writer.result().readBack ? {} : { unproven: 'not-read-back' };
+}
+
+/** Returns how long the gap continued after the databases had recovered. */
+function appDelayMs(gap: Interval, writableAt: number, databaseOutages: readonly Interval[]): number {
+  const recoveredAt = Math.max(writableAt, ...outagesDuring(gap, databaseOutages).map(({ end }) => end));
+  return Math.max(0, gap.end - recoveredAt);
+}
+
+const outagesDuring = (gap: Interval, outages: readonly Interval[]): Interval[] =>
+  outages.filter(({ start, end }) => start < gap.end && end > gap.start);
+const longest = (values: readonly number[]): number => values.reduce((max, ms) => Math.max(max, ms), 0);
+
+/** Returns how many ms of `whole` lie outside all the `others`. Each of the `others` must overlap `whole`. */
+function uncoveredMs(whole: Interval, others: readonly Interval[]): number {
+  let reached = whole.start;
+  let sum = 0;
+  for (const { start, end } of others.toSorted((a, b) => a.start - b.start)) {
+    sum += Math.max(0, start - reached);
+    reached = Math.max(reached, end);
+  }
+  return sum + Math.max(0, whole.end - reached);
+}

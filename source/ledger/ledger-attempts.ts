@@ -1,0 +1,104 @@
+import type { WriteAttempt, WriteCounts } from '../model/drills/ledger.ts';
+import type { HeldBack, OwnTrouble } from '../model/drills/outage.ts';
+import { countStalledMs } from './own-stalls.ts';
+
+type AttemptResult = Pick<WriteAttempt, 'isUnanswered'> & {
+  readonly ownTrouble?: OwnTrouble | undefined;
+  readonly heldBack?: HeldBack | undefined;
+  readonly outcome: NonNullable<WriteAttempt['outcome']>;
+  readonly why?: string;
+};
+export type MutableWriteAttempt = { -readonly [K in keyof WriteAttempt]: WriteAttempt[K] };
+
+export type WriteAttemptLog = {
+  readonly attempts: readonly WriteAttempt[];
+  counts(): WriteCounts;
+  /** Records a new attempt that is about to be sent, or whose connection was begun at `sentAt`. Returns null if the log is full. */
+  begin(member: string, isToOldPrimary: boolean, sentAt?: number): MutableWriteAttempt | null;
+  isFull(): boolean;
+  /** Records an attempt's outcome. Later calls for the same attempt are ignored. */
+  end(attempt: MutableWriteAttempt, result: AttemptResult): void;
+  /** Records the acknowledgement of a write that has already ended as indeterminate, because it timed out. */
+  acknowledgeLate(attempt: MutableWriteAttempt): void;
+  /** Whether another member has acknowledged a write since this member last did. */
+  isSuperseded(member: string): boolean;
+  onEnd(listener: (attempt: WriteAttempt) => void): void;
+};
+
+export function createWriteAttemptLog(
+  run: string,
+  maxAttempts: number,
+  formatId = (number: number): string => `${run}-${number}`,
+): WriteAttemptLog {
+  const attempts: MutableWriteAttempt[] = [];
+  const counts = { attempted: 0, acked: 0, failed: 0, indeterminate: 0 };
+  const lastAck = new Map<string, number>();
+  const listeners: ((attempt: WriteAttempt) => void)[] = [];
+  const rejectedLogins = new Set<MutableWriteAttempt>();
+  let stalledMsAtLastAck = countStalledMs();
+
+  function noteStallsBefore(acked: MutableWriteAttempt): void {
+    const totalMs = countStalledMs();
+    if (totalMs > stalledMsAtLastAck) acked.stalledMs = totalMs - stalledMsAtLastAck;
+    stalledMsAtLastAck = totalMs;
+  }
+
+  /** The same credentials work again, so they had not expired: rejecting them was a failure of the service. */
+  function countRejectedLoginsBefore({ sentAt }: WriteAttempt): void {
+    for (const rejected of rejectedLogins) {
+      if (sentAt < (rejected.endedAt ?? 0)) continue;
+      rejectedLogins.delete(rejected);
+      delete rejected.ownTrouble;
+      counts.attempted += 1;
+      counts.failed += 1;
+    }
+  }
+
+  const log: WriteAttemptLog = {
+    attempts,
+    counts: () => ({ ...counts }),
+    isFull: () => attempts.length >= maxAttempts,
+    begin(member, isToOldPrimary, sentAt = performance.now()) {
+      if (attempts.length >= maxAttempts) return null;
+      const id = formatId(attempts.length + 1);
+      const attempt = { id, member, sentAt, endedAt: null, outcome: null, isToOldPrimary, why: null };
+      attempts.push(attempt);
+      counts.attempted += 1;
+      return attempt;
+    },
+    end(attempt, { outcome, why, isUnanswered, ownTrouble, heldBack }) {
+      if (attempt.outcome !== null) return;
+
+      attempt.endedAt = performance.now();
+      attempt.outcome = outcome;
+      attempt.why = why ?? null;
+      if (isUnanswered) attempt.isUnanswered = true;
+      if (ownTrouble !== undefined) attempt.ownTrouble = ownTrouble;
+      if (heldBack !== undefined) attempt.heldBack = heldBack;
+      if (ownTrouble?.cause === 'credentials') rejectedLogins.add(attempt);
+      if (outcome === 'acked') {
+        noteStallsBefore(attempt);
+        countRejectedLoginsBefore(attempt);
+      }
+
+      // What our own trouble prevented is not counted as a write.
+      if (ownTrouble === undefined) counts[outcome] += 1;
+      else counts.attempted -= 1;
+      if (outcome === 'acked') lastAck.set(attempt.member, attempt.endedAt);
+      for (const listener of listeners) listener(attempt);
+    },
+    acknowledgeLate(attempt) {
+      counts.indeterminate -= 1;
+      attempt.outcome = null;
+      delete attempt.isUnanswered;
+      delete attempt.heldBack;
+      log.end(attempt, { outcome: 'acked' });
+    },
+    isSuperseded(member) {
+      const ownLastAck = lastAck.get(member) ?? Number.NEGATIVE_INFINITY;
+      return [...lastAck].some(([other, at]) => other !== member && at > ownLastAck);
+    },
+    onEnd: (listener) => void listeners.push(listener),
+  };
+  return log;
+}

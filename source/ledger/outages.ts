@@ -1,0 +1,210 @@
+/**
+ * The one definition of outage and recovery, for test writes, reads and application checks. An outage is a gap between
+ * two successes that contains an error or is longer than tolerated. Pure. Times are monotonic ms.
+ */
+import type { Ending, OwnTrouble, TimedAttempt } from '../model/drills/outage.ts';
+
+export type Interval = { readonly start: number; readonly end: number };
+export const lengthOf = ({ start, end }: Interval): number => end - start;
+
+export type OutageRules = {
+  /** Gaps that ended before this time are ignored. */
+  readonly faultAt: number;
+  /** When the attempts ended, or the present time while they go on. */
+  readonly to: number;
+  /** A gap without an error is an outage only if it is longer than this. */
+  readonly toleratedGapMs: number;
+  /** For how long attempts must succeed, after the fault and after the last failure, to count as steady. */
+  readonly steadyMs: number;
+};
+
+export type FoundOutage = Interval & {
+  /** No success followed it. */
+  readonly isOngoing: boolean;
+  /** The number of attempts that got an error, and the first error. With none, the attempts only waited. */
+  readonly errors: number;
+  readonly why: string | null;
+  /** If set, it hid the start or the end: the interval is then an upper bound, and `minMs` the lower one. */
+  readonly ownTrouble: OwnTrouble | null;
+  readonly minMs: number;
+};
+
+export type Availability = {
+  readonly outages: readonly FoundOutage[];
+  /** The gaps that only paws-top's own trouble explains. They are neither outages nor proof of service. */
+  readonly untested: readonly (Interval & { readonly ownTrouble: OwnTrouble })[];
+  /**
+   * The longest gap between successes, even if it is too short for an outage. Gaps with failed attempts add up until the
+   * service is steady, because an occasional success is no recovery. Untested gaps are left out.
+   */
+  readonly downtimeMs: number;
+  readonly firstSuccessAt: number | null;
+  /** The end of the last outage or, without one, the first success after the fault. Null unless the ending is steady. */
+  readonly recoveredAt: number | null;
+  readonly ending: Ending;
+};
+
+type Gap = Interval & { readonly closedBy: TimedAttempt | null };
+
+/** A final outage that is shorter than this may be a single failure, or a stall of a busy machine. */
+const minDownMs = 1_000;
+
+const budgetTrouble: OwnTrouble = {
+  cause: 'connection-budget',
+  text: 'every connection that paws-top allows itself was waiting for an answer',
+};
+const stallTrouble: OwnTrouble = { cause: 'stall', text: 'its own process was stalled' };
+
+const endOf = ({ sentAt, endedAt }: TimedAttempt): number => endedAt ?? sentAt;
+const isSuccess = ({ outcome }: TimedAttempt): boolean => outcome === 'acked';
+const isError = ({ outcome, isUnanswered, ownTrouble }: TimedAttempt): boolean =>
+  outcome !== null && outcome !== 'acked' && !isUnanswered && ownTrouble === undefined;
+
+/** The attempts may be in any order. */
+export function assessAvailability(attempts: readonly TimedAttempt[], rules: OutageRules): Availability {
+  const successes = attempts.filter(isSuccess).sort((a, b) => endOf(a) - endOf(b));
+  const errors = attempts.filter(isError);
+  const unsuccessful = attempts.filter((attempt) => !isSuccess(attempt));
+  const takeErrors = createSweep(errors, endOf);
+  const takeIgnored = createSweep(listIgnored(attempts, rules), ({ sentAt }) => sentAt);
+  const takeUnsuccessful = createSweep(unsuccessful, ({ sentAt }) => sentAt);
+
+  const outages: FoundOutage[] = [];
+  const untested: Availability['untested'][number][] = [];
+  const failingGaps: Interval[] = [];
+  let longestGapMs = 0;
+  let isEndHidden = false;
+  for (const gap of listGaps(successes, rules)) {
+    const { start, end } = gap;
+    // The late failure of a request from an earlier outage is not a new one.
+    const errorsInGap = takeErrors(gap).filter(({ sentAt }) => sentAt > start - rules.toleratedGapMs);
+    const ignored = takeIgnored(gap);
+    // A longer gap is an outage anyway, and is reported as silence.
+    if (lengthOf(gap) <= rules.toleratedGapMs && gap.closedBy !== null) errorsInGap.push(...ignored);
+    const isOutage = (ms: number): boolean => errorsInGap.length > 0 || ms > rules.toleratedGapMs;
+    const { tested, ownTrouble } = findTestedPart(gap, takeUnsuccessful(gap), rules);
+    // A used-up budget widens the bound, but excuses nothing: the server has left all our connections waiting.
+    const isExcused = ownTrouble !== null && ownTrouble.cause !== 'connection-budget';
+    const isOngoing = gap.closedBy === null;
+    isEndHidden = isOngoing && isExcused && tested.end < end;
+
+    if (isExcused && !isOutage(lengthOf(tested))) {
+      untested.push({ start, end, ownTrouble });
+      continue;
+    }
+
+    longestGapMs = Math.max(longestGapMs, lengthOf(gap));
+    if (!isOutage(lengthOf(gap))) continue;
+    if (errorsInGap.length + ignored.length > 0) failingGaps.push(gap);
+    const why = errorsInGap[0]?.why ?? null;
+    const outage = { start, end, isOngoing, errors: errorsInGap.length, why, ownTrouble, minMs: lengthOf(tested) };
+    outages.push(discountStall(outage, gap.closedBy?.stalledMs ?? 0));
+  }
+
+  const firstSuccessAt = successes.find((success) => endOf(success) >= rules.faultAt)?.endedAt ?? null;
+  const ending = isEndHidden ? 'unknown' : classifyEnding(outages.at(-1), successes, errors, rules);
+  const recoveredAt = ending === 'steady' ? (outages.at(-1)?.end ?? firstSuccessAt) : null;
+  const downtimeMs = Math.max(longestGapMs, sumLongestSeries(failingGaps, rules));
+  return { outages, untested, downtimeMs, firstSuccessAt, recoveredAt, ending };
+}
+
+/** A series consists of the gaps that no steady period separates. */
+function sumLongestSeries(gaps: readonly Interval[], { steadyMs }: OutageRules): number {
+  let longestMs = 0;
+  let seriesMs = 0;
+  let previousEnd = Number.NEGATIVE_INFINITY;
+  for (const gap of gaps) {
+    if (gap.start - previousEnd >= steadyMs) seriesMs = 0;
+    seriesMs += lengthOf(gap);
+    longestMs = Math.max(longestMs, seriesMs);
+    previousEnd = gap.end;
+  }
+  return longestMs;
+}
+
+/** A busy machine explains a few unanswered attempts, but not this share of those in a steady period's length. */
+const ignoredAttempts = { minCount: 3, minShare: 0.3 };
+
+/** Lists the unanswered attempts that are too frequent for chance, as when one server behind a balancer is silent. */
+function listIgnored(attempts: readonly TimedAttempt[], { steadyMs }: OutageRules): TimedAttempt[] {
+  const sent = attempts.filter(({ ownTrouble }) => ownTrouble === undefined).sort((a, b) => a.sentAt - b.sentAt);
+  const ignored: TimedAttempt[] = [];
+  let first = 0;
+  let count = 0;
+  for (const [index, attempt] of sent.entries()) {
+    if (!attempt.isUnanswered) continue;
+    count += 1;
+    for (; (sent[first] ?? attempt).sentAt < attempt.sentAt - steadyMs; first++) {
+      if (sent[first]?.isUnanswered) count -= 1;
+    }
+    const share = count / (index - first + 1);
+    if (count >= ignoredAttempts.minCount && share >= ignoredAttempts.minShare) ignored.push(attempt);
+  }
+  return ignored;
+}
+
+/** If our own stall is most of a silence, only the rest is certain. The service may have stalled too. */
+function discountStall(outage: FoundOutage, stalledMs: number): FoundOutage {
+  if (outage.errors > 0 || outage.ownTrouble !== null || stalledMs < lengthOf(outage) / 2) return outage;
+  return { ...outage, ownTrouble: stallTrouble, minMs: Math.max(0, lengthOf(outage) - stalledMs) };
+}
+
+/** Without an earlier success, the first gap starts at the fault. An attempt in flight at the end may close the last. */
+function* listGaps(successes: readonly TimedAttempt[], { faultAt, to }: OutageRules): Generator<Gap> {
+  let start = faultAt;
+  for (const success of successes) {
+    const end = endOf(success);
+    if (end > faultAt) yield { start, end, closedBy: success };
+    if (end >= to) return;
+    start = end;
+  }
+  yield { start, end: Math.max(start, to), closedBy: null };
+}
+
+/** Returns a function that takes the attempts within an interval. The intervals must be asked for in order. */
+function createSweep(attempts: readonly TimedAttempt[], timeOf: (attempt: TimedAttempt) => number) {
+  const latestFirst = attempts.toSorted((a, b) => timeOf(a) - timeOf(b)).reverse();
+  return ({ start, end }: Interval): TimedAttempt[] => {
+    const firstIndex = latestFirst.findLastIndex((attempt) => timeOf(attempt) > end) + 1;
+    const taken = latestFirst.splice(firstIndex).reverse();
+    return taken.filter((attempt) => timeOf(attempt) >= start);
+  };
+}
+
+/**
+ * Removes what our own trouble hid at either end of a gap. Between two real failures, the service counts as down. So it
+ * does while the attempt that closed the gap was waiting.
+ */
+function findTestedPart({ start, end, closedBy }: Gap, unsuccessful: readonly TimedAttempt[], rules: OutageRules) {
+  const heldBack = closedBy?.heldBack;
+  if (heldBack !== undefined && heldBack.end > start)
+    return { tested: { start, end: Math.max(start, heldBack.start) }, ownTrouble: budgetTrouble };
+
+  const attempts = unsuccessful.filter(({ sentAt }) => sentAt <= (closedBy?.sentAt ?? end));
+  const isReal = ({ ownTrouble }: TimedAttempt): boolean => ownTrouble === undefined;
+  const leadingTrouble = attempts[0]?.ownTrouble;
+  const trailing = attempts[attempts.findLastIndex(isReal) + 1];
+  const hasWaited = closedBy !== null && end - closedBy.sentAt > rules.toleratedGapMs;
+  const firstReal = attempts.find(isReal) ?? (hasWaited ? closedBy : undefined);
+
+  const tested = {
+    start: leadingTrouble === undefined ? start : (firstReal?.sentAt ?? start),
+    end: hasWaited ? end : (trailing?.sentAt ?? end),
+  };
+  const hiddenMs = end - start - lengthOf(tested);
+  const isNegligible = firstReal === undefined ? end - start <= rules.toleratedGapMs : hiddenMs <= rules.toleratedGapMs;
+  if (isNegligible) return { tested: { start, end }, ownTrouble: null };
+  return { tested, ownTrouble: trailing?.ownTrouble ?? leadingTrouble ?? null };
+}
+
+function classifyEnding(
+  lastOutage: FoundOutage | undefined,
+  successes: readonly TimedAttempt[],
+  errors: readonly TimedAttempt[],
+  { faultAt, steadyMs }: OutageRules,
+): Ending {
+  if (lastOutage?.isOngoing) return lengthOf(lastOutage) >= minDownMs ? 'down' : 'unsteady';
+
+  const healthySince = errors.reduce((latest, { sentAt }) => Math.max(latest, sentAt), lastOutage?.end ?? faultAt);
+  return successes.some(({ sentAt }) => sentAt >= healthySince + steadyMs) ? 'steady' : 'unsteady';
+}

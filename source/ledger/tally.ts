@@ -1,0 +1,322 @@
+import { median } from '../base/median.ts';
+import type { Gap, Outage, WriteAvailability } from '../model/drills/client.ts';
+import type { WriteAttempt, WriteCounts, WriteHistogram } from '../model/drills/ledger.ts';
+import type { LossUnknown, TimedAttempt } from '../model/drills/outage.ts';
+import type { SystemDrillResult } from '../model/drills/report.ts';
+import { type Availability, assessAvailability, type FoundOutage, lengthOf, type OutageRules } from './outages.ts';
+
+type History = {
+  readonly attempts: readonly WriteAttempt[];
+  /** The write IDs returned by the final read; null if there was no final read. */
+  readonly read: ReadonlySet<string> | null;
+  /** If set, `read` proves nothing, and every acknowledged write counts as service. */
+  readonly lossUnknown?: LossUnknown | undefined;
+  /** null if no fault was injected; the whole period is then evaluated. */
+  readonly injectedAt: number | null;
+  /** When writing began and ended. */
+  readonly from: number;
+  readonly to: number;
+  readonly perSecond?: number;
+  /** The fault is intermittent: recovery is the first durable write, and later gaps count only toward the outage. */
+  readonly isIntermittent?: boolean;
+  /** When healing began; absent or null if there was nothing to undo. */
+  readonly healingAt?: number | null;
+  /** The user's command began at `injectedAt`, and may cause its fault at any later time, however briefly. */
+  readonly isUserFault?: boolean;
+  /** The writes take turns among members, so one member's error is no outage of the cluster. */
+  readonly isMultiWriter?: boolean;
+};
+
+export type WriteTally = {
+  readonly outageMs: number | null;
+  readonly outages: readonly Outage[];
+  /** The outages as an application met them, to which a write that is lost later is a success. */
+  readonly serviceOutages: readonly FoundOutage[];
+  readonly availability: WriteAvailability;
+  /** Writes had resumed, but were failing again at the end. */
+  readonly hasRelapsed: boolean;
+  /** When writes recovered, in monotonic ms; null if they did not recover or the time is unknown. */
+  readonly writableAt: number | null;
+  readonly writes: Omit<SystemDrillResult['writes'], 'durability'>;
+  readonly lost: readonly { readonly id: string; readonly member: string; readonly ackedAt: number }[];
+  readonly twoPrimariesMs: number;
+};
+
+type Ack = { readonly id: string; readonly member: string; readonly at: number };
+
+/** How long test writes must succeed to count as steady. */
+const writeSteadyMs = 1_000;
+const maxReportedOutages = 100;
+
+/**
+ * Computes downtime and data loss from the write attempts and the final read. An acknowledged write missing from the
+ * read is lost and does not count as availability, so split brain shows up as data loss. A write is unexpected if it
+ * was read but was never attempted or definitely failed. Without a final read, these counts and the downtime are null,
+ * and every acknowledged write is assumed to have survived.
+ */
+export function tallyWrites(history: History): WriteTally {
+  const { injectedAt, lossUnknown } = history;
+  const read = lossUnknown === undefined ? history.read : null;
+  const attempts = history.attempts.filter(({ ownTrouble }) => ownTrouble === undefined);
+  const acks = listAcks(attempts);
+  const lost = read === null ? [] : acks.filter(({ id }) => !read.has(id));
+  const lostIds = new Set(lost.map(({ id }) => id));
+
+  const rules = chooseOutageRules(history.attempts, history);
+  const takeovers = listFirstAcks(acks);
+  const relevant = history.attempts.map((attempt) => discountMemberError(attempt, history, takeovers));
+  const surviving = relevant.filter(({ id }) => !lostIds.has(id));
+  const served = assessAvailability(relevant, rules);
+  const durable = lost.length === 0 ? served : assessAvailability(surviving, rules);
+  const outages = durable.outages.map((outage) => toOutage(outage, lost, rules));
+  const writableAt = findWritableAt(durable, history, rules);
+  const ownTrouble = summarizeOwnTrouble(durable);
+
+  const wasRead = history.read !== null || lossUnknown !== undefined;
+  const hasStart = history.isUserFault || acks.length > lost.length;
+  const mayBeLonger = durable.untested.some((gap) => lengthOf(gap) > durable.downtimeMs);
+  return {
+    outageMs: wasRead && hasStart && !mayBeLonger ? Math.round(durable.downtimeMs) : null,
+    outages,
+    serviceOutages: served.outages,
+    availability: {
+      outages: outages.slice(0, maxReportedOutages),
+      unavailableMs: Math.round(served.downtimeMs),
+      lostSpanMs: read === null ? null : Math.round(measureLostSpanMs(acks, lostIds)),
+      recoveredMs: durable.recoveredAt === null ? null : Math.round(durable.recoveredAt - rules.faultAt),
+      ending: durable.ending,
+      ...(ownTrouble && { ownTrouble }),
+    },
+    hasRelapsed: hasRelapsed(served, writableAt !== null, rules),
+    writableAt,
+    writes: {
+      ...countAttempts(attempts),
+      lost: read === null ? null : lost.length,
+      ...(lossUnknown && { lossUnknown }),
+      unexpected: read === null ? null : countUnexpected(read, attempts),
+      recovered: read === null ? null : attempts.filter((write) => isIndeterminate(write) && read.has(write.id)).length,
+      viaOldPrimary: countAttempts(
+        attempts.filter((write) => write.isToOldPrimary && endedAfterInjection(write, injectedAt)),
+      ),
+    },
+    lost: lost.map(({ id, member, at }) => ({ id, member, ackedAt: at })),
+    twoPrimariesMs: splitBrainMs(acks, injectedAt),
+  };
+}
+
+/** Without an error, a gap is an outage only if it is this many times longer than usual, and exceeds a minimum. */
+const unusualGap = { factor: 5, minDrillMs: 250, minUserFaultMs: 30 };
+
+export function chooseOutageRules(
+  attempts: readonly TimedAttempt[],
+  { injectedAt, from, to, perSecond = 20, isUserFault }: Omit<History, 'attempts' | 'read'>,
+): OutageRules {
+  const faultAt = injectedAt ?? from;
+  const ackTimes = attempts.filter(({ outcome }) => outcome === 'acked').map(({ endedAt }) => endedAt ?? faultAt);
+  const before = ackTimes.filter((at) => at < faultAt).sort((a, b) => a - b);
+  const usualMs = median(before.slice(1).map((at, index) => at - (before[index] ?? at))) ?? 0;
+  const minMs = isUserFault ? unusualGap.minUserFaultMs : unusualGap.minDrillMs;
+  const toleratedGapMs = Math.max(minMs, unusualGap.factor * Math.max(1000 / perSecond, usualMs));
+  return { faultAt, to, toleratedGapMs, steadyMs: writeSteadyMs };
+}
+
+/** If a client could have written to another member, a failure is no outage by itself, and so counts as still waiting. */
+function discountMemberError(
+  attempt: WriteAttempt,
+  { isMultiWriter }: History,
+  takeovers: readonly Ack[],
+): WriteAttempt {
+  if (attempt.outcome === 'acked') return attempt;
+  const { member, sentAt, endedAt } = attempt;
+  // The last attempt on a dead leader may fail just after its successor's first write.
+  const wasOvertaken = takeovers.some(
+    (ack) => ack.member !== member && ack.at >= sentAt && ack.at <= (endedAt ?? sentAt),
+  );
+  const hasAlternative = isMultiWriter || attempt.isToOldPrimary || wasOvertaken;
+  return hasAlternative ? { ...attempt, outcome: null, isUnanswered: false } : attempt;
+}
+
+function listFirstAcks(acks: readonly Ack[]): readonly Ack[] {
+  const byMember = new Map<string, Ack>();
+  for (const ack of acks) if (!byMember.has(ack.member)) byMember.set(ack.member, ack);
+  return [...byMember.values()];
+}
+
+export const toGap = (outage: FoundOutage, faultAt: number): Gap => ({
+  startMs: Math.round(outage.start - faultAt),
+  durationMs: Math.round(lengthOf(outage)),
+  isOngoing: outage.isOngoing,
+});
+
+function toOutage(outage: FoundOutage, lost: readonly Ack[], { faultAt }: OutageRules): Outage {
+  const { start, end, errors, why, ownTrouble, minMs } = outage;
+  // The only writes that were acknowledged during an outage are those that were lost.
+  const times = [...lost.filter(({ at }) => at > start && at < end).map(({ at }) => at), end];
+  const unavailableMs = times.reduce((max, at, index) => Math.max(max, at - (times[index - 1] ?? start)), 0);
+  return {
+    ...toGap(outage, faultAt),
+    unavailableMs: Math.round(unavailableMs),
+    errors,
+    why,
+    ...(ownTrouble && { minMs: Math.round(minMs) }),
+  };
+}
+
+/** Each member is followed on its own, because in a split brain the new primary's writes survive meanwhile. */
+function measureLostSpanMs(acks: readonly Ack[], lostIds: ReadonlySet<string>): number {
+  const firstLostAt = new Map<string, number>();
+  let longestMs = 0;
+  for (const { id, member, at } of acks) {
+    if (!lostIds.has(id)) firstLostAt.delete(member);
+    else if (!firstLostAt.has(member)) firstLostAt.set(member, at);
+    longestMs = Math.max(longestMs, at - (firstLostAt.get(member) ?? at));
+  }
+  return longestMs;
+}
+
+function summarizeOwnTrouble({ outages, untested }: Availability): WriteAvailability['ownTrouble'] {
+  const troubles = [...outages, ...untested].flatMap(({ ownTrouble }) => ownTrouble ?? []);
+  // The note on the host's load names a stall anyway.
+  const trouble = troubles.findLast(({ cause }) => cause !== 'stall') ?? troubles[0];
+  if (!trouble) return undefined;
+  return {
+    ...trouble,
+    minOutageMs: Math.round(outages.reduce((max, { minMs }) => Math.max(max, minMs), 0)),
+    untestedMs: Math.round(untested.reduce((sum, gap) => sum + lengthOf(gap), 0)),
+  };
+}
+
+/** A gap up to `maxStallMs` long that begins later than `lateStallAfterMs` after the fault is a stall of a busy machine. */
+const maxStallMs = 1_000;
+const lateStallAfterMs = 5_000;
+
+function hasRelapsed({ outages, ending }: Availability, hasResumed: boolean, { to, steadyMs }: OutageRules): boolean {
+  const serious = outages.filter((outage) => outage.errors > 0 || lengthOf(outage) > maxStallMs);
+  const last = serious.at(-1);
+  if (last === undefined || ending === 'unknown') return false;
+  if (last.isOngoing) return hasResumed || serious.length > 1;
+  // A last write that was slow, but acknowledged, is no relapse.
+  return serious.length > 1 && last.errors > 0 && last.start > to - steadyMs;
+}
+
+/**
+ * Writes resumed at the end of the longest outage that the fault caused. A later one, as when the old leader returns,
+ * counts only toward the downtime, unless it lasts until the end.
+ */
+function findWritableAt(found: Availability, history: History, rules: OutageRules): number | null {
+  if (found.ending === 'down') return null;
+
+  function isCausedByFault(outage: FoundOutage): boolean {
+    if (outage.isOngoing || history.isUserFault) return true;
+    const isLateStall = lengthOf(outage) <= maxStallMs && outage.start > rules.faultAt + lateStallAfterMs;
+    return !isLateStall && outage.start < (history.healingAt ?? Number.POSITIVE_INFINITY);
+  }
+
+  const [longest] = found.outages.filter(isCausedByFault).sort((a, b) => lengthOf(b) - lengthOf(a));
+  if (longest?.isOngoing) return null;
+  return longest === undefined || history.isIntermittent ? found.firstSuccessAt : longest.end;
+}
+
+/** Counts attempts by outcome. Attempts still in flight count as indeterminate. */
+function countAttempts(attempts: readonly WriteAttempt[]): WriteCounts {
+  const count = (wanted: (attempt: WriteAttempt) => boolean) => attempts.filter(wanted).length;
+  return {
+    attempted: attempts.length,
+    acked: count(({ outcome }) => outcome === 'acked'),
+    failed: count(({ outcome }) => outcome === 'failed'),
+    indeterminate: count(isIndeterminate),
+  };
+}
+
+const isIndeterminate = ({ outcome }: WriteAttempt): boolean => outcome === null || outcome === 'indeterminate';
+
+/** Whether the attempt ended after the injection. Before that, its target was still the current primary. */
+const endedAfterInjection = ({ endedAt }: WriteAttempt, injectedAt: number | null): boolean =>
+  endedAt === null || injectedAt === null || endedAt >= injectedAt;
+
+function listAcks(attempts: readonly WriteAttempt[]): Ack[] {
+  const acks: Ack[] = [];
+  for (const { id, member, endedAt, outcome } of attempts) {
+    if (outcome === 'acked' && endedAt !== null) acks.push({ id, member, at: endedAt });
+  }
+  return acks.sort((a, b) => a.at - b.at);
+}
+
+function countUnexpected(read: ReadonlySet<string>, attempts: readonly WriteAttempt[]): number {
+  const possible = new Set(attempts.filter(({ outcome }) => outcome !== 'failed').map(({ id }) => id));
+  return [...read].filter((id) => !possible.has(id)).length;
+}
+
+/**
+ * Returns the duration of the longest split brain. It runs from the new primary's first acknowledgement to the old
+ * primary's last. Acknowledgements after the new primary's last one are ignored, since they indicate a switch back.
+ * Returns 0 if several members accepted writes before the injection (as in etcd), because there is no single primary.
+ */
+function splitBrainMs(acks: readonly Ack[], injectedAt: number | null): number {
+  const earlierWriters = new Set(
+    acks.filter(({ at }) => injectedAt === null || at < injectedAt).map(({ member }) => member),
+  );
+  if (earlierWriters.size > 1) return 0;
+
+  const members = [...new Set(acks.map(({ member }) => member))]; // in the order of their first acknowledgement
+  let longestMs = 0;
+  for (const [index, oldPrimary] of members.entries()) {
+    for (const successor of members.slice(index + 1)) {
+      const firstAt = acks.find(({ member }) => member === successor)?.at ?? 0;
+      const lastAt = acks.findLast(({ member }) => member === successor)?.at ?? 0;
+      const staleAck = acks.findLast(({ member, at }) => member === oldPrimary && at > firstAt && at < lastAt);
+      if (staleAck !== undefined) longestMs = Math.max(longestMs, staleAck.at - firstAt);
+    }
+  }
+  return longestMs;
+}
+
+type HistogramOptions = {
+  readonly from: number;
+  /** Pads the histogram with empty slices up to this time. */
+  readonly to?: number;
+  readonly sliceMs: number;
+  readonly injectedAt: number;
+};
+
+/**
+ * Counts attempts per time slice as an application would see them: acknowledged writes by arrival time, others by send
+ * time. Writes to the old primary are ignored once another member acknowledges, as they no longer reflect availability.
+ */
+export function buildWriteHistogram(
+  attempts: readonly WriteAttempt[],
+  { from, to = from, sliceMs, injectedAt }: HistogramOptions,
+): WriteHistogram {
+  const histogram = { acked: [] as number[], failed: [] as number[], indeterminate: [] as number[] };
+
+  const padTo = (slices: number) => {
+    for (const counts of Object.values(histogram)) while (counts.length < slices) counts.push(0);
+  };
+
+  padTo(Math.ceil((to - from) / sliceMs));
+  const oldPrimaries = new Set(attempts.filter(({ isToOldPrimary }) => isToOldPrimary).map(({ member }) => member));
+  const successor = listAcks(attempts).find(({ member, at }) => at >= injectedAt && !oldPrimaries.has(member));
+  const movedOnAt = oldPrimaries.size === 0 ? Number.POSITIVE_INFINITY : (successor?.at ?? Number.POSITIVE_INFINITY);
+
+  for (const { outcome, sentAt, endedAt, isToOldPrimary, ownTrouble } of attempts) {
+    if (ownTrouble !== undefined) continue;
+    const at = outcome === 'acked' ? (endedAt ?? sentAt) : sentAt;
+    if (outcome === null || at < from || (isToOldPrimary && at > movedOnAt)) continue;
+    const slice = Math.floor((at - from) / sliceMs);
+    padTo(slice + 1);
+    histogram[outcome][slice] = (histogram[outcome][slice] ?? 0) + 1;
+  }
+  return { sliceMs, fromMs: from - injectedAt, ...histogram };
+}
+
+/** Adds the lost writes to the lane in which they were counted as acknowledged. */
+export function markLostWrites(lane: WriteHistogram, tally: WriteTally, injectedAt: number): WriteHistogram {
+  if (tally.lost.length === 0) return lane;
+
+  const lost = lane.acked.map(() => 0);
+  for (const { ackedAt } of tally.lost) {
+    const slice = Math.floor((ackedAt - injectedAt - lane.fromMs) / lane.sliceMs);
+    if (slice in lost) lost[slice] = (lost[slice] ?? 0) + 1;
+  }
+  return { ...lane, lost };
+}

@@ -1,0 +1,37 @@
+/** Formats drill measurements for sentences and tables. All functions are pure; null is shown as a dash. */
+import { formatCount, missingValue } from '../../base/format.ts';
+import type { DowntimePrediction } from './report.ts';
+
+/** Formats a duration: `812 ms`, `20.6 s`, `152 s`. A negative duration keeps its sign. */
+export function formatDrillDuration(ms: number | null): string {
+  if (ms === null || !Number.isFinite(ms)) return missingValue;
+
+  // The thresholds are the values that round up to 1000 ms and to 100.0 s.
+  const magnitude = Math.abs(ms);
+  if (magnitude < 999.5) return `${Math.round(ms)} ms`;
+  return `${(ms / 1000).toFixed(magnitude < 99_950 ? 1 : 0)} s`;
+}
+
+/** Formats a configured time limit: `60 s`, `2.5 s`, `500 ms`. */
+export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${formatSeconds(ms)} s`);
+
+/** Formats a predicted range: `18–24 s`, `0.2–2.5 s`, `150–400 ms`, or `no downtime`. */
+export function formatPredictedRange({ minMs, maxMs }: Pick<DowntimePrediction, 'minMs' | 'maxMs'>): string {
+  if (maxMs === 0) return 'no downtime';
+  return maxMs < 1000
+    ? `${Math.round(minMs)}–${Math.round(maxMs)} ms`
+    : `${formatSeconds(minMs)}–${formatSeconds(maxMs)} s`;
+}
+
+/** Formats data loss as the value after a label: `0 writes`, `1 write`, `unknown`. */
+export const formatLostWrites = (lost: number | null): string =>
+  lost === null ? 'unknown' : `${formatCount(lost)} ${lost === 1 ? 'write' : 'writes'}`;
+
+/** Formats data loss as a phrase: `no data loss`, `3 writes lost`, `data loss unknown`. */
+export function describeLostWrites(lost: number | null, crashLosses?: readonly string[]): string {
+  if (lost === 0 && crashLosses !== undefined) return 'no test write lost';
+  if (lost === null) return 'data loss unknown';
+  return lost === 0 ? 'no data loss' : `${formatLostWrites(lost)} lost`;
+}
+
+const formatSeconds = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');

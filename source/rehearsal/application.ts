@@ -1,0 +1,225 @@
+/** The application under rehearsal: its start, and whether it does its work. */
+import type { AppRequest } from '../base/app.ts';
+import { StackError } from '../base/errors.ts';
+import { formatSeconds } from '../base/format.ts';
+import { pause, waitUntil } from '../base/wait.ts';
+import type { TrialObservation } from '../model/drills/rehearsal.ts';
+import type { DrillReason } from '../model/drills/report.ts';
+import type { AppClient } from './app-client.ts';
+import type { Expectation } from './expectation.ts';
+import type { AppLauncher } from './launcher.ts';
+import { confirmRecovery, type RecoveryCheck } from './recovery.ts';
+import type { TracedRequest } from './request-log.ts';
+import { listIds, type TestWrites } from './writes.ts';
+
+const minStartTimeoutMs = 60_000;
+/** A server that cannot get its port is expected to exit within this time. */
+const portConflictMs = 15_000;
+const slowStartMs = 5_000;
+const retryIntervalMs = 100;
+const maxRefusals = 3;
+/**
+ * A server may listen before it has its routes, as JupyterHub's proxy does, and answer 404 meanwhile. One that was slow
+ * to listen is slow with its routes too, so it gets a multiple of that time.
+ */
+const notFoundGrace = { factor: 2, minMs: 2_000, maxMs: 12_000 };
+/** These ask the client to try again: a timeout, "too early" and "too many requests". */
+const passingStatuses = [408, 425, 429];
+
+export type Health = Pick<TrialObservation, 'health' | 'why' | 'output'>;
+const working: Health = { health: 'working', why: null };
+
+type ApplicationOptions = {
+  /** Null if the write is a command that connects to the database itself. */
+  readonly launcher: AppLauncher | null;
+  readonly client: AppClient;
+  readonly setup: string | null;
+  readonly checks: readonly AppRequest[];
+  readonly writes: TestWrites | null;
+  /** How long it may take to answer, and to recover. */
+  readonly limitMs: number;
+  readonly signal: AbortSignal;
+  readonly print: (line: string) => void;
+};
+
+export const toHealth = ({ code, text }: DrillReason): Health => ({
+  health: code === 'app.timeout' ? 'hanging' : 'failing',
+  why: text,
+});
+
+const notFoundHint =
+  'correct its URL. If the application was still starting, add --app with a URL that shows when it is ready';
+
+/** Returns a function that gets the status of each failure at the start, and tells whether further tries are useless. */
+function createRefusalWatch(hasServer: boolean, minGraceMs: number): (status: number) => boolean {
+  const startedAt = performance.now();
+  let graceEndMs: number | null = null;
+  let refusals = 0;
+  return (status) => {
+    const isRefusal = !hasServer || (status >= 400 && status < 500 && !passingStatuses.includes(status));
+    refusals = isRefusal ? refusals + 1 : 0;
+    if (status !== 404 || !hasServer) return refusals >= maxRefusals;
+
+    const elapsedMs = performance.now() - startedAt;
+    graceEndMs ??= elapsedMs + Math.min(notFoundGrace.maxMs, Math.max(minGraceMs, notFoundGrace.factor * elapsedMs));
+    return refusals >= maxRefusals && elapsedMs >= graceEndMs;
+  };
+}
+
+function hintAtGraphQl(writes: TestWrites | null): string {
+  const hasSelection = /\bmutation\b.*[\w)]\s*\{id\}/s.test(JSON.stringify(writes?.app.write ?? ''));
+  return hasSelection ? '. {id} becomes a UUID, so write a GraphQL selection as { id }' : '';
+}
+
+const notStartedError = (problem: string): StackError =>
+  new StackError('precondition.app-not-started', `The application ${problem}`);
+
+export class Application {
+  /** The health checks, and then the write. */
+  readonly checks: readonly RecoveryCheck[];
+  /** Null until the write has been learned. */
+  expectation: Expectation | null = null;
+  readonly #options: ApplicationOptions;
+  /** The number of writes when one was last seen to be stored. Later ones may be waiting in a queue. */
+  #settledWrites = 0;
+
+  constructor(options: ApplicationOptions) {
+    const { client, writes } = options;
+    const checks = options.checks.map((request) => ({ request, send: () => client.check(request) }));
+    if (writes !== null) checks.push({ request: writes.app.write, send: async () => (await writes.start()).failure });
+    this.checks = checks;
+    this.#options = options;
+  }
+
+  /** Starts or restarts it, and waits until it works. @throws StackError `precondition` */
+  async start(occupiedOrigin: string | null = null): Promise<void> {
+    const { launcher, client, setup, writes, limitMs, print } = this.#options;
+    writes?.log.close();
+    await writes?.log.rows.pause();
+    await launcher?.start();
+    if (occupiedOrigin !== null) await this.#ruleOutSecondInstance(occupiedOrigin);
+
+    const timeoutMs = Math.max(minStartTimeoutMs, limitMs);
+    const needsValue = JSON.stringify(this.checks.map(({ request }) => request)).includes('{setup}');
+    const notice = setTimeout(() => print(`  still waiting for it: ${client.describeLastAnswer()}`), slowStartMs);
+    try {
+      if (setup !== null)
+        await this.#repeatUntilSuccess('--app-setup', () => client.runSetup(setup, needsValue), timeoutMs);
+      for (const { request, send } of this.checks) {
+        const isUntriedWrite = request === writes?.app.write && this.expectation === null;
+        const minGraceMs = isUntriedWrite ? notFoundGrace.minMs : notFoundGrace.maxMs;
+        await this.#repeatUntilSuccess('the request', send, timeoutMs, minGraceMs);
+      }
+    } finally {
+      clearTimeout(notice);
+    }
+    if (!(await this.#waitForLastWrite(timeoutMs)))
+      throw notStartedError('acknowledges writes after its restart, but does not store them; check its log');
+    await writes?.log.rows.resume();
+  }
+
+  hasExited(): boolean {
+    return this.#options.launcher?.describeExit() != null;
+  }
+
+  /** An exit explains any other symptom. */
+  withExit(health: Health): Health {
+    const { launcher } = this.#options;
+    const why = launcher?.describeExit() ?? null;
+    return launcher === null || why === null ? health : { health: 'exited', why, output: launcher.readOutput() };
+  }
+
+  /** Waits until requests succeed, and a new write is stored. */
+  async checkHealth(): Promise<Health> {
+    const { writes, limitMs, signal } = this.#options;
+    writes?.log.close();
+    const failure = await confirmRecovery(this.checks, { limitMs, signal, hasExited: () => this.hasExited() });
+    if (failure !== null) return this.withExit(toHealth(failure));
+    const isStalled = !this.hasExited() && !(await this.#waitForLastWrite(limitMs));
+    return this.withExit(
+      isStalled ? { health: 'stalled', why: 'new writes are acknowledged, but not stored' } : working,
+    );
+  }
+
+  /** A command that keeps running may be a worker, to which the program at `origin` passes its work. */
+  async #ruleOutSecondInstance(origin: string): Promise<void> {
+    const { launcher, print, signal } = this.#options;
+    const delay = formatSeconds(portConflictMs);
+    print(`  another program listens at ${origin}, and gets the test writes in ${delay}; Ctrl+C prevents that`);
+    const waiting = { intervalMs: retryIntervalMs, timeoutMs: portConflictMs, signal };
+    if (!(await waitUntil(() => this.hasExited(), waiting))) return;
+
+    const hint = 'stop that program, or use --attach for a container';
+    throw notStartedError(
+      `${launcher?.describeExit()} at its start, and another program listens at ${origin}; ${hint}`,
+    );
+  }
+
+  async #repeatUntilSuccess(
+    name: string,
+    send: RecoveryCheck['send'],
+    timeoutMs: number,
+    minGraceMs = notFoundGrace.maxMs,
+  ): Promise<void> {
+    const { launcher, client, writes, signal } = this.#options;
+    const deadline = performance.now() + timeoutMs;
+    const isFinalRefusal = createRefusalWatch(launcher !== null, minGraceMs);
+    const hint = 'check its command and its URL, and that it is not running already';
+    for (;;) {
+      signal.throwIfAborted();
+      const failure = await send();
+      if (this.hasExited()) throw notStartedError(`${launcher?.describeExit()} at its start; ${hint}`);
+      if (failure === null) return;
+      // Its migrations are not the work of the request that failed.
+      writes?.log.close();
+
+      const status = client.lastAnswer?.status ?? 0;
+      if (isFinalRefusal(status)) {
+        const fix = status === 404 ? notFoundHint : `correct it, or its login${hintAtGraphQl(writes)}`;
+        throw notStartedError(`rejects ${name} (${client.describeLastAnswer()}); ${fix}`);
+      }
+      if (performance.now() >= deadline)
+        throw notStartedError(
+          `fails ${name} for ${formatSeconds(timeoutMs)} (${client.describeLastAnswer()}); if it needs longer to start, raise --timeout. Otherwise, ${hint}`,
+        );
+      await pause(retryIntervalMs, signal);
+    }
+  }
+
+  /** A slow worker gets more time for as long as its backlog shrinks. */
+  async #waitForLastWrite(timeoutMs: number): Promise<boolean> {
+    const { writes, signal } = this.#options;
+    const { expectation } = this;
+    const recent = writes?.log.requests.slice(this.#settledWrites) ?? [];
+    const last = recent.findLast(({ isAcknowledged }) => isAcknowledged);
+    this.#settledWrites += recent.length;
+    if (writes === null || expectation === null || last === undefined) return true;
+
+    await expectation.waitForWork(last, signal);
+    const countMissing = async (): Promise<number> => {
+      if (!writes.hasRead) return recent.filter((request) => expectation.isUnprocessed(request)).length;
+      await writes.readBack(listIds(recent));
+      return writes.tally(recent).lostIds.length;
+    };
+
+    let waitMs = 0;
+    for (let backlog = Number.POSITIVE_INFINITY; !(await this.#isStored(last, writes, expectation, waitMs)); ) {
+      const missing = await countMissing();
+      if (missing >= backlog) return false;
+      backlog = missing;
+      waitMs = timeoutMs + writes.withinMs;
+    }
+    return true;
+  }
+
+  async #isStored(request: TracedRequest, writes: TestWrites, expectation: Expectation, waitMs: number) {
+    const { signal } = this.#options;
+    if (writes.hasRead) return writes.waitUntilStored(request.id, waitMs, () => this.hasExited());
+    const hasDropped = (): boolean => expectation.compareStatements(request, true).result === 'dropped';
+    const isDone = (): boolean =>
+      !expectation.isUnprocessed(request) && !(expectation.timing.hasWorker && hasDropped());
+    if (await waitUntil(isDone, { intervalMs: retryIntervalMs, timeoutMs: waitMs, signal })) return true;
+    // Whether a missing part matters is for the judge of the trace to say.
+    return waitMs > 0 && !expectation.isUnprocessed(request);
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The *agent* is the part of paws-top that runs in a helper container, inside the client's network namespace.
+ *
+ *     ┌─ the client's network namespace ──┐
+ *     │ client ── firewall rule ──► agent ┼──► server
+ *     └───────────────────────────────┬───┘
+ *                                     └── standard input and output ──► paws-top
+ *
+ * So only that client can reach it, and the server sees the client's own address. For a trace, the agent is the relay, and
+ * never waits for paws-top. For a rehearsal, it tunnels both sockets of each connection to a relay in paws-top.
+ */
+import type { Problem } from '../../base/errors.ts';
+import type { RelayFault } from '../../model/drills/rehearsal.ts';
+import { withoutAttachingHint } from '../../platform/attach/attacher.ts';
+import type { TunnelFunctions } from './tunnel.ts';
+import type { ArmedCut, TraceBatch } from './types.ts';
+
+/** An address whose connections are redirected. `system` is the one whose protocol is spoken there. */
+export type Route = Readonly<{ system: string; member: string; address: string; port: number }>;
+
+/** By system, the argument of its `createReader`. */
+export type ProtocolFacts = Readonly<Record<string, unknown>>;
+
+export type Renewal = {
+  /** The sources of the sessions that are in a transaction. A proxy's address spares every connection to that proxy. */
+  readonly busy: readonly { readonly address: string | null; readonly port: number | null }[];
+  /** A connection that was used more recently is spared too. */
+  readonly minQuietMs: number;
+};
+
+export type AgentFunctions = TunnelFunctions & {
+  /** Without this call, connections are tunnelled. */
+  startTrace(facts: ProtocolFacts): void;
+  /** Routes that are known already stay as they are. */
+  redirect(routes: readonly Route[]): Promise<void>;
+  /** Resets connections that were opened before their redirection. Returns how many are left. */
+  renew(renewal: Renewal): Promise<number>;
+  /** Returns how many connections `renew` could not reset at once. Each is reset when it is next used. */
+  countLingering(): number;
+  /** Shows that paws-top is not suspended. */
+  keepAlive(): void;
+  takeBatch(): TraceBatch | undefined;
+  armCut(cut: ArmedCut | null): void;
+  setFault(fault: RelayFault | null): void;
+  /** Stops redirecting, and closes each connection between two transactions. */
+  drain(): Promise<void>;
+};
+
+export type OwnerFunctions = TunnelFunctions & {
+  acceptTunnelled(connection: Readonly<{ system: string; clientId: number; serverId: number }>): void;
+  /** Closes each tunnelled connection once it is between two transactions. */
+  closeWhenIdle(): void;
+  /** The agent is ending by itself. */
+  reportEnd(reason: Problem): void;
+};
+
+export const plainConnectionHint = `let it connect with a password and without TLS, or ${withoutAttachingHint}`;
+
+/** A larger batch would delay the client's statements, and the screen's keys. */
+export const maxBatchStatements = 200;

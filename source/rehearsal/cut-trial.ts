@@ -1,0 +1,117 @@
+/** Repeats the write, cuts its connection at one point, and watches what the application does. */
+
+import { clip, formatSeconds } from '../base/format.ts';
+import { pause, waitUntil } from '../base/wait.ts';
+import { isDamaged, type TrialObservation } from '../model/drills/rehearsal.ts';
+import { toHealth } from './application.ts';
+import { isResent } from './evidence.ts';
+import { type Expectation, listMissing, waitForQuiet } from './expectation.ts';
+import type { TracedRequest } from './request-log.ts';
+import { findLateWaitMs } from './settle.ts';
+import type { Rehearsal } from './state.ts';
+import { maxStatementColumns } from './trace/compare.ts';
+import type { ExpectedWrite } from './trace/expected.ts';
+import { listStoredWrites } from './trace/stored.ts';
+import type { TestWrites } from './writes.ts';
+
+const maxTries = 3;
+/** Lets the last statements of a read pass, so that they are not taken for this write's. */
+const gapMs = { usual: 30, withTail: 200 };
+const intervalMs = 20;
+
+export type CutContext = Rehearsal & { readonly writes: TestWrites; readonly expectation: Expectation };
+
+export async function runCutTrial(context: CutContext, trigger: string): Promise<TrialObservation> {
+  let observation = await tryCut(context, trigger);
+  for (let tries = 1; tries < maxTries && observation.contact === 'missed' && observation.health === 'working'; tries++)
+    observation = await tryCut(context, trigger);
+  return observation;
+}
+
+async function tryCut(context: CutContext, cutAt: string): Promise<TrialObservation> {
+  const { writes, application, expectation, verifyData, signal } = context;
+  const { hasTail } = expectation.timing;
+  if (writes.hasRead || verifyData !== null) await pause(hasTail ? gapMs.withTail : gapMs.usual, signal);
+  signal.throwIfAborted();
+
+  const { request, failure: answering } = await writes.start(cutAt);
+  const failure = await answering;
+  await waitUntil(() => request.cut !== null, { intervalMs, timeoutMs: expectation.reachMs, signal });
+  if (request.cut === null && failure === null)
+    return { ...application.withExit({ health: 'working', why: null }), contact: 'missed', isAcknowledged: true };
+
+  if (failure === null || listStoredWrites(request).length > 0) await expectation.waitForWork(request, signal);
+  await waitForQuiet(request, signal);
+  await writes.log.rows.catchUp();
+  const openWork = describeOpenWork(expectation, request);
+  const isTraceable = isLateWorkTraceable(expectation);
+  if (openWork !== null && !isTraceable) await waitForLateWrite(context, request, openWork);
+
+  const isHanging = failure?.code === 'app.timeout';
+  const health = isHanging ? application.withExit(toHealth(failure)) : await application.checkHealth();
+  return {
+    ...health,
+    contact: request.cut === null ? 'missed' : 'met',
+    isAcknowledged: failure === null,
+    mayRetryLater: openWork !== null && isTraceable,
+    why: health.why ?? failure?.text ?? null,
+  };
+}
+
+/** Names what the application may still send: writes that are missing, or one that it believes to have failed. */
+function describeOpenWork(expectation: Expectation, request: TracedRequest): string | null {
+  const { cut, isAcknowledged } = request;
+  if (cut === null || (!isAcknowledged && !expectation.timing.hasWorker)) return null;
+  const missing = listMissing(expectation.compare(request, isAcknowledged));
+  if (missing.length > 0) return missing.map(({ statement }) => statement).join('\n');
+  if (!isAcknowledged || isResent(request, expectation)) return null;
+
+  const important = expectation.writes.filter(({ isJudged, purpose }) => isJudged || purpose === 'transient');
+  const sent = request.statements.filter(({ transaction }) => transaction === cut.transaction);
+  const interrupted = sent.filter(({ text }) => important.some(({ example }) => example.statement.text === text));
+  return interrupted.length === 0
+    ? null
+    : interrupted.map(({ summary }) => clip(summary, maxStatementColumns)).join('\n');
+}
+
+/** A job that stays in its table is reported, so its DELETE matters even if it is not judged. */
+const isAwaited = ({ isJudged, purpose, example }: ExpectedWrite): boolean =>
+  isJudged || (purpose === 'transient' && example.verb === 'DELETE');
+
+/** A queue's own scripts carry only its job's number, but the work that they lead to is what counts. */
+function isLateWorkTraceable({ writes }: Expectation): boolean {
+  const judged = writes.filter((write) => isAwaited(write) && write.isRequired);
+  const visible = judged.filter(({ example }) => example.action !== 'opaque' || example.isCounted);
+  return judged.some(({ isTraceable }) => isTraceable) && visible.every(({ isTraceable }) => isTraceable);
+}
+
+/** Returns the text of the cut statement if it commits by itself. Each of these may have its own handling of errors. */
+function findCutCommit({ cut, statements }: TracedRequest): string | null {
+  const hasBegin = statements.some(({ role, transaction }) => role === 'begin' && transaction === cut?.transaction);
+  return cut?.role === 'end' || (cut?.role === 'write' && !hasBegin) ? cut.text : null;
+}
+
+/** A late write without the id would be taken for the next request's, so none is sent meanwhile. */
+async function waitForLateWrite(context: CutContext, request: TracedRequest, openWork: string): Promise<void> {
+  const { application, expectation, fruitlessWaits, lostWrites, signal, print } = context;
+  const timeoutMs = findLateWaitMs(context);
+  const commit = findCutCommit(request);
+  const situation = JSON.stringify([openWork, commit, expectation.compareStatements(request, true).committed]);
+  const isKnownLoss = commit === null && openWork.split('\n').every((statement) => lostWrites.has(statement));
+  if (isKnownLoss || fruitlessWaits.has(situation) || timeoutMs === 0) return;
+
+  print(`    waiting up to ${formatSeconds(timeoutMs)} for a late retry`);
+  const texts = new Set(expectation.writes.filter(isAwaited).map(({ example }) => example.statement.text));
+  const countWrites = (): number =>
+    request.statements.filter(({ text, fate }) => texts.has(text) && fate === 'committed').length;
+  const earlierWrites = countWrites();
+  const isOver = (): boolean =>
+    application.hasExited() || (countWrites() > earlierWrites && expectation.isComplete(request));
+  await waitUntil(isOver, { intervalMs: 5 * intervalMs, timeoutMs, signal });
+  await waitForQuiet(request, signal);
+  if (countWrites() > earlierWrites || application.hasExited()) return;
+  fruitlessWaits.add(situation);
+  // A queue may treat each step of a job differently.
+  if (expectation.timing.hasWorker || !isDamaged(expectation.compare(request, request.isAcknowledged))) return;
+  for (const { statement } of listMissing(expectation.compareStatements(request, true))) lostWrites.add(statement);
+}

@@ -1,0 +1,217 @@
+/** Turns what a rehearsal has observed into the plain evidence that the judge gets. It contains no values. */
+
+import { clip } from '../base/format.ts';
+import type { RehearsedFault } from '../drills/judge/rehearsal.ts';
+import { isDamaged, type Trial, type WriteComparison, type WriteDifference } from '../model/drills/rehearsal.ts';
+import { systemTitle } from '../systems/systems.ts';
+import type { Expectation } from './expectation.ts';
+import type { TracedRequest } from './request-log.ts';
+import { allTables, toTableId } from './rows/types.ts';
+import type { Rehearsal, TrialRun } from './state.ts';
+import { recordsActivity } from './trace/expected.ts';
+import { isStored, listStoredWrites } from './trace/stored.ts';
+import { type TracedStatement, toStatementKey } from './trace/types.ts';
+
+const maxListedStatements = 3;
+
+export const findCutRequest = ({ requests }: TrialRun): TracedRequest | undefined =>
+  requests.find(({ cut }) => cut !== null);
+
+/** Whether the statement that was cut, or the work that it was to commit, was sent again and committed. */
+export function isResent(
+  { cut, statements }: Pick<TracedRequest, 'cut' | 'statements'>,
+  expectation: Pick<Expectation, 'writes'>,
+): boolean {
+  if (cut === null) return false;
+  const writes = statements.filter(({ transaction, role }) => transaction === cut.transaction && role === 'write');
+  const original = cut.role === 'end' ? (writes.at(-1) ?? cut) : cut;
+  const formatSelectors = ({ changes }: TracedStatement): string => changes.map(({ selector }) => selector).join();
+  const runs = statements.filter(({ text }) => text === original.text);
+  // A request may use one INSERT for several rows, such as a message's copy for each side.
+  const usualRuns = expectation.writes.filter(({ example }) => example.statement.text === original.text).length;
+  if (original.changes.length === 1 && runs.length <= usualRuns) return false;
+  return runs.some(
+    (other) =>
+      other.number > cut.number &&
+      other.connection !== cut.connection &&
+      formatSelectors(other) === formatSelectors(original) &&
+      (other.fate === 'committed' || (other.role !== 'write' && other.error === null)),
+  );
+}
+
+/** The request that was cut is judged alone, and the others by their sum. Returns null if no write is visible. */
+export function compareRun({ path, apps }: Rehearsal, run: TrialRun): WriteComparison | null {
+  if (!path?.expectation.isVisible) return null;
+  const raced = run.requests.find(({ twin }) => twin !== null);
+  if (raced !== undefined) return path.expectation.compareRace(raced);
+  const cutRequest = findCutRequest(run);
+  const totals = path.expectation.compareTotals(run.requests.filter((request) => request !== cutRequest));
+  // A health check may make the same writes, and a broken application has failed already.
+  const isReliable = run.observation.health === 'working' && (apps.length === 1 || totals.result !== 'repeated');
+  if (cutRequest === undefined) return isReliable ? totals : null;
+  const own = path.expectation.compare(cutRequest, cutRequest.isAcknowledged);
+  return isReliable && isDamaged(totals) && !isDamaged(own) ? totals : own;
+}
+
+/** A read of the id can answer for a function or a script that gets this id, and for those of its queue. */
+function isCoveredByRead({ writes, path }: Rehearsal, { differences }: WriteComparison): boolean {
+  if (!writes?.hasRead || path === null) return false;
+  const { timing, writes: expected } = path.expectation;
+  const isCovered = ({ kind, target }: WriteDifference): boolean =>
+    kind !== 'changed' &&
+    (kind !== 'unexpected' || timing.hasWorker) &&
+    (kind === 'missing' || writes.countsCopies) &&
+    (timing.hasWorker || expected.some(({ example, isTraceable }) => example.target === target && isTraceable));
+  return differences.filter(({ weight }) => weight === 'unknown').every(isCovered);
+}
+
+function toTrial(rehearsal: Rehearsal, run: TrialRun, isRunning: boolean): Trial {
+  const { writes, path } = rehearsal;
+  const isRace = run.planned.subject.kind === 'race';
+  const readBack = writes?.tally(isRace ? [] : run.requests) ?? { lostIds: [], duplicatedIds: [], unread: 0 };
+  const trial: { -readonly [Key in keyof Trial]: Trial[Key] } = {
+    ...run.planned.subject,
+    ...run.observation,
+    ...readBack,
+  };
+  const cutRequest = findCutRequest(run);
+  if (cutRequest !== undefined && path !== null) trial.isResent = isResent(cutRequest, path.expectation);
+  if (cutRequest !== undefined && writes?.hasId) trial.writeId = cutRequest.id;
+  if (run.check !== null) trial.check = run.check;
+  if (isRace && writes?.hasId) trial.writeId = run.requests[0]?.id ?? '';
+  if (trial.health === 'stalled' && run.repetition?.observation.health === 'working') trial.needsEarlierTrials = true;
+
+  const data = compareRun(rehearsal, run);
+  if (data === null) return trial;
+  trial.data = data;
+  if (data.result === 'unknown' && !isRace) trial.isCoveredByRead = isCoveredByRead(rehearsal, data);
+  if (isDamaged(data) && !isRunning && run.observation.health === 'working')
+    trial.isConfirmed = run.repetition !== null && isDamaged(compareRun(rehearsal, run.repetition));
+  return trial;
+}
+
+/** Whether the verdict depends on this statement: an accepted table or a "last seen" does not count. */
+function isImportant({ path }: Rehearsal, { changes }: TracedStatement): boolean {
+  return changes.some(({ target, verb }) => {
+    const known = path?.expectation.writes.filter(({ example }) => example.target === target && example.verb === verb);
+    return !known?.length || known.some(({ isJudged, purpose }) => isJudged || purpose === 'transient');
+  });
+}
+
+/** A cache may spare a read, and a BEGIN may have been a poller's. Neither says anything about the data. */
+function isNegligible(rehearsal: Rehearsal, { planned, observation }: TrialRun): boolean {
+  const { point, subject } = planned;
+  const isMissed = observation.contact === 'missed' && observation.health === 'working';
+  if (point === undefined || !isMissed || rehearsal.only.includes(subject.id)) return false;
+  const deliversJob = point.isWrite && point.writes.length === 0;
+  return !deliversJob && !point.writes.some((statement) => isImportant(rehearsal, statement));
+}
+
+function summarize(statements: readonly TracedStatement[]): string[] {
+  const summaries = new Set(statements.map(({ summary }) => clip(summary, 60)));
+  return [...summaries].slice(0, maxListedStatements);
+}
+
+/** A write that only one request happened to see, without the id, is background work. */
+function listUncutWrites(rehearsal: Rehearsal): string[] {
+  const all = rehearsal.path?.uncut ?? [];
+  const byRequest = all.map((statements) => statements.filter((statement) => isImportant(rehearsal, statement)));
+  if (byRequest.every(({ length }) => length > 0)) return summarize(byRequest[0] ?? []);
+  return summarize(byRequest.flat().filter(({ carriesId }) => carriesId));
+}
+
+/** Lists what clean requests stored with their id after the learning had stopped watching them. */
+function listLateWrites(rehearsal: Rehearsal): string[] {
+  const { writes, path, runs } = rehearsal;
+  const [firstTested] = runs[0]?.requests ?? [];
+  if (writes === null || path === null || firstTested === undefined) return [];
+  const cut = new Set(path.points.flatMap((point) => point.writes.map(toStatementKey)));
+  const clean = writes.log.requests.slice(0, writes.log.requests.indexOf(firstTested));
+  const logged = clean.flatMap((request) => [...request.logged]);
+  const late = logged.filter(({ isLate }) => isLate).map(({ statement }) => statement);
+  const storesData = ({ changes }: TracedStatement): boolean =>
+    changes.some((change) => isStored(change) && change.action !== 'remove');
+  return summarize(
+    late.filter((statement) => statement.carriesId && storesData(statement) && !cut.has(toStatementKey(statement))),
+  );
+}
+
+/** A write without an answer may have been stored, unless the application never connected to a server. */
+function countPossibleWrites({ writes, relays }: Rehearsal): number {
+  const hasConnected = relays.some(({ counts }) => counts.accepted > 0);
+  const attempts = writes?.ledger.log.attempts ?? [];
+  const requests = writes?.log.requests ?? [];
+  // An application may refuse a request that it has stored, as when its own retry meets the first row.
+  const stored = new Set(requests.filter((request) => listStoredWrites(request).length > 0).map(({ id }) => id));
+  const possible = attempts.filter(
+    ({ id, outcome }) => outcome === 'acked' || stored.has(id) || (hasConnected && outcome !== 'failed'),
+  );
+  return possible.length + requests.filter(({ twin }) => twin !== null).length;
+}
+
+/** Whether neither the relay nor a read or a check sees any data of a clean request. */
+function hasUnseenWrite({ path, writes, verifyData }: Rehearsal): boolean {
+  if (path === null || writes?.hasRead || (verifyData !== null && path.written.size > 0)) return false;
+  return !path.expectation.writes.some(({ isRequired, example }) => isRequired && !recordsActivity(example));
+}
+
+/** Returns texts such as "orders (permission denied)". */
+function listUnreadTables({ runs }: Rehearsal): string[] {
+  const judged = runs.flatMap(({ requests }) => requests.filter(({ cut, twin }) => cut !== null || twin !== null));
+  const texts = judged.flatMap(({ rows, statements }) =>
+    rows.unread
+      .filter(
+        (unread) => unread.table === allTables || statements.some(({ tables }) => tables?.includes(toTableId(unread))),
+      )
+      .map(({ system, table, why }) => `${table === allTables ? systemTitle(system) : table} (${why})`),
+  );
+  return [...new Set(texts)];
+}
+
+/** Lists the queues from which a clean request's worker takes more jobs than any statement has added. */
+function listUnfedQueues({ path }: Rehearsal): string[] {
+  const writes = path?.expectation.writes.map(({ example }) => example) ?? [];
+  if (writes.some(({ action, statement }) => action === 'opaque' && !statement.deliversJob)) return [];
+  const deliveries = writes.filter(({ action, statement }) => action === 'remove' && statement.deliversJob);
+  const additions = writes.filter(({ action }) => action !== 'remove');
+  return [...Map.groupBy(deliveries, ({ target }) => target)]
+    .filter(([target, { length }]) => length > additions.filter((write) => write.target === target).length)
+    .map(([target]) => target);
+}
+
+export function collectEvidence(rehearsal: Rehearsal, isRunning: boolean): RehearsedFault {
+  const { writes, path, runs } = rehearsal;
+  const order = (run: TrialRun): number => run.planned.subject.statement?.number ?? Number.MAX_SAFE_INTEGER;
+  const significant = runs.filter((run) => !isNegligible(rehearsal, run));
+  const reported = significant.length > 0 ? significant : runs;
+  const requests = countPossibleWrites(rehearsal);
+
+  return {
+    kind: 'rehearsed',
+    trials: reported.toSorted((a, b) => order(a) - order(b)).map((run) => toTrial(rehearsal, run, isRunning)),
+    idPrefix: writes?.hasId && requests > 0 ? writes.ledger.idPrefix : null,
+    requests,
+    hasWrite: writes !== null,
+    hasServer: rehearsal.launcher !== null,
+    isBypassed: rehearsal.isBypassed,
+    cleanAnswer: path?.cleanAnswer ?? null,
+    hasUnseenWrite: hasUnseenWrite(rehearsal),
+    hasUnseenId: path?.hasUnseenId ?? false,
+    hasUnseenWorker: path?.hasUnseenWorker ?? false,
+    hasTwoPhaseCommit: path?.hasTwoPhaseCommit ?? false,
+    uncutWrites: listUncutWrites(rehearsal),
+    lateWrites: listLateWrites(rehearsal),
+    endedWrites: summarize(rehearsal.endedWrites),
+    backgroundTargets: writes?.log.background.listTargets().slice(0, maxListedStatements) ?? [],
+    unreadTables: listUnreadTables(rehearsal),
+    unfedQueues: listUnfedQueues(rehearsal),
+    doubledTables: path?.expectation.listDoubledTables() ?? [],
+    hasRaces: rehearsal.hasRaces,
+    negligibleTrials: runs.length - reported.length,
+    unusedServers: rehearsal.unused.map(({ name }) => name),
+    expectsAllServers: rehearsal.areRelaysNamed,
+    unmatched: rehearsal.unmatched,
+    limitMs: rehearsal.limitMs,
+    settleMs: path?.expectation.timing.hasWorker ? rehearsal.settleMs : null,
+  };
+}

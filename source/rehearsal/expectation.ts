@@ -1,0 +1,182 @@
+/** What a request is expected to store, and how long that takes. It goes on learning during the rehearsal. */
+
+import { waitUntil } from '../base/wait.ts';
+import type { WriteComparison, WriteDifference } from '../model/drills/rehearsal.ts';
+import type { TracedRequest } from './request-log.ts';
+import { compareRequest } from './rows/judge.ts';
+import { learnProfile, type Profile } from './rows/profile.ts';
+import { compareRace, listDoubledTables } from './rows/race-judge.ts';
+import type { ObservedRequest } from './rows/types.ts';
+import type { RowWatch } from './rows/watch.ts';
+import { compareTotals } from './trace/compare.ts';
+import { type ExpectedWrite, recordsActivity } from './trace/expected.ts';
+import { listStoredWrites } from './trace/stored.ts';
+import type { TracedStatement } from './trace/types.ts';
+
+export const quietMs = 120;
+const maxQuietWaitMs = 2_000;
+const minReachMs = 1_000;
+const intervalMs = 10;
+/** Further clean requests are kept only if they show something new. */
+const usualSamples = 12;
+
+type Timing = {
+  /** Some statements follow the response. */
+  readonly hasTail: boolean;
+  /** Some of them write, or fetch a job. */
+  readonly hasWorker: boolean;
+  /** For how long after its response a request usually causes statements. */
+  readonly windowMs: number;
+};
+
+export async function waitForQuiet(request: TracedRequest, signal: AbortSignal, ms = quietMs): Promise<void> {
+  const isQuiet = (): boolean => performance.now() - request.lastActivityAt >= ms;
+  await waitUntil(isQuiet, { intervalMs, timeoutMs: maxQuietWaitMs, signal });
+}
+
+export const listMissing = ({ differences }: WriteComparison): readonly WriteDifference[] =>
+  differences.filter(({ kind, weight }) => (kind === 'missing' || kind === 'left') && weight !== 'harmless');
+
+/** Its statements are those that have ended by now. Rows that are read later still join it. */
+const toSample = ({ id, statements, rows }: TracedRequest): ObservedRequest => ({
+  id,
+  statements: statements.filter(({ fate }) => fate !== 'open'),
+  rows,
+});
+
+/** Even a harmless difference counts, since it may be a lock that expires. A fault's requests have no rows of their own. */
+function matchesProfile(profile: Profile, { id, statements, rows, cut }: TracedRequest): boolean {
+  const { differences } = compareRequest(profile, cut === null ? { id, statements } : { id, statements, rows }, true);
+  return differences.every(({ reason }) => reason === 'same-result' || reason === 'bookkeeping');
+}
+
+export class Expectation {
+  readonly timing: Timing;
+  /** After this time, a statement that a request usually causes is not expected any more. */
+  readonly reachMs: number;
+  profile: Profile;
+  /** That of a request that is sent twice in sequence. */
+  #pairProfile: Profile;
+  readonly #rows: RowWatch;
+  /** A comparison holds until the profile changes, or the request gains a statement or a row. */
+  readonly #comparisons = new WeakMap<TracedRequest, { profile: Profile; state: string; data: WriteComparison }>();
+
+  constructor(samples: readonly TracedRequest[], accepted: readonly string[], timing: Timing, rows: RowWatch) {
+    this.timing = timing;
+    this.reachMs = minReachMs + 2 * timing.windowMs;
+    this.profile = learnProfile(samples.map(toSample), accepted);
+    this.#pairProfile = learnProfile([], accepted);
+    this.#rows = rows;
+  }
+
+  get writes(): readonly ExpectedWrite[] {
+    return this.profile.writes;
+  }
+
+  /** Whether every clean request commits something, so that a trace can show whether its work was done. */
+  get isVisible(): boolean {
+    return this.writes.some(({ isRequired }) => isRequired);
+  }
+
+  /** Learns from a request that met no fault. */
+  addSample(request: TracedRequest): void {
+    const { samples, accepted } = this.profile;
+    if (this.hasStoredNothing(request) || this.#rows.isBehind(request.statements)) return;
+    if (samples.length >= usualSamples && this.compare(request, true).result === 'all') return;
+    this.profile = learnProfile([...samples, toSample(request)], accepted);
+  }
+
+  addPair(request: TracedRequest): void {
+    const { samples, accepted } = this.#pairProfile;
+    this.#pairProfile = learnProfile([...samples, toSample(request)], accepted, this.profile.clocks);
+  }
+
+  listDoubledTables(): string[] {
+    return listDoubledTables({ single: this.profile, pair: this.#pairProfile });
+  }
+
+  compare(request: TracedRequest, isAcknowledged: boolean): WriteComparison {
+    const { statements, rows } = request;
+    if (this.#rows.isBehind(statements)) return this.compareStatements(request, isAcknowledged);
+    const { profile } = this;
+    const ended = statements.filter(({ fate }) => fate !== 'open');
+    const state = [isAcknowledged, ended.length, rows.changes.length, rows.unread.length].join();
+    const known = this.#comparisons.get(request);
+    if (known?.profile === profile && known.state === state) return known.data;
+
+    const data = compareRequest(profile, { id: request.id, statements, rows }, isAcknowledged);
+    this.#comparisons.set(request, { profile, state, data });
+    return data;
+  }
+
+  /** It needs no reading, so it can tell when to stop waiting. */
+  compareStatements({ id, statements }: TracedRequest, isAcknowledged: boolean): WriteComparison {
+    return compareRequest(this.profile, { id, statements }, isAcknowledged);
+  }
+
+  compareRace(request: TracedRequest): WriteComparison {
+    const acknowledged = [request, request.twin].filter((sent) => sent?.isAcknowledged).length;
+    return compareRace({ single: this.profile, pair: this.#pairProfile }, toSample(request), acknowledged);
+  }
+
+  compareTotals(requests: readonly TracedRequest[]): WriteComparison {
+    return compareTotals(this.writes, requests, requests.filter(({ isAcknowledged }) => isAcknowledged).length);
+  }
+
+  hasStoredNothing(request: TracedRequest): boolean {
+    return this.isVisible && this.compareStatements(request, false).result === 'nothing';
+  }
+
+  /** Whether it has no run at all of a write that every clean request has made. */
+  lacksWrite(request: TracedRequest): boolean {
+    return this.listAbsentWrites(request).length > 0 && !this.isComplete(request);
+  }
+
+  listAbsentWrites(request: TracedRequest): TracedStatement[] {
+    const stored = new Set(listStoredWrites(request).map(({ key }) => key));
+    const isAbsent = ({ isRequired, isJudged, purpose, example }: ExpectedWrite): boolean =>
+      isRequired && (isJudged || purpose === 'transient') && !stored.has(example.key);
+    return this.writes.filter(isAbsent).map(({ example }) => example.statement);
+  }
+
+  /**
+   * Whether the write that the `latest` of `all` requests lack may have ended by itself, as a gift for the first customers
+   * does. A request that left something unusual, or a worker that was not restarted, points to damage instead.
+   */
+  mayHaveEnded(latest: readonly TracedRequest[], all: readonly TracedRequest[]): boolean {
+    if (latest.some((request) => this.isUnprocessed(request))) return false;
+    const absent = new Set(latest.flatMap((request) => this.listAbsentWrites(request)).map(({ text }) => text));
+    const logged = all.filter(({ isAcknowledged }) => isAcknowledged).flatMap((request) => [...request.logged]);
+    const followsResponse = logged.some(
+      ({ statement, isAfterResponse }) => isAfterResponse && absent.has(statement.text),
+    );
+    if (this.timing.hasWorker && followsResponse) return false;
+
+    const withoutWrite = learnProfile(latest.map(toSample), this.profile.accepted);
+    const lastComplete = all.findLastIndex((request) => !this.lacksWrite(request));
+    return all.slice(lastComplete).every((request) => {
+      if (listStoredWrites(request).every(recordsActivity) || matchesProfile(this.profile, request)) return true;
+      const hasLostWrite = request.statements.some(({ text, fate }) => absent.has(text) && fate !== 'committed');
+      return !hasLostWrite && matchesProfile(withoutWrite, request);
+    });
+  }
+
+  /** Whether it has stored nothing, or only a job that no worker has fetched. */
+  isUnprocessed(request: TracedRequest): boolean {
+    const isDelivered = ({ statements }: ObservedRequest): boolean => statements.some(({ deliversJob }) => deliversJob);
+    const isWaiting = this.timing.hasWorker && this.profile.samples.every(isDelivered) && !isDelivered(request);
+    return this.hasStoredNothing(request) || (isWaiting && this.lacksWrite(request));
+  }
+
+  isComplete(request: TracedRequest): boolean {
+    return listMissing(this.compareStatements(request, true)).length === 0;
+  }
+
+  /** Waits until a worker has done the request's writes, and the last statements have passed. */
+  async waitForWork(request: TracedRequest, signal: AbortSignal, timeoutMs = this.reachMs): Promise<void> {
+    const { hasWorker, hasTail } = this.timing;
+    if (hasWorker) await waitUntil(() => this.isComplete(request), { intervalMs, timeoutMs, signal });
+    await waitForQuiet(request, signal, hasTail || !this.isComplete(request) ? quietMs : 3 * intervalMs);
+    await this.#rows.catchUp();
+  }
+}

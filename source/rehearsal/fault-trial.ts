@@ -1,0 +1,92 @@
+/** Holds one fault on a relay, while the application is checked as in a drill. */
+
+import { classifyConnectionUse } from '../application/connection-use.ts';
+import { type AppProbe, measureAppDowntime, waitForHealthyApps } from '../application/probe.ts';
+import { StackError } from '../base/errors.ts';
+import { pause } from '../base/wait.ts';
+import type { RelayFault, TrialObservation } from '../model/drills/rehearsal.ts';
+import { type Application, toHealth } from './application.ts';
+import type { WritePath } from './learn.ts';
+import { startRecoveryChecks } from './recovery.ts';
+import type { HeldRelayFault, Relay } from './relay/relay.ts';
+import type { TestWrites } from './writes.ts';
+
+const outageMs = 2_000;
+/** Lets an application close the connection of its last request. */
+const closingMs = 150;
+
+type FaultContext = {
+  readonly application: Application;
+  readonly path: WritePath | null;
+  readonly writes: TestWrites | null;
+  readonly limitMs: number;
+  readonly signal: AbortSignal;
+};
+
+/** @throws StackError `precondition` */
+export async function runFaultTrial(context: FaultContext, relay: Relay, fault: RelayFault): Promise<TrialObservation> {
+  const { application, limitMs, signal } = context;
+  const options = { limitMs, signal, hasExited: () => application.hasExited() };
+  const { probes, waitForAnswers, waitForRecovery, stop } = startRecoveryChecks(application.checks, options);
+  let held: HeldRelayFault | undefined;
+  try {
+    await requireHealthy(probes, signal);
+    // Overlapping requests would make a pool open a new connection, on which a retry hides the read-only ones.
+    if (fault === 'demotion') for (const probe of probes) probe.stopOverlapping();
+    // The cuts cover what happens within a request. A fault between two gives the same result in every run.
+    for (const probe of probes) probe.setPaused(true);
+    await waitForAnswers();
+    await pause(closingMs, signal);
+    const lastClean = context.writes?.log.requests.at(-1);
+    if (lastClean !== undefined) lastClean.precedesFault = true;
+    held = relay.hold(fault);
+    for (const probe of probes) probe.setPaused(false);
+
+    const faultAt = performance.now();
+    const acceptedBefore = relay.counts.accepted;
+    if (fault === 'outage') {
+      await pause(outageMs, signal);
+      held.release();
+    }
+
+    const writableAt = performance.now();
+    const failure = await waitForRecovery();
+    const health = failure === null ? await application.checkHealth() : application.withExit(toHealth(failure));
+    const results = probes.map((probe) => measureAppDowntime(probe, { injectedAt: faultAt, writableAt }));
+    const backAt = faultAt + Math.max(...results.map(({ backMs }) => backMs ?? 0));
+    const isTimed = health.health === 'working' && results.every(({ backMs }) => backMs !== null);
+    const recoveryMs = isTimed ? Math.max(0, Math.round(backAt - writableAt)) : null;
+
+    const hasFailed = health.health !== 'working' || results.some(({ backMs }) => backMs !== 0);
+    // A health check that succeeds without its database shows nothing about it.
+    const isUnnoticed = fault === 'outage' && context.path === null && !hasFailed;
+    const use = classifyConnectionUse({
+      requests: Math.min(...probes.map(({ samples }) => samples().filter(({ at }) => at >= writableAt).length)),
+      opened: relay.counts.accepted - acceptedBefore,
+      hasLasting: held.connections > 0,
+    });
+    const contact = held.wasMet() ? 'met' : explainUnmetFault(context, relay, use === 'per-request');
+    return { ...health, contact: isUnnoticed ? 'missed' : contact, recoveryMs };
+  } finally {
+    stop();
+    held?.release();
+  }
+}
+
+function explainUnmetFault(
+  { path }: FaultContext,
+  relay: Relay,
+  connectsPerRequest: boolean,
+): TrialObservation['contact'] {
+  if (connectsPerRequest) return 'no-connection';
+  return path === null || path.written.has(relay) ? 'missed' : 'no-writes';
+}
+
+async function requireHealthy(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
+  await waitForHealthyApps(probes, signal);
+  signal.throwIfAborted();
+  const error = probes.map((probe) => probe.error()).find((text) => text !== null);
+  if (error === undefined) return;
+  const message = `Without any fault, the application fails when the request is repeated (${error}); check its log`;
+  throw new StackError('precondition.app-unsteady', message);
+}

@@ -1,0 +1,50 @@
+/** What to change after a failed trial. A library's own fix is given only if there is a sign of that library. */
+
+import { isUnheardError } from '../application/workload/output.ts';
+import { listLeftovers } from '../drills/judge/trial-groups.ts';
+import { type ClientFault, type ClientLibrary, formatAdvice } from '../model/drills/client-libraries.ts';
+import type { TrialOutcome, TrialResult } from '../model/drills/rehearsal.ts';
+import { trialKinds } from '../model/drills/trial-kinds.ts';
+
+const repeatFix =
+  'Make the write safe to repeat, as with a unique key for its request: after a lost connection, it may already be stored.';
+const lossFix =
+  'Acknowledge a write, or remove its job, only once it is stored. A new connection needs the whole transaction again.';
+const leftoverFix =
+  "The job or lock is still stored. Release it after a lost connection, or shorten the queue's lock timeout, and set --settle above that.";
+const exitFix =
+  'Handle the error of a lost connection, also in background work. If the exit is intended, let a supervisor restart the process.';
+const dataFixes: Readonly<Partial<Record<TrialOutcome, string>>> = {
+  duplicated: repeatFix,
+  repeated: repeatFix,
+  lost: lossFix,
+  dropped: lossFix,
+  partial: 'Make these writes in one transaction, or store a job with the first that completes the others.',
+  raced:
+    'Let the database decide: add a unique constraint, update the value in one statement, or lock the row before reading it.',
+  unverified: 'Add --app-verify with a check of the data, or an --app-read that counts the copies of {id}.',
+};
+
+function findClientFault({ outcome, kind, output }: TrialResult): ClientFault | null {
+  if (kind === 'demotion' || kind === 'blackhole') return kind;
+  // The libraries' fixes for a crash add a listener, which does not help against an unhandled rejection.
+  return outcome === 'exited' && output?.some(isUnheardError) ? 'crash' : null;
+}
+
+export function listFixes(trial: TrialResult, libraries: readonly ClientLibrary[]): readonly string[] {
+  // The user's checks do not run in a race.
+  if (trial.kind === 'race' && trial.outcome === 'unverified') return [];
+  const isUndone = ['dropped', 'lost', 'stalled'].includes(trial.outcome);
+  if (isUndone && listLeftovers(trial.data).length > 0) return [leftoverFix];
+  const dataFix = dataFixes[trial.outcome];
+  if (dataFix !== undefined) return [dataFix];
+  if (trial.health === 'working') return [];
+  const fault = findClientFault(trial);
+  const fixes: string[] = [];
+  for (const library of libraries) {
+    const advice = fault === null ? null : formatAdvice(library, fault);
+    if (advice !== null) fixes.push(`${advice} See ${library.source}`);
+  }
+  if (trial.outcome === 'exited') return fixes.length > 0 ? fixes : [exitFix];
+  return [trialKinds[trial.kind].fix, ...fixes].filter((text) => text !== undefined);
+}

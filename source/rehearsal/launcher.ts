@@ -1,0 +1,44 @@
+import { describeExit } from '../application/app-result.ts';
+import { startWorkloadProcess } from '../application/workload/process.ts';
+import { quoteForShell } from '../base/shell.ts';
+
+const stopGraceMs = 2_000;
+const shownOutputLines = 20;
+
+/** Runs the application's server behind the relays. */
+export type AppLauncher = {
+  /** Starts it; each further call restarts it. It need not be ready yet. @throws StackError */
+  start(): Promise<void>;
+  /** Called once, at the end. */
+  stop(): Promise<void>;
+  /** Returns a text such as "exited with 1", or null while it runs. */
+  describeExit(): string | null;
+  /** Returns its last lines, with secrets redacted. */
+  readOutput(): readonly string[];
+};
+
+export function createProcessLauncher(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  signal: AbortSignal,
+): AppLauncher {
+  let running: Awaited<ReturnType<typeof startWorkloadProcess>> | null = null;
+
+  async function stop(): Promise<void> {
+    await running?.stop(stopGraceMs, signal);
+  }
+
+  return {
+    async start() {
+      await stop();
+      signal.throwIfAborted();
+      running = await startWorkloadProcess(argv.map(quoteForShell).join(' '), env);
+    },
+    stop,
+    describeExit() {
+      const exit = running?.exit() ?? null;
+      return exit === null ? null : describeExit(exit);
+    },
+    readOutput: () => running?.readOutput(env, [], shownOutputLines) ?? [],
+  };
+}

@@ -1,0 +1,171 @@
+/** Turns the statements of clean requests into the points at which to cut. It is pure. */
+import { createHash } from 'node:crypto';
+import { clip } from '../base/format.ts';
+import { cutKinds, type TrialSubject } from '../model/drills/rehearsal.ts';
+import type { LoggedStatement } from './request-log.ts';
+import { isStored } from './trace/stored.ts';
+import { type TracedStatement, toStatementKey } from './trace/types.ts';
+
+const maxStatementColumns = 200;
+/** Of a write in a loop, this many runs are cut, and the last. */
+const cutRuns = 3;
+
+export type CleanStatement = Pick<LoggedStatement, 'statement' | 'triggers' | 'commitTriggers' | 'isAfterResponse'>;
+
+export type CutPoint = {
+  readonly subject: TrialSubject;
+  readonly trigger: string;
+  /** The statements that it writes or commits, as a clean request sent them. */
+  readonly writes: readonly TracedStatement[];
+  /** It is a write, the commit of one, or the answer that delivers a job. */
+  readonly isWrite: boolean;
+  /** An earlier point tests the same. */
+  readonly isRedundant: boolean;
+  readonly isAfterResponse: boolean;
+};
+
+/** Only its answer showed that it belongs to the request. */
+export const isPoll = ({ triggers }: CleanStatement): boolean =>
+  triggers['cut-before'] === undefined && triggers['answer-lost'] !== undefined;
+
+/** A BEGIN whose transaction does nothing for the request is a poller's. */
+function removeForeignBegins(trace: readonly CleanStatement[]): readonly CleanStatement[] {
+  const work = trace.filter(({ statement }) => statement.role !== 'begin');
+  const transactions = new Set(work.map(({ statement }) => statement.transaction));
+  return trace.filter(({ statement }) => transactions.has(statement.transaction));
+}
+
+/**
+ * A prepared transaction and its locks outlast the connection (PostgreSQL manual, "PREPARE TRANSACTION"), so a cut
+ * between the two phases could block other clients.
+ */
+function protectPreparedTransactions(trace: readonly CleanStatement[]): readonly CleanStatement[] {
+  let prepared = 0;
+  return trace.map((logged) => {
+    const triggers = { ...logged.triggers };
+    if (prepared > 0) delete triggers['cut-before'];
+    if (logged.statement.role === 'prepare') prepared++;
+    if (logged.statement.role === 'resolve') prepared = Math.max(0, prepared - 1);
+    if (prepared > 0) delete triggers['answer-lost'];
+    return { ...logged, triggers };
+  });
+}
+
+/** Keeps the triggers that most requests reached. */
+export function selectRegularStatements(traces: readonly (readonly CleanStatement[])[]): CleanStatement[] {
+  const own = traces.map(removeForeignBegins);
+  const triggersByTrace = own.map((trace) => new Set(trace.flatMap(({ triggers }) => Object.values(triggers))));
+  const isRegular = (trigger: string): boolean =>
+    triggersByTrace.filter((reached) => reached.has(trigger)).length >= traces.length / 2;
+  const taken = new Set<string>();
+  const regular: CleanStatement[] = [];
+  // The most typical request gives the order, because a stray COMMIT in another would take the number of a real one.
+  const countStrays = (trace: readonly CleanStatement[]): number =>
+    trace.filter(({ triggers }) => !Object.values(triggers).every(isRegular)).length;
+  for (const logged of own.toSorted((a, b) => countStrays(a) - countStrays(b) || b.length - a.length).flat()) {
+    const kept = Object.entries(logged.triggers).filter(([, trigger]) => !taken.has(trigger) && isRegular(trigger));
+    for (const [, trigger] of kept) taken.add(trigger);
+    if (kept.length > 0) regular.push({ ...logged, triggers: Object.fromEntries(kept) });
+  }
+  return regular;
+}
+
+/** Lists the statements that stored something, but have no point, as when their text differs in each request. */
+export function listUncutWrites(trace: readonly CleanStatement[], regular: readonly CleanStatement[]) {
+  const cutKeys = new Set(regular.map(({ statement }) => toStatementKey(statement)));
+  // A write without triggers is background work that shares the request's transaction, whose commit is cut.
+  const reached = trace.filter(({ triggers }) => Object.keys(triggers).length > 0).map(({ statement }) => statement);
+  return reached.filter((statement) => statement.changes.some(isStored) && !cutKeys.has(toStatementKey(statement)));
+}
+
+function findRedundant(statements: readonly TracedStatement[]): ReadonlySet<TracedStatement> {
+  const redundant = new Set<TracedStatement>();
+  let lastWrite = '';
+  // After another write, a read or a COMMIT is a new moment, at which the request is further done.
+  const repetitions = Map.groupBy(statements, (statement) => {
+    if (statement.role === 'write') lastWrite = toStatementKey(statement);
+    return `${lastWrite}\0${toStatementKey(statement)}`;
+  });
+  for (const runs of repetitions.values()) {
+    for (const run of runs.slice(cutRuns, -1)) redundant.add(run);
+  }
+
+  const readSinceWrite = new Set<string>();
+  for (const statement of statements) {
+    const key = toStatementKey(statement);
+    if (statement.role !== 'read') readSinceWrite.clear();
+    else if (readSinceWrite.has(key)) redundant.add(statement);
+    else readSinceWrite.add(key);
+  }
+  return redundant;
+}
+
+/** An id such as `commit-1f3a:answer-lost` stays the same when other statements are added. */
+function formatTrialId({ text }: TracedStatement, trigger: string, kind: TrialSubject['kind']): string {
+  const verb = /[a-z]+/.exec(text.toLowerCase())?.[0] ?? 'statement';
+  const digest = createHash('sha256').update(trigger).digest('hex').slice(0, 4);
+  return `${verb}-${digest}:${kind}`;
+}
+
+export function listPoints(regular: readonly CleanStatement[]): CutPoint[] {
+  const statements = regular.map(({ statement }) => statement);
+  const transactions = Map.groupBy(statements, ({ transaction }) => transaction);
+  const transactionOrder = [...transactions.keys()];
+  const redundant = findRedundant(statements);
+  const points: CutPoint[] = [];
+
+  for (const [index, logged] of protectPreparedTransactions(regular).entries()) {
+    const { role, text, summary, system, transaction } = logged.statement;
+    const covered = role === 'end' || role === 'prepare' ? (transactions.get(transaction) ?? []) : [logged.statement];
+    const writes = covered.filter((statement) => statement.role === 'write');
+    const isWrite = writes.length > 0 || isPoll(logged);
+    const tables = [...new Set(writes.flatMap(({ changes }) => changes.map(({ target }) => target)))];
+    const statement = {
+      number: index + 1,
+      text: clip(text, maxStatementColumns),
+      summary: clip(summary, maxStatementColumns),
+      transaction: transactionOrder.indexOf(transaction) + 1,
+      isRead: role === 'read' && !isWrite,
+      ...((role !== 'write' || /^with\b/i.test(text)) && tables.length > 0 && { tables }),
+    };
+    for (const kind of cutKinds) {
+      const trigger = logged.triggers[kind];
+      if (trigger === undefined) continue;
+      const subject = { id: formatTrialId(logged.statement, trigger, kind), system, kind, statement };
+      const isRedundant = redundant.has(logged.statement);
+      points.push({
+        subject,
+        trigger: logged.commitTriggers[kind] ?? trigger,
+        writes,
+        isWrite,
+        isRedundant,
+        isAfterResponse: logged.isAfterResponse,
+      });
+    }
+  }
+  return points;
+}
+
+/** A client repeats only a request that has no answer yet. */
+export function listRacePoints(points: readonly CutPoint[]): CutPoint[] {
+  return points
+    .filter(({ subject, isWrite, isAfterResponse }) => subject.kind === 'cut-before' && isWrite && !isAfterResponse)
+    .map((point) => ({
+      ...point,
+      subject: { ...point.subject, kind: 'race', id: point.subject.id.replace(/:.*/, ':race') },
+    }));
+}
+
+/** Whether a value of `--only` selects the point. */
+export const isPointNamed = ({ subject, isWrite }: CutPoint, name: string): boolean =>
+  name === subject.id || name === subject.kind || (name === 'writes' && isWrite);
+
+/** Returns the points to cut, with the writes first. Both cuts of a read look the same to the application. */
+export function selectPoints(points: readonly CutPoint[], only: readonly string[]): CutPoint[] {
+  const named = points.filter((point) => only.length === 0 || only.some((name) => isPointNamed(point, name)));
+  const selected = named.filter(({ subject, isRedundant }, index) => {
+    const isSecondCutOfRead = subject.statement?.isRead && named[index - 1]?.subject.statement === subject.statement;
+    return only.includes(subject.id) || !(isRedundant || isSecondCutOfRead);
+  });
+  return selected.toSorted((a, b) => Number(b.isWrite) - Number(a.isWrite));
+}

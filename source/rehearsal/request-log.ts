@@ -1,0 +1,343 @@
+/**
+ * Decides, while statements pass, which test request has caused each of them.
+ *
+ *     it, or its transaction, carries an id ─────► that id's request, however late
+ *     the idle application sends it too ─────────► none, unless its answer delivers the job
+ *     otherwise ─────────────────────────────────► the request in progress; within `sumWrites`, the last one
+ *
+ * The same rules apply while learning and while cutting, so a *trigger*, such as "the second COMMIT that this request
+ * causes", means the same moment in both.
+ */
+
+import { StackError } from '../base/errors.ts';
+import type { CutKind } from '../model/drills/rehearsal.ts';
+import type { RelayedStatement } from '../systems/contract/relay/types.ts';
+import { Background } from './background.ts';
+import type { RequestRows } from './rows/types.ts';
+import { type RowSource, RowWatch } from './rows/watch.ts';
+import type { TraceListener } from './trace/record.ts';
+import type { RequestTrace } from './trace/stored.ts';
+import { type TracedStatement, toStatementKey } from './trace/types.ts';
+
+const maxRequestStatements = 2_000;
+const maxRunStatements = 500_000;
+
+type Transaction = {
+  /** The request whose id it carries. */
+  named?: TracedRequest;
+  /** The request during which it did something that the idle application does not. */
+  caused?: TracedRequest;
+  readonly writes: LoggedStatement[];
+};
+
+export type LoggedStatement = {
+  readonly statement: TracedStatement;
+  readonly transaction: Transaction;
+  request: TracedRequest | null;
+  triggers: Partial<Record<CutKind, string>>;
+  /** Of a COMMIT: triggers that name its first write, so that another transaction's COMMIT cannot take its turn. */
+  readonly commitTriggers: Partial<Record<CutKind, string>>;
+  /** As far as triggers are concerned: the data of a COPY comes too late for them. */
+  mentionsId: boolean;
+  hasData: boolean;
+  /** False for a blocking command that is still waiting for the next job. */
+  isComplete: boolean;
+  isAfterResponse: boolean;
+  /** It came after its request had been closed, and not during a read or a check. */
+  isLate: boolean;
+};
+
+export class TracedRequest implements RequestTrace {
+  readonly id: string;
+  /** The trigger at which to cut the connection. */
+  readonly cutAt: string | null;
+  readonly logged = new Set<LoggedStatement>();
+  readonly rows: RequestRows = { changes: [], unread: [] };
+  /** The inserts of later requests that carry its id too. */
+  readonly batches: TracedStatement[] = [];
+  readonly #eventCounts = new Map<string, number>();
+  cut: TracedStatement | null = null;
+  /** For a race: where the request is held back, and the statement that it has sent there. */
+  hold: { readonly trigger: string; readonly until: Promise<void>; statement: TracedStatement | null } | null = null;
+  /** It was sent a second time, with the same id. The statements and the rows are those of both. */
+  twin: { readonly isAcknowledged: boolean } | null = null;
+  respondedAt: number | null = null;
+  isAcknowledged = false;
+  /** It is the last of the clean requests with which the trial of a fault begins. */
+  precedesFault = false;
+  lastActivityAt = performance.now();
+
+  constructor(id: string, cutAt: string | null) {
+    this.id = id;
+    this.cutAt = cutAt;
+  }
+
+  /** Counts an event, and returns the trigger for this occurrence of it. */
+  nextTrigger(event: string): string {
+    const count = (this.#eventCounts.get(event) ?? 0) + 1;
+    this.#eventCounts.set(event, count);
+    return `${count} ${event}`;
+  }
+
+  get statements(): readonly TracedStatement[] {
+    const own = [...this.logged].map(({ statement }) => statement);
+    // A single row with two ids only refers to this request.
+    return [...own, ...this.batches.filter(({ rows }) => (rows ?? 0) > 1)];
+  }
+}
+
+/** The last group of a UUID. */
+const serialDigits = 12;
+
+/** Drivers send a UUID as text, without its hyphens, or as 16 bytes. Returns the ids, with the newest first. */
+function createIdSearch(prefix: string): (bytes: Buffer) => readonly string[] {
+  const hex = prefix.replaceAll('-', '');
+  const forms = [
+    { start: Buffer.from(prefix), encoding: 'latin1', length: serialDigits },
+    { start: Buffer.from(hex), encoding: 'latin1', length: serialDigits },
+    { start: Buffer.from(hex, 'hex'), encoding: 'hex', length: serialDigits / 2 },
+  ] as const;
+
+  return (bytes) => {
+    const ids = new Set<string>();
+    for (const { start, encoding, length } of forms) {
+      for (let at = bytes.indexOf(start); at >= 0; at = bytes.indexOf(start, at + 1)) {
+        const serial = bytes.toString(encoding, at + start.length, at + start.length + length);
+        if (/^\d{12}$/.test(serial)) ids.add(prefix + serial);
+      }
+    }
+    return [...ids].sort().reverse();
+  };
+}
+
+export class RequestLog implements TraceListener {
+  readonly requests: TracedRequest[] = [];
+  readonly background = new Background();
+  readonly rows: RowWatch;
+  readonly #findIds: ReturnType<typeof createIdSearch>;
+  readonly #byId = new Map<string | undefined, TracedRequest>();
+  readonly #logged = new WeakMap<TracedStatement, LoggedStatement>();
+  readonly #transactions = new WeakMap<object, Transaction>();
+  /** The texts of the writes that the read makes, such as a session's update. */
+  readonly #writesOfRead = new Set<string>();
+  #isLearningRead = false;
+  #summedTexts: ReadonlySet<string> | null = null;
+  #current: TracedRequest | null = null;
+  #isIdle = false;
+  #runningChecks = 0;
+  #statementCount = 0;
+  #isOverLimit = false;
+
+  constructor(idPrefix: string, rowSources: readonly RowSource[] = []) {
+    this.rows = new RowWatch(rowSources, (statement) => this.#listOwners(statement));
+    this.#findIds = createIdSearch(idPrefix);
+  }
+
+  /** The request is in progress until the next one, a check, or `close`. */
+  begin(id: string, cutAt: string | null = null): TracedRequest {
+    this.#current = new TracedRequest(id, cutAt);
+    this.#byId.set(id, this.#current);
+    this.requests.push(this.#current);
+    return this.#current;
+  }
+
+  close(): void {
+    this.#current = null;
+  }
+
+  /** Reads the rows that have changed so far, so that they are not taken for those of what follows. */
+  async separateRows(): Promise<void> {
+    if (this.#summedTexts === null) await this.rows.catchUp();
+  }
+
+  /** Runs a read or a check, whose statements belong to no request. */
+  async check<T>(run: () => Promise<T>): Promise<T> {
+    await this.separateRows();
+    this.close();
+    this.#runningChecks++;
+    return run().finally(() => this.#runningChecks--);
+  }
+
+  /** Requests are judged by their sum during `run`, so these writes count for the last one even after a read. */
+  async sumWrites<T>(texts: readonly string[], run: () => Promise<T>): Promise<T> {
+    this.#summedTexts = new Set(texts);
+    try {
+      return await run();
+    } finally {
+      this.#summedTexts = null;
+    }
+  }
+
+  /** Call it while no request has work left. */
+  async learnRead(read: () => Promise<void>): Promise<void> {
+    this.#isLearningRead = true;
+    await read();
+    this.#isLearningRead = false;
+  }
+
+  async learnBackground(wait: () => Promise<void>): Promise<void> {
+    this.close();
+    this.#isIdle = true;
+    await this.rows.learnIdle(wait);
+    this.#isIdle = false;
+  }
+
+  /** @throws StackError `precondition` */
+  requireWithinLimits(): void {
+    if (!this.#isOverLimit) return;
+    const limits = `${maxRequestStatements} statements for a request, or ${maxRunStatements} for a run`;
+    const message = `The trace is incomplete, because it is limited to ${limits}; use a smaller request, or --only`;
+    throw new StackError('precondition.trace-too-long', message);
+  }
+
+  onRequest(statement: TracedStatement, relayed: RelayedStatement, bytes: Buffer): boolean {
+    this.rows.add(statement);
+    const logged = this.#add(statement, relayed);
+    const { transaction } = logged;
+    const request = this.#current;
+
+    // The bytes of a prepared statement are only its parameters.
+    const [id, ...earlierIds] = this.#findIds(Buffer.concat([bytes, Buffer.from(relayed.text)]));
+    if (statement.changes.some(({ action }) => action === 'add'))
+      for (const earlierId of earlierIds) this.#byId.get(earlierId)?.batches.push(statement);
+    if (this.#isIdle && id === undefined) this.background.addRequest(statement);
+    if (this.#isLearningRead && statement.role === 'write') this.#writesOfRead.add(statement.text);
+    const named = this.#byId.get(id);
+    logged.mentionsId = named !== undefined && named === request;
+    if (named !== undefined) this.#name(logged, named);
+    const owner = named ?? transaction.named ?? request ?? this.#findOwnerInSum(statement);
+    if (owner === null) return false;
+    if (owner !== request) {
+      if (statement.role === 'write') this.#assign(logged, owner);
+      return false;
+    }
+
+    const hasResponse = request.respondedAt !== null;
+    const isCaused =
+      transaction.caused !== undefined || logged.mentionsId || !this.background.includes(statement, hasResponse);
+    // Nothing but its time tells a request's BEGIN from a poller's, so it says nothing about what follows.
+    const isBegin = statement.role === 'begin';
+    if (isCaused && !isBegin) transaction.caused = request;
+    if (!isCaused && (!isBegin || hasResponse)) return false;
+    return this.#reach(logged, request, 'request');
+  }
+
+  findDelay(statement: TracedStatement): Promise<void> | null {
+    const hold = this.#current?.hold;
+    return hold?.statement === statement ? hold.until : null;
+  }
+
+  onCopyData(statement: TracedStatement, bytes: Buffer): void {
+    const logged = this.#logged.get(statement);
+    const named = statement.carriesId ? undefined : this.#byId.get(this.#findIds(bytes)[0]);
+    if (logged !== undefined && named !== undefined) this.#name(logged, named);
+  }
+
+  onAnswer(statement: TracedStatement, bytes: Buffer, hasData: boolean): boolean {
+    if (this.#isIdle && !statement.carriesId) this.background.addAnswer(statement, hasData);
+    const logged = this.#logged.get(statement);
+    const request = this.#current;
+    if (logged === undefined) return false;
+    const isFirstPart = !logged.isComplete;
+    logged.isComplete = true;
+
+    const isCaused = request !== null && logged.request === request && logged.triggers['cut-before'] !== undefined;
+    if (isCaused && isFirstPart && this.#reach(logged, request, 'answer')) return true;
+    if (!hasData || logged.hasData || statement.carriesId) return false;
+    return this.#onData(logged, bytes, isCaused);
+  }
+
+  #listOwners(statement: TracedStatement): TracedRequest[] {
+    const owner = this.#logged.get(statement)?.request;
+    const isBatch = statement.carriesId && (statement.rows ?? 0) > 1;
+    const others = isBatch ? this.requests.filter(({ batches }) => batches.includes(statement)) : [];
+    return owner ? [owner, ...others] : others;
+  }
+
+  /** Returns the request for which a statement without an id counts, although none is in progress. */
+  #findOwnerInSum(statement: TracedStatement): TracedRequest | null {
+    if (!this.#summedTexts?.has(statement.text)) return null;
+    if (this.#writesOfRead.has(statement.text) || this.background.includes(statement, true)) return null;
+    return this.requests.at(-1) ?? null;
+  }
+
+  /** A poll or a blocking command belongs to a request if it returns the job. Only that answer is worth losing. */
+  #onData(logged: LoggedStatement, bytes: Buffer, isCaused: boolean): boolean {
+    const { statement, transaction } = logged;
+    const request = this.#current;
+    const named = this.#byId.get(this.#findIds(bytes)[0]);
+    if (named !== undefined && named !== request && !isCaused && statement.role === 'write') this.#name(logged, named);
+    if (request === null || (named ?? transaction.named ?? request) !== request) return false;
+    if (named === undefined && this.background.findsData(statement)) return false;
+
+    logged.mentionsId = named !== undefined;
+    logged.hasData = true;
+    if (!isCaused) statement.deliversJob = true;
+    transaction.caused = request;
+    if (named !== undefined) this.#name(logged, named);
+    return this.#reach(logged, request, 'data');
+  }
+
+  #add(statement: TracedStatement, relayed: RelayedStatement): LoggedStatement {
+    const transaction = this.#transactions.get(relayed.transaction) ?? { writes: [] };
+    const logged: LoggedStatement = {
+      statement,
+      transaction,
+      request: null,
+      triggers: {},
+      commitTriggers: {},
+      mentionsId: false,
+      hasData: false,
+      isComplete: relayed.isQueued,
+      isAfterResponse: false,
+      isLate: false,
+    };
+    if (statement.role === 'write' && transaction.writes.length < maxRequestStatements) transaction.writes.push(logged);
+    this.#transactions.set(relayed.transaction, transaction);
+    this.#logged.set(statement, logged);
+    return logged;
+  }
+
+  /** An id also claims the earlier writes of its transaction. The id of the request in progress takes precedence. */
+  #name({ statement, transaction }: LoggedStatement, request: TracedRequest): void {
+    statement.carriesId = true;
+    if (transaction.named === request || (transaction.named !== undefined && request !== this.#current)) return;
+    transaction.named = request;
+    for (const write of transaction.writes) {
+      if (write.statement === statement || !write.statement.carriesId) this.#assign(write, request);
+    }
+  }
+
+  #assign(logged: LoggedStatement, request: TracedRequest): void {
+    request.lastActivityAt = performance.now();
+    if (logged.request === request) return;
+    this.#isOverLimit ||= request.logged.size >= maxRequestStatements || this.#statementCount >= maxRunStatements;
+    if (this.#isOverLimit) return;
+
+    this.#statementCount++;
+    logged.request?.logged.delete(logged);
+    logged.request = request;
+    logged.triggers = {};
+    logged.isAfterResponse = request.respondedAt !== null;
+    logged.isLate = request !== this.#current && this.#runningChecks === 0;
+    request.logged.add(logged);
+  }
+
+  /** Returns whether to cut here. The ids of trials are digests of the triggers, so their text must not change. */
+  #reach(logged: LoggedStatement, request: TracedRequest, moment: 'request' | 'answer' | 'data'): boolean {
+    this.#assign(logged, request);
+    if (this.#isOverLimit) return false;
+    // A statement with the id is counted apart, so that one without it cannot take its turn.
+    const event = `${moment} ${logged.mentionsId} ${toStatementKey(logged.statement)}`;
+    const kind = moment === 'request' ? 'cut-before' : 'answer-lost';
+    logged.triggers[kind] = request.nextTrigger(event);
+    const change = logged.statement.role === 'end' ? logged.transaction.writes[0]?.statement.changes[0] : undefined;
+    if (change !== undefined) logged.commitTriggers[kind] = request.nextTrigger(`${event} of ${change.target}`);
+
+    const trigger = logged.commitTriggers[kind] ?? logged.triggers[kind];
+    if (request.hold?.trigger === trigger) request.hold.statement = logged.statement;
+    const isDue = trigger === request.cutAt;
+    if (isDue) request.cut = logged.statement;
+    return isDue;
+  }
+}

@@ -1,0 +1,56 @@
+/** Reads the values in a row, whatever their columns' types. It is pure. */
+import type { Row } from '../../systems/contract/relay/rows.ts';
+import { hideId, hideTimes, hideUuids, toSeconds } from '../trace/values.ts';
+
+/** A column, or a field of the JSON document in it. `field` may contain the application's data. */
+export type Cell = { readonly column: string; readonly field: string; readonly value: string | null };
+
+const maxDepth = 4;
+
+/** PostgreSQL writes bytea in hexadecimal. */
+export const decodeBytes = (value: string): string =>
+  value.startsWith('\\x') ? Buffer.from(value.slice(2), 'hex').toString('latin1') : value;
+
+/** A double has 15 reliable digits. */
+function keepDigits(_key: string, value: unknown, { source = '' }: { source?: string } = {}): unknown {
+  return typeof value === 'number' && (source.length > 15 || String(value).includes('e')) ? source : value;
+}
+
+function parseDocument(text: string): unknown {
+  if (!/^[[{]/.test(text)) return text;
+  try {
+    return JSON.parse(text, keepDigits);
+  } catch {
+    return text;
+  }
+}
+
+/** A document's size is a cell of its own, so that an append is a step. The keys identify the cells. */
+export function listCells(row: Row | null): Map<string, Cell> {
+  const cells = new Map<string, Cell>();
+  function visit(column: string, path: readonly string[], given: unknown): void {
+    const add = (field: string, value: string | null) => cells.set(`${column}\0${field}`, { column, field, value });
+    const content = typeof given === 'string' ? parseDocument(decodeBytes(given)) : given;
+    if (typeof content !== 'object' || content === null) {
+      add(path.join('.'), content === null ? null : String(content));
+      return;
+    }
+    add([...path, '#'].join('.'), String(Object.keys(content).length));
+    if (Array.isArray(content) || path.length === maxDepth) add(path.join('.'), JSON.stringify(content));
+    else for (const [name, value] of Object.entries(content)) visit(column, [...path, name], value);
+  }
+  for (const [column, value] of Object.entries(row ?? {})) visit(column, [], value);
+  return cells;
+}
+
+/** Replaces what differs in any two requests: the id, other UUIDs, and times. Only in a clock is a number a time. */
+export const generalize = (text: string, id: string | undefined, isClock: boolean): string =>
+  hideTimes(hideUuids(hideId(text, id)), isClock);
+
+/** A field's name may be an id. */
+export const generalizeField = (field: string, id?: string): string =>
+  generalize(field, id, true).replace(/[^.]*\d[^.]*/g, '?');
+
+/** Returns the seconds since 1970, or null if the value is no time. */
+export const parseTime = (value: string | null, isClock: boolean): number | null =>
+  value !== null && hideTimes(value, isClock) === '{time}' ? toSeconds(value) : null;

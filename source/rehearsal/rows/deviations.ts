@@ -1,0 +1,92 @@
+/** Finds where a request's rows differ from those of clean requests, and words that without their values. It is pure. */
+import { plural } from '../../base/format.ts';
+import type { WriteDifference } from '../../model/drills/rehearsal.ts';
+import { type Measures, type Quantity, quantities, toMeasureId } from './measure.ts';
+import type { ExpectedMeasure, TableProfile } from './profile.ts';
+
+/** If no clean request has the measure, `max` is 0. */
+export type Deviation = ExpectedMeasure & { readonly amount: number };
+
+const ofAddedRows: readonly Quantity[] = ['filled', 'initial', 'distinct'];
+export const isAboutValues = ({ quantity }: ExpectedMeasure): boolean =>
+  quantity === 'set' || ofAddedRows.includes(quantity);
+export const isStep = ({ quantity }: ExpectedMeasure): boolean =>
+  ['up', 'down', 'grown', 'postponed'].includes(quantity);
+export const countsRows = ({ quantity }: { quantity: Quantity }): boolean =>
+  ['added', 'removed', 'updated'].includes(quantity);
+
+/** Whether the cell has the value that it always gets, so that its step depends only on what it was before. */
+function hasUsualValue({ cell }: Deviation, table: TableProfile, actual: Measures): boolean {
+  const usual = [...table.measures].filter(([, measure]) => measure.cell === cell && measure.quantity === 'set');
+  const rows = usual.reduce((sum, [id, { min }]) => sum + Math.min(min, actual.get(id)?.amount ?? 0), 0);
+  return rows > 0 && rows === actual.get(toMeasureId(cell, 'updated'))?.amount;
+}
+
+/** Whether the cell refers to a new row, as it always does. A rolled-back attempt leaves a gap in such numbers. */
+export function isUsualLink({ cell }: Deviation, table: TableProfile | undefined, actual: Measures): boolean {
+  const id = toMeasureId(cell, 'linked');
+  return actual.has(id) && table?.measures.get(id)?.min === actual.get(id)?.amount;
+}
+
+/** Returns a negative amount for a number that has moved in the direction that no clean request takes, or else 0. */
+function findReversal({ cell, quantity }: ExpectedMeasure, table: TableProfile | undefined, actual: Measures): number {
+  if (quantity !== 'up' && quantity !== 'down') return 0;
+  const id = toMeasureId(cell, quantity === 'up' ? 'down' : 'up');
+  return table?.measures.has(id) ? 0 : -(actual.get(id)?.amount ?? 0);
+}
+
+/** `actual` are the measures of one table. The most telling deviation comes first. */
+export function listDeviations(table: TableProfile | undefined, actual: Measures): Deviation[] {
+  const expected = [...(table?.measures ?? [])].map(([id, measure]) => ({
+    ...measure,
+    amount: actual.get(id)?.amount ?? findReversal(measure, table, actual),
+  }));
+  const unexpected = [...actual]
+    .filter(([id, measure]) => !table?.measures.has(id) && countsRows(measure))
+    .map(([, measure]) => ({ ...measure, min: 0, max: 0 }));
+  const all = [...expected, ...unexpected].filter(({ amount, min, max }) => amount < min || amount > max);
+
+  const hasOtherRows = all.some(({ quantity }) => quantity === 'added');
+  return all
+    .filter(({ quantity }) => quantity !== 'linked' && !(hasOtherRows && ofAddedRows.includes(quantity)))
+    .filter((deviation) => !(table && isStep(deviation) && hasUsualValue(deviation, table, actual)))
+    .sort((a, b) => quantities.indexOf(a.quantity) - quantities.indexOf(b.quantity));
+}
+
+const formatStep = (step: number): string => (step > 0 ? `+${step}` : String(step));
+
+const formats: Readonly<Record<Quantity, (amount: number) => string>> = {
+  added: (amount) => plural(amount, 'row'),
+  removed: (amount) => `${amount} removed`,
+  up: formatStep,
+  down: (amount) => formatStep(-amount),
+  grown: (amount) => `+${plural(amount, 'character')}`,
+  postponed: (amount) => `+${amount} s`,
+  updated: (amount) => `${amount} updated`,
+  set: (amount) => `${amount} with the usual value`,
+  linked: (amount) => `${amount} linked`,
+  filled: (amount) => `${amount} filled`,
+  initial: (amount) => `${amount} with the usual value`,
+  distinct: (amount) => `${amount} distinct`,
+};
+
+export function describeDeviation(deviation: Deviation): Pick<WriteDifference, 'system' | 'target' | 'rows'> {
+  const { system, table, column, quantity, min, max, amount } = deviation;
+  const format = formats[quantity];
+  const formatNumber = (number: number): string => format(number).replace(/ .*/, '');
+  const clean = min === max ? format(max) : `${formatNumber(min)} to ${format(max)}`;
+  return { system, target: table, rows: { column: column || null, clean, trial: formatNumber(amount) } };
+}
+
+/** Keeps the first difference of each kind in a column, and at most a few for a table. */
+export function condense(differences: readonly WriteDifference[]): WriteDifference[] {
+  const maxPerTable = 3;
+  const weights = ['damage', 'unknown', 'harmless'];
+  const ordered = differences.toSorted((a, b) => weights.indexOf(a.weight) - weights.indexOf(b.weight));
+  const columns = Map.groupBy(ordered, ({ rows }) => rows?.column);
+  return [...columns.values()]
+    .flatMap(
+      (group) => group.find(({ kind, weight }) => kind === 'repeated' && weight === 'damage') ?? group.slice(0, 1),
+    )
+    .slice(0, maxPerTable);
+}

@@ -1,0 +1,344 @@
+/**
+ * The judge of a request. It is pure.
+ *
+ *     clean requests ── learnProfile ──┬─ rows ────────► deviations ─────────────────────┐
+ *                                      │                                                 ├──► result
+ *     a request that was cut ──────────┴─ statements ──► findings that no row can show ──┘
+ *
+ * Equal rows prove nothing about a write that leaves none, such as a job, or a value that the row had already. Nor do
+ * they where clean requests differ among themselves, or where a table cannot be read. The statements decide there.
+ */
+import { clip } from '../../base/format.ts';
+import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
+import { keyValueColumn } from '../../systems/contract/relay/rows.ts';
+import { decideResult, listFindings, maxStatementColumns, type StatementFinding } from '../trace/compare.ts';
+import type { ExpectedWrite } from '../trace/expected.ts';
+import { type Matching, matchWrites } from '../trace/match.ts';
+import { countsAttempts, isActivityColumn, isErrorLog, type WritePurpose } from '../trace/purpose.ts';
+import { outrunsClock } from '../trace/rewrites.ts';
+import { listStoredWrites, type Write } from '../trace/stored.ts';
+import { idValue } from '../trace/values.ts';
+import { containsClock, toClockId } from './clocks.ts';
+import {
+  condense,
+  countsRows,
+  type Deviation,
+  describeDeviation,
+  isAboutValues,
+  isStep,
+  isUsualLink,
+  listDeviations,
+} from './deviations.ts';
+import { type Measures, measureChanges } from './measure.ts';
+import { listNetChanges } from './net-change.ts';
+import { findTablePurpose, hasRead, isConstant, type Profile } from './profile.ts';
+import { allTables, type ObservedRequest, toTableId } from './types.ts';
+
+type Judgement = Pick<WriteDifference, 'kind' | 'weight' | 'reason'>;
+
+const listTables = ({ statement }: Write): readonly string[] => statement.tables ?? [];
+const isTarget = ({ statement, target }: Write, tableId: string): boolean =>
+  tableId === toTableId({ server: statement.server, table: target }) || tableId.endsWith(`.${target}`);
+/** A row that is added and removed between two readings links its statements to no table. */
+const reaches = (write: Write, tableId: string): boolean =>
+  listTables(write).includes(tableId) || isTarget(write, tableId);
+const isCall = ({ action, isCounted }: Write): boolean => action === 'opaque' && !isCounted;
+/** It adjusts nothing else. A version beside other columns never makes a write an `adjust`, and so excuses none. */
+const adjustsAttempts = ({ action, columns, adjusted = [] }: Write): boolean =>
+  action === 'adjust' &&
+  adjusted.every(countsAttempts) &&
+  columns.some((column) => countsAttempts(column) && !/version/i.test(column));
+
+/** A request's net change, in the tables that both it and a clean request could read. */
+export class NetChange {
+  /** By `toTableId`, in the order in which clean requests write them. */
+  readonly tables = new Map<string, Measures>();
+  readonly #profile: Profile;
+  readonly #request: ObservedRequest;
+
+  constructor(profile: Profile, request: ObservedRequest) {
+    this.#profile = profile;
+    this.#request = request;
+    const measures = measureChanges(listNetChanges(request.rows?.changes ?? []), request.id, profile);
+    const byTable = Map.groupBy(measures, ([, measure]) => toTableId(measure));
+    const written = profile.writes.flatMap(({ example }) => listTables(example));
+    for (const tableId of [...written, ...profile.tables.keys(), ...byTable.keys()]) {
+      if (this.isReadable(tableId)) this.tables.set(tableId, new Map(byTable.get(tableId)));
+    }
+  }
+
+  isReadable(tableId: string): boolean {
+    return hasRead(this.#request, tableId) && this.#profile.samples.some((sample) => hasRead(sample, tableId));
+  }
+
+  /** Returns why a difference in this table is only a note, or null. */
+  findExcuse(tableId: string): Exclude<WritePurpose, 'data'> | null {
+    const { tables, writes } = this.#profile;
+    const change = this.#request.rows?.changes.find((candidate) => toTableId(candidate) === tableId);
+    const purpose =
+      tables.get(tableId)?.purpose ?? (change && findTablePurpose(change, this.#request.id, this.#profile));
+    if (purpose === undefined || purpose === 'data') return null;
+    return writes.some((write) => write.isJudged && write.purpose === purpose) ? null : purpose;
+  }
+}
+
+class Comparison {
+  readonly #profile: Profile;
+  readonly #request: ObservedRequest;
+  readonly #change: NetChange;
+  readonly #matching: Matching;
+  readonly #findings: readonly StatementFinding[];
+  readonly #rowDifferences = new Map<string, readonly WriteDifference[]>();
+  readonly #hasWorker: boolean;
+  readonly #isAcknowledged: boolean;
+
+  constructor(profile: Profile, request: ObservedRequest, isAcknowledged: boolean) {
+    this.#isAcknowledged = isAcknowledged;
+    this.#profile = profile;
+    this.#request = request;
+    this.#change = new NetChange(profile, request);
+    this.#matching = matchWrites(profile.writes, listStoredWrites(request));
+    this.#findings = listFindings(this.#matching, request, profile.accepted).filter(
+      // One clean run does not tell which values differ between any two requests.
+      ({ difference }) => difference.kind !== 'changed' || profile.samples.length > 1,
+    );
+    this.#hasWorker = profile.writes.some(({ example }) => example.statement.deliversJob);
+    for (const [tableId, measures] of this.#change.tables)
+      this.#rowDifferences.set(tableId, this.#compareTable(tableId, measures));
+  }
+
+  listDifferences(): WriteDifference[] {
+    const ofStatements = this.#findings.flatMap((finding) => this.#reviewFinding(finding));
+    const ofRows = [...this.#rowDifferences.values()].flat();
+    // Whole rows say more than one column does.
+    ofRows.sort((a, b) => Number(a.rows?.column !== null) - Number(b.rows?.column !== null));
+    return [...ofRows, ...ofStatements];
+  }
+
+  listStored(): ExpectedWrite[] {
+    return this.#profile.writes.filter((write) => this.#matching.runs.get(write)?.length);
+  }
+
+  /** Whether any of the request's work is left in the database. */
+  findRemains(): 'some' | 'unknown' | 'none' {
+    if ([...this.#change.tables].some(([tableId, measures]) => this.#holdsWork(tableId, measures))) return 'some';
+    // What only some requests write, such as a periodic clean-up, is no part of this one's work.
+    const unseen = this.listStored().filter((write) => write.isJudged && write.isRequired && !this.#leavesRows(write));
+    const doubts = this.#findings.filter(({ difference }) => difference.weight === 'unknown');
+    const mayBeTakenBack = ({ target }: Write): boolean =>
+      doubts.some(
+        ({ write, difference }) => write.target === target && ['unexpected', 'repeated'].includes(difference.kind),
+      );
+    if (unseen.some(({ example }) => !isCall(example) && !mayBeTakenBack(example))) return 'some';
+    return unseen.some(({ example }) => !this.#isRead(example) || listTables(example).length > 0) ? 'unknown' : 'none';
+  }
+
+  #holdsWork(tableId: string, measures: Measures): boolean {
+    const table = this.#profile.tables.get(tableId);
+    if (table === undefined || this.#change.findExcuse(tableId) !== null) return false;
+    const isQueue = this.#listWriters(tableId).some(({ purpose }) => purpose === 'transient');
+    return [...measures].some(
+      ([id, { value }]) => (table.measures.get(id)?.min ?? 0) > 0 || (!isQueue && value?.includes(idValue)),
+    );
+  }
+
+  #listWriters(tableId: string): ExpectedWrite[] {
+    return this.#profile.writes.filter(({ example }) => reaches(example, tableId));
+  }
+
+  #compareTable(tableId: string, measures: Measures): WriteDifference[] {
+    const findings = this.#findings.filter(({ write }) => reaches(write, tableId));
+    const writer = findings[0]?.write ?? this.#listWriters(tableId)[0]?.example;
+    const statement = clip(writer?.statement.summary ?? '', maxStatementColumns);
+    const excuse = this.#change.findExcuse(tableId);
+    const differences: WriteDifference[] = [];
+    for (const deviation of listDeviations(this.#profile.tables.get(tableId), measures)) {
+      // One clean run, as on the screen, shows no variation: it may have created a row that the next run updates.
+      if (this.#profile.samples.length === 1 && findings.length === 0) continue;
+      const judgement =
+        deviation.max === 0
+          ? this.#judgeUnexpected(deviation, findings)
+          : this.#judgeDeviation(deviation, findings, measures);
+      if (judgement === null) continue;
+      const difference = { ...judgement, ...describeDeviation(deviation), statement };
+      differences.push(excuse === null ? difference : { ...difference, weight: 'harmless', reason: excuse });
+    }
+    return condense(differences);
+  }
+
+  /** No clean request makes this change. It may be a log of the error, a compensation, or another client's work. */
+  #judgeUnexpected(deviation: Deviation, findings: readonly StatementFinding[]): Judgement | null {
+    const tableId = toTableId(deviation);
+    if (!this.#request.statements.some(({ tables }) => tables?.includes(tableId))) return null;
+    const writers = this.#listWriters(tableId);
+    if (writers.some(({ purpose }) => purpose === 'transient')) {
+      const expires = this.#request.rows?.changes.some((change) => toTableId(change) === tableId && change.ttlMs);
+      const isLeft = deviation.quantity === 'added' && !expires;
+      return isLeft ? { kind: 'left', weight: 'unknown' } : null;
+    }
+    // The usual statements may find other values than usual, as when they repair the damage of an earlier trial.
+    if (findings.length === 0 && writers.length > 0 && deviation.quantity !== 'added') return null;
+    const isLog = deviation.quantity === 'added' && writers.length === 0 && isErrorLog(deviation.table);
+    return { kind: 'unexpected', weight: isLog ? 'harmless' : 'unknown' };
+  }
+
+  /** `findings` are those of the statements that reach the deviation's table. */
+  #judgeDeviation(deviation: Deviation, findings: readonly StatementFinding[], measures: Measures): Judgement | null {
+    const { amount, min, max, quantity } = deviation;
+    const [cause] = (['missing', 'repeated'] as const).filter((kind) =>
+      findings.some(({ difference, isReplaced }) => difference.kind === kind && !isReplaced),
+    );
+    const kind = amount > max ? 'repeated' : 'missing';
+    if (quantity === 'distinct') return null;
+    if (!isConstant(deviation)) {
+      const isAbsent = amount === 0 && countsRows(deviation);
+      return isAbsent || (cause === kind && min > 0) ? { kind, weight: 'damage' } : null;
+    }
+    if (isAboutValues(deviation)) return this.#judgeValue(cause, findings);
+
+    if (isStep(deviation) && cause === undefined && amount > 0) {
+      if (isUsualLink(deviation, this.#profile.tables.get(toTableId(deviation)), measures)) return null;
+      // An ORM's object keeps its new value after a rollback, so one statement can store two steps.
+      if (amount !== 2 * max) return { kind: 'changed', weight: 'unknown' };
+    }
+    // With the usual statements, further rows may be another client's.
+    if (countsRows(deviation) && kind === 'repeated' && findings.length === 0)
+      return { kind: 'unexpected', weight: 'unknown' };
+    // A switch that is toggled twice seems untouched.
+    const isToggled = this.#isAcknowledged && cause === 'repeated' && quantity === 'updated' && amount === 0;
+    return { kind: isToggled ? cause : kind, weight: 'damage' };
+  }
+
+  #judgeValue(cause: 'missing' | 'repeated' | undefined, findings: readonly StatementFinding[]): Judgement {
+    if (cause === undefined) return { kind: 'changed', weight: 'unknown' };
+    // A queue's scripts record each attempt in the job.
+    const isByQueue = this.#hasWorker && findings.some(({ write }) => isCall(write));
+    return isByQueue ? { kind: cause, weight: 'unknown', reason: 'opaque' } : { kind: cause, weight: 'damage' };
+  }
+
+  /** Whether the readings cover all that the write can reach. They may be of another database than the application's. */
+  #isRead(write: Write): boolean {
+    const { server } = write.statement;
+    const seesServer = [...this.#profile.tables.keys()].some((tableId) => tableId.startsWith(`${server} `));
+    const known = [...this.#profile.tables.keys()].filter((tableId) => reaches(write, tableId));
+    const reached = [toTableId({ server, table: allTables }), ...listTables(write), ...known];
+    const isLocated = reached.length > 1 || isCall(write);
+    return seesServer && isLocated && reached.every((tableId) => this.#change.isReadable(tableId));
+  }
+
+  /** Whether the rows would show that this write is stored, or that it is missing. */
+  #leavesRows({ example, purpose, constants }: ExpectedWrite): boolean {
+    if (!this.#isRead(example) || purpose === 'transient') return false;
+    const tables = listTables(example).map((tableId) => this.#profile.tables.get(tableId));
+    const measures = tables.flatMap((table) => [...(table?.measures.values() ?? [])]).filter(({ min }) => min > 0);
+    if (example.verb !== 'UPDATE') return measures.length > 0;
+    if (measures.some((measure) => !isAboutValues(measure) && example.columns.includes(measure.column ?? '')))
+      return true;
+
+    const selector = constants.slice(0, example.selector.length);
+    const isOwnRow = selector.some((value) => value === null || value.includes(idValue));
+    return isOwnRow && measures.some(({ quantity }) => quantity === 'added');
+  }
+
+  #setsFreshColumn(write: Write): boolean {
+    const tables = listTables(write).map((tableId) => this.#profile.tables.get(tableId));
+    return write.columns.some((column) => tables.some((table) => table?.freshColumns.has(column)));
+  }
+
+  /** Returns what remains of a statement's finding once the rows have been compared. */
+  #reviewFinding(finding: StatementFinding): WriteDifference[] {
+    const { difference, write, expected } = finding;
+    const { kind, weight } = difference;
+    const runs = (expected && this.#matching.runs.get(expected)) ?? [];
+    const shown = [...this.#rowDifferences]
+      .filter(([tableId]) => reaches(write, tableId))
+      .flatMap(([, found]) => found);
+    if (shown.some((other) => other.weight === 'damage' || (other.weight === weight && other.kind === kind))) return [];
+
+    if (difference.reason === 'same-result' && this.#mayHideEffect(write, runs))
+      return [{ ...difference, weight: 'unknown', reason: 'opaque' }];
+    const areRunsRead = runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
+    if (!this.#isRead(write) || !areRunsRead) return [difference];
+    if (expected === undefined) return [];
+    if (weight === 'harmless' || this.#restsOnIgnoredCell(finding, runs) || !this.#isRefuted(finding, expected))
+      return [difference];
+    return kind === 'repeated' ? [{ ...difference, weight: 'harmless', reason: 'same-result' }] : [];
+  }
+
+  /** A statement that sets the same values again still fires its triggers, whose effect only exact rows can rule out. */
+  #mayHideEffect(write: Write, runs: readonly Write[]): boolean {
+    if (write.exactKey !== undefined || this.#request.rows === undefined) return false;
+    return [write, ...runs].flatMap(listTables).some((tableId) => {
+      const table = this.#profile.tables.get(tableId);
+      if (this.#change.findExcuse(tableId) !== null) return false;
+      if (!isTarget(write, tableId)) return !this.#change.isReadable(tableId) || table?.isExact === false;
+      const assigned = this.#listWriters(tableId).flatMap(({ example }) => example.columns);
+      return table?.inexactColumns.some((column) => !assigned.includes(column));
+    });
+  }
+
+  /** Clocks and numbers of attempts are not compared, so equal rows say nothing about them. */
+  #restsOnIgnoredCell({ write, difference, isReplaced }: StatementFinding, runs: readonly Write[]): boolean {
+    if (isReplaced) return false;
+    if (write.columns.length > 0 && write.columns.every(countsAttempts)) return true;
+    const columns = write.columns.filter((column) => !isActivityColumn(column));
+    // An ORM adds `updated_at` to any increment. A worker, however, rightly counts each delivery.
+    if (adjustsAttempts(write) && columns.every(countsAttempts) && !this.#hasWorker) return true;
+    const { clocks } = this.#profile;
+    if (difference.kind === 'repeated' && write.action === 'set') {
+      const hasClock = (column: string): boolean =>
+        listTables(write).some((tableId) => containsClock(clocks, tableId, column));
+      return [keyValueColumn, ...columns].some(hasClock) && runs.some((run) => outrunsClock(runs[0] ?? run, run));
+    }
+
+    const ignored = columns.filter((column) =>
+      listTables(write).some((tableId) => clocks.get(toClockId(tableId, { column, field: '' }))),
+    );
+    const mayAdjustThem = difference.kind === 'repeated' && write.action === 'adjust' && !adjustsAttempts(write);
+    return ignored.length > 0 && (mayAdjustThem || ignored.length === columns.length);
+  }
+
+  /** Whether rows without damage prove that the finding does no harm. */
+  #isRefuted({ difference, write, isReplaced }: StatementFinding, expected: ExpectedWrite): boolean {
+    const isExact = listTables(write).every(
+      (tableId) => this.#change.findExcuse(tableId) !== null || this.#profile.tables.get(tableId)?.isExact !== false,
+    );
+    if (expected.purpose === 'transient' || !isExact) return false;
+    // A queue's script may have delivered a job, which leaves no row.
+    if (this.#hasWorker && isCall(write)) return false;
+    if (difference.kind === 'changed') return true;
+    if (difference.kind === 'repeated') {
+      const isCompared = this.#leavesRows(expected) && !this.#setsFreshColumn(write);
+      if (adjustsAttempts(write)) return true;
+      return write.action === 'adjust' ? isCompared : write.action === 'set' || !this.#setsFreshColumn(write);
+    }
+
+    if (!this.#leavesRows(expected)) return false;
+    const hasSimilarRun = this.listStored().some(({ example }) => example.key === write.key);
+    const isOverwritten = write.verb === 'UPDATE' && (hasSimilarRun || !this.#setsFreshColumn(write));
+    return isReplaced || isOverwritten || difference.kind === 'unobserved';
+  }
+}
+
+/** The client of a failed request expects nothing, so a missing write matters only beside one that is stored. */
+function excuseFailure(difference: WriteDifference, remains: ReturnType<Comparison['findRemains']>): WriteDifference {
+  if (difference.kind !== 'missing' || difference.weight === 'harmless' || remains === 'some') return difference;
+  return remains === 'none'
+    ? { ...difference, weight: 'harmless' }
+    : { ...difference, weight: 'unknown', reason: 'opaque' };
+}
+
+/** Judges one request by its net change. Unless it is known to be acknowledged, it may store nothing. */
+export function compareRequest(profile: Profile, request: ObservedRequest, isAcknowledged = false): WriteComparison {
+  const comparison = new Comparison(profile, request, isAcknowledged);
+  const remains = comparison.findRemains();
+  const found = comparison.listDifferences();
+  const differences = isAcknowledged ? found : found.map((difference) => excuseFailure(difference, remains));
+  const committed = comparison.listStored().map(({ example }) => `${example.verb} ${example.target}`);
+  const isEmpty = profile.writes.some(({ isJudged }) => isJudged) ? remains === 'none' : committed.length === 0;
+  return {
+    result: decideResult(differences, isAcknowledged, isEmpty),
+    committed: [...new Set(committed)],
+    differences,
+  };
+}

@@ -1,0 +1,214 @@
+/** Takes readings of all servers, one at a time, and gives each changed row to the request that has caused it. */
+import { StackError } from '../../base/errors.ts';
+import { type RowReader, type RowReading, readingIntervalMs } from '../../systems/contract/relay/rows.ts';
+import { isInDoubt, isStored } from '../trace/stored.ts';
+import type { TracedStatement } from '../trace/types.ts';
+import { hideId } from '../trace/values.ts';
+import { decodeBytes } from './cells.ts';
+import { allTables, type RequestRows, type StoredChange, toTableId } from './types.ts';
+
+/** One for each relay. `open` is null if no server can be asked. */
+export type RowSource = { readonly system: string; readonly open: (() => RowReader) | null };
+export type RowOwner = { readonly id: string; readonly rows: RequestRows };
+/** Returns the requests for which a statement writes. Background work has none. */
+type FindOwners = (statement: TracedStatement) => readonly RowOwner[];
+
+const maxFailures = 3;
+const maxPendingStatements = 20_000;
+const maxKeptCharacters = 128_000_000;
+const sharedText = 'other work changed it at the same time';
+
+const mayHaveWritten = ({ changes }: TracedStatement): boolean =>
+  changes.some((change) => isStored(change) || isInDoubt(change));
+
+function carriesId({ before, after, exactKey }: StoredChange, id: string): boolean {
+  const mentions = (texts: readonly (string | null | undefined)[]): boolean =>
+    texts.map((text) => decodeBytes(text ?? '')).some((text) => hideId(text, id) !== text);
+  return mentions([exactKey, ...Object.values(after ?? before ?? {})]);
+}
+
+class ServerWatch {
+  readonly pending = new Set<TracedStatement>();
+  /** The tables that change while no request is in progress. */
+  readonly #busyTables = new Set<string>();
+  readonly #source: RowSource;
+  readonly #server: number;
+  readonly #findOwners: FindOwners;
+  #reader: RowReader | null = null;
+  #failures = 0;
+  #keptCharacters = 0;
+  #lastFailure = 'no primary accepts the login of paws-top';
+
+  constructor(source: RowSource, server: number, findOwners: FindOwners) {
+    this.#source = source;
+    this.#server = server;
+    this.#findOwners = findOwners;
+  }
+
+  async read(isIdle: boolean): Promise<void> {
+    // A statement that ends during the reading may show in this one or in the next, so it counts for both.
+    const ended = [...this.pending].filter(({ fate }) => fate !== 'open');
+    const readAt = Date.now();
+    const reading = await this.#takeReading();
+    const statements = this.#listWriters();
+    if (reading === null) this.#markUnread(statements, allTables, this.#lastFailure);
+    else this.#distribute(reading, statements, isIdle, readAt);
+    for (const statement of ended) this.pending.delete(statement);
+  }
+
+  close(): void {
+    this.#reader?.close();
+    this.#reader = null;
+  }
+
+  #listWriters(): TracedStatement[] {
+    const isUnderWay = (statement: TracedStatement) =>
+      statement.fate === 'open' && this.#findOwners(statement).length > 0;
+    return [...this.pending].filter((statement) => mayHaveWritten(statement) || isUnderWay(statement));
+  }
+
+  /** Returns null if it is unknown what has changed since the last call. */
+  async #takeReading(): Promise<RowReading | null> {
+    if (this.#source.open === null || this.#failures >= maxFailures) return null;
+    try {
+      if (this.#keptCharacters > maxKeptCharacters || this.pending.size >= maxPendingStatements)
+        throw new StackError('precondition', 'the requests have changed too much data');
+      const isFirst = this.#reader === null;
+      this.#reader ??= this.#source.open();
+      const reading = await this.#reader.read(async () => this.#listWriters());
+      if (isFirst && this.#failures === 0) this.#lastFailure = 'the application was starting';
+      if (!isFirst) this.#failures = 0;
+      return isFirst ? null : reading;
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error;
+      this.close();
+      this.#failures++;
+      this.#lastFailure = error.message;
+      return null;
+    }
+  }
+
+  #distribute(
+    { changes, unread }: RowReading,
+    statements: readonly TracedStatement[],
+    isIdle: boolean,
+    readAt: number,
+  ): void {
+    const place = { server: this.#server, system: this.#source.system, readAt };
+    for (const { table, why } of unread) this.#markUnread(this.#link(statements, table), table, why);
+
+    for (const [table, rows] of Map.groupBy(changes, (change) => change.table)) {
+      const writers = this.#link(statements, table);
+      const owners = this.#listOwners(writers.length > 0 ? writers : statements);
+      if (isIdle && this.#listOwners(writers).length === 0) this.#busyTables.add(table);
+      // A poller's function or script may reach any table, but the idle time has shown which ones it changes.
+      const hasOtherWriter = writers.some(
+        (writer) => this.#findOwners(writer).length === 0 && writer.changes.some(({ isCounted }) => isCounted),
+      );
+      const isShared = owners.length > 1 || hasOtherWriter || this.#busyTables.has(table);
+      const left = rows.filter((row) => !this.#give({ ...row, ...place }, owners, isShared));
+      if (left.length > 0) this.#markUnread(writers.length > 0 ? writers : statements, table, sharedText);
+    }
+  }
+
+  /** Returns whether the row's request is known. Among several, only an id can tell. */
+  #give(change: StoredChange, owners: readonly RowOwner[], isShared: boolean): boolean {
+    const isOwnRow = ({ id }: RowOwner): boolean =>
+      carriesId(change, id) && (change.before === null || carriesId({ ...change, after: null }, id));
+    const [owner, ...others] = isShared ? owners.filter(isOwnRow) : owners;
+    if (owner === undefined || others.length > 0) return false;
+    owner.rows.changes.push(change);
+    this.#keptCharacters += JSON.stringify(change).length;
+    return true;
+  }
+
+  /** Returns the statements that can reach the table, and records that in them. */
+  #link(statements: readonly TracedStatement[], table: string): TracedStatement[] {
+    const tableId = toTableId({ server: this.#server, table });
+    const writers = statements.filter((statement) => this.#reader?.mayChange(statement, table));
+    for (const writer of writers) writer.tables = [...new Set(writer.tables).add(tableId)];
+    return writers;
+  }
+
+  #listOwners(statements: readonly TracedStatement[]): RowOwner[] {
+    return [...new Set(statements.flatMap(this.#findOwners))];
+  }
+
+  #markUnread(statements: readonly TracedStatement[], table: string, why: string): void {
+    for (const { rows } of this.#listOwners(statements))
+      rows.unread.push({ server: this.#server, system: this.#source.system, table, why });
+  }
+}
+
+export class RowWatch {
+  readonly #servers: readonly ServerWatch[];
+  #last: Promise<unknown> = Promise.resolve();
+  #timer: NodeJS.Timeout | undefined;
+  #state: 'paused' | 'watching' | 'closed' = 'paused';
+  #isIdle = false;
+
+  constructor(sources: readonly RowSource[], findOwners: FindOwners) {
+    this.#servers = sources.map((source, server) => new ServerWatch(source, server, findOwners));
+  }
+
+  add(statement: TracedStatement): void {
+    const pending = this.#servers[statement.server]?.pending;
+    if (statement.role === 'write' && pending && pending.size < maxPendingStatements) pending.add(statement);
+  }
+
+  /** Whether one of these statements has written since the last reading. */
+  isBehind(statements: readonly TracedStatement[]): boolean {
+    return statements.some(
+      (statement) => this.#servers[statement.server]?.pending.has(statement) && mayHaveWritten(statement),
+    );
+  }
+
+  /** Brings the rows of all requests up to date. It asks no server if nothing was written. */
+  async catchUp(): Promise<void> {
+    await this.#last;
+    if (this.#servers.some(({ pending }) => [...pending].some(mayHaveWritten))) await this.#read();
+  }
+
+  /** Whatever changes during `wait` is other work. */
+  async learnIdle(wait: () => Promise<void>): Promise<void> {
+    await this.#read();
+    this.#isIdle = true;
+    await wait();
+    await this.#read();
+    this.#isIdle = false;
+  }
+
+  async resume(): Promise<void> {
+    if (this.#state === 'paused') this.#state = 'watching';
+    await this.#read();
+  }
+
+  /** Holds no snapshot until `resume`. CREATE INDEX CONCURRENTLY in a migration would wait for it. */
+  async pause(): Promise<void> {
+    await this.catchUp();
+    if (this.#state === 'watching') this.#state = 'paused';
+    await this.#last;
+    this.#release();
+  }
+
+  close(): void {
+    this.#state = 'closed';
+    this.#release();
+  }
+
+  #release(): void {
+    clearTimeout(this.#timer);
+    for (const server of this.#servers) server.close();
+  }
+
+  #read(): Promise<unknown> {
+    this.#last = this.#last.then(async () => {
+      clearTimeout(this.#timer);
+      if (this.#state !== 'watching') return;
+      await Promise.all(this.#servers.map((server) => server.read(this.#isIdle)));
+      // This renews the snapshots.
+      this.#timer = setTimeout(() => void this.#read(), readingIntervalMs).unref();
+    });
+    return this.#last;
+  }
+}

@@ -1,0 +1,86 @@
+/** What a rehearsal is given, and what it has found so far. */
+
+import type { HealthCheckedApp } from '../base/app.ts';
+import type { TrialCheck, TrialObservation, TrialSubject } from '../model/drills/rehearsal.ts';
+import type { AppClient } from './app-client.ts';
+import type { Application } from './application.ts';
+import type { AppLauncher } from './launcher.ts';
+import type { WritePath } from './learn.ts';
+import type { CutPoint } from './points.ts';
+import type { Relay } from './relay/relay.ts';
+import type { TracedRequest } from './request-log.ts';
+import type { RowSource } from './rows/watch.ts';
+import type { TracedStatement } from './trace/types.ts';
+import type { Verify } from './verifier.ts';
+import type { TestWrites } from './writes.ts';
+
+/** What the flags and the project file say. */
+export type RehearsalSettings = {
+  readonly apps: readonly HealthCheckedApp[];
+  /** The commands of `--app-setup` and `--app-verify`. */
+  readonly setup: string | null;
+  readonly verify: string | null;
+  /** The tables and keys whose differences are only notes. */
+  readonly accepted: readonly string[];
+  /** The ids or kinds of the trials to run; empty for all. */
+  readonly only: readonly string[];
+  readonly hasRaces: boolean;
+  readonly limitMs: number;
+  readonly settleMs: number;
+  readonly workerDelayMs: number;
+};
+
+export type RehearsalOptions = RehearsalSettings & {
+  readonly relays: readonly Relay[];
+  readonly rowSources: readonly RowSource[];
+  /** The user named each server, so the application is expected to use them all. */
+  readonly areRelaysNamed: boolean;
+  /** Null if the write is a command that connects to the database itself. */
+  readonly launcher: AppLauncher | null;
+  /** The application is a new process, so whatever already answers at the write's address is another one. */
+  readonly startsProcess?: boolean;
+  /** The application's command and variables. They identify its libraries, and its secrets. */
+  readonly argv: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  readonly signal: AbortSignal;
+  readonly print: (line: string) => void;
+};
+
+export type PlannedTrial = {
+  readonly subject: TrialSubject;
+  /** Absent for a fault. */
+  readonly point?: CutPoint;
+  run(): Promise<TrialObservation>;
+};
+
+/** A trial that has run. Late statements can still change its result. */
+export type TrialRun = {
+  readonly planned: PlannedTrial;
+  /** The request that was cut, if any, and those that checked the recovery. */
+  readonly requests: readonly TracedRequest[];
+  readonly endedAt: number;
+  observation: TrialObservation;
+  check: TrialCheck | null;
+  /** The second run of this trial or of one with the same damage, which must show damage too. */
+  repetition: TrialRun | null;
+};
+
+export type Rehearsal = RehearsalOptions & {
+  readonly application: Application;
+  readonly client: AppClient;
+  readonly writes: TestWrites | null;
+  readonly runs: TrialRun[];
+  /** The situations in which a wait for a late write has brought nothing. */
+  readonly fruitlessWaits: Set<string>;
+  /** The statements that were still missing after such a wait, which has failed the rehearsal. */
+  readonly lostWrites: Set<string>;
+  /** The writes that ended for good at a trial, which may or may not be its doing. */
+  readonly endedWrites: TracedStatement[];
+  readonly onTrialEnded: () => void;
+  path: WritePath | null;
+  verifyData: Verify | null;
+  plannedCount: number;
+  isBypassed: boolean;
+  unused: readonly Relay[];
+  unmatched: readonly string[];
+};

@@ -1,0 +1,199 @@
+/** Counts a request's statements, for the writes whose effect the rows cannot show. It is pure. */
+import { clip } from '../../base/format.ts';
+import type { WriteComparison, WriteDifference } from '../../model/drills/rehearsal.ts';
+import { type ExpectedWrite, recordsActivity } from './expected.ts';
+import { judgeLoop } from './loops.ts';
+import { hasUsualValues, type Matching, matchWrites } from './match.ts';
+import { findPurposeByName, isErrorLog } from './purpose.ts';
+import { judgeRewrite } from './rewrites.ts';
+import { areEqual, isInDoubt, isStored, listAllValues, listWrites, type RequestTrace, type Write } from './stored.ts';
+
+export const maxStatementColumns = 200;
+
+export type StatementFinding = {
+  readonly difference: WriteDifference;
+  /** As a clean request made it, unless none does. */
+  readonly write: Write;
+  readonly expected?: ExpectedWrite;
+  /** Another write to its target may have taken its place, or taken it back. */
+  readonly isReplaced: boolean;
+};
+
+type Kind = WriteDifference['kind'];
+type Weight = Pick<WriteDifference, 'weight' | 'reason'>;
+
+function toDifference({ statement, target }: Write, kind: Kind, weight: Weight): WriteDifference {
+  return { kind, ...weight, system: statement.system, target, statement: clip(statement.summary, maxStatementColumns) };
+}
+
+function weigh({ purpose, isJudged }: ExpectedWrite, isCertain: boolean): Weight {
+  if (!isJudged && purpose !== 'data') return { weight: 'harmless', reason: purpose };
+  return isCertain ? { weight: 'damage' } : { weight: 'unknown', reason: 'opaque' };
+}
+
+/** A function may write nothing, but a command that has counted its rows does. */
+const toMissing = (expected: ExpectedWrite, isCertain = true): WriteDifference => {
+  const { example } = expected;
+  return toDifference(
+    example,
+    'missing',
+    weigh(expected, isCertain && (example.action !== 'opaque' || example.isCounted)),
+  );
+};
+
+const haveEqualValues = (runs: readonly Write[]): boolean =>
+  runs.every((run) => areEqual(listAllValues(run), listAllValues(runs[0] ?? run)));
+
+function toRepeated(expected: ExpectedWrite, areEqualRuns: boolean): WriteDifference {
+  const { example } = expected;
+  if (example.action === 'set' && areEqualRuns)
+    return toDifference(example, 'repeated', { weight: 'harmless', reason: 'same-result' });
+  const isCertain =
+    example.action === 'adjust' ? areEqualRuns : example.action === 'add' || example.action === 'remove';
+  return toDifference(example, 'repeated', weigh(expected, isCertain));
+}
+
+function judgeRepetition(expected: ExpectedWrite, first: Write, others: readonly Write[], trace: RequestTrace) {
+  if (expected.example.action !== 'set') return toRepeated(expected, haveEqualValues([first, ...others]));
+  const effects = others.map((run) => judgeRewrite(first, run, expected, trace));
+  if (effects.includes('applied-again')) return toDifference(expected.example, 'repeated', weigh(expected, true));
+  return toRepeated(expected, !effects.includes('unknown'));
+}
+
+/** Returns how many times over the write is stored. A batch may be stored row by row, and then only in part. */
+function countCopies({ example, rows, isRegular }: ExpectedWrite, runs: readonly Write[]): number {
+  if (example.action !== 'add' || !isRegular || !rows) return runs.length;
+  return runs.reduce((sum, run) => sum + (run.rows ?? rows), 0) / rows;
+}
+
+function findLoopDifference(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace) {
+  const found = judgeLoop(expected.loop, runs, trace);
+  if (found === null) return null;
+  if (!found.isCertain) return toDifference(expected.example, found.kind, weigh(expected, false));
+  return found.kind === 'missing'
+    ? toMissing(expected)
+    : toRepeated(expected, !expected.loop.isAtomic || expected.example.action !== 'set');
+}
+
+function findDifference(expected: ExpectedWrite, runs: readonly Write[], trace: RequestTrace): WriteDifference | null {
+  const { example, isRequired, isRegular, purpose } = expected;
+  const [first] = runs;
+  const copies = countCopies(expected, runs);
+  if (first === undefined || copies < 1) return isRequired ? toMissing(expected) : null;
+  if (!isRegular) return findLoopDifference(expected, runs, trace);
+  if (copies > 1 && runs.length > 1) return judgeRepetition(expected, first, runs.slice(1), trace);
+
+  const isComparable = first.statement.text === example.statement.text && first.rows === example.rows;
+  if (isComparable && expected.isJudged && example.action !== 'opaque' && !hasUsualValues(first, expected))
+    return toDifference(example, 'changed', { weight: 'unknown' });
+
+  // A job whose delivery is lost leaves no sign if its worker stores nothing.
+  const isDeliveryLost = purpose === 'transient' && first.action === 'remove' && first.statement.cut === 'answer-lost';
+  return isDeliveryLost && expected.isJudged ? toDifference(example, 'unobserved', { weight: 'unknown' }) : null;
+}
+
+/** A write that no clean request makes may be a wrong compensation. */
+function weighUnexpected(write: Write, expected: readonly ExpectedWrite[], accepted: readonly string[]): Weight {
+  const related = expected.filter(({ example }) => example.target === write.target);
+  const traits = { isExpiringCopy: write.expires === true, isCounter: false };
+  const isData =
+    related.length > 0
+      ? related.some(({ isJudged }) => isJudged)
+      : !isErrorLog(write.target) && findPurposeByName({ ...write, name: write.target }, accepted, traits) === 'data';
+  return { weight: isData && !recordsActivity(write) ? 'unknown' : 'harmless' };
+}
+
+/** A DELETE within WITH is opaque. */
+const isRemoval = ({ action, verb }: Write): boolean => action === 'remove' || verb === 'DELETE';
+
+/** A job or a lock that stays, and does not expire, may have its effect long after the rehearsal. */
+function isLeftOver(removal: ExpectedWrite, { runs }: Matching): boolean {
+  const { example, purpose, isRequired, isJudged } = removal;
+  if (purpose !== 'transient' || !isRemoval(example) || !isRequired || isJudged) return false;
+  const related = [...runs].filter(([write]) => write.example.target === example.target);
+  const stored = related.flatMap(([, writes]) => writes);
+  return stored.length > 0 && !stored.some((write) => isRemoval(write) || write.expires);
+}
+
+function isReplaced({ example, purpose }: ExpectedWrite, kind: Kind, { runs, unexpected }: Matching): boolean {
+  if (purpose === 'transient') return false;
+  if (unexpected.some(({ target }) => target === example.target)) return true;
+  const onTarget = [...runs].filter(([other]) => other.example.target === example.target);
+  const isRepeated = (action: Write['action']): boolean =>
+    onTarget.some(([other, stored]) => other.example.action === action && stored.length > 1);
+  if (kind === 'repeated' && isRepeated('add') && isRepeated('remove')) return true;
+
+  // Runs of one statement are told apart by their values, which a cut can change.
+  const alike = onTarget.filter(([other]) => other.example.key === example.key);
+  const hasUnusualRun = alike.some(
+    ([other, stored]) => stored.length > 1 && !haveEqualValues(stored) && other.isRegular,
+  );
+  return hasUnusualRun && alike.flatMap(([, stored]) => stored).length === alike.length;
+}
+
+export function listFindings(matching: Matching, trace: RequestTrace, accepted: readonly string[]): StatementFinding[] {
+  const all = [...matching.runs.keys()];
+  const inDoubt = matchWrites(all, listWrites(trace).filter(isInDoubt)).runs;
+  const findings: StatementFinding[] = [];
+  for (const [expected, runs] of matching.runs) {
+    const write = expected.example;
+    let difference = findDifference(expected, runs, trace);
+    if (isLeftOver(expected, matching)) difference = toDifference(write, 'left', { weight: 'unknown' });
+    else if (inDoubt.get(expected)?.length && difference?.kind !== 'repeated')
+      difference = toDifference(write, 'unobserved', weigh(expected, false));
+    if (difference === null) continue;
+
+    const isOpen = isReplaced(expected, difference.kind, matching);
+    if (isOpen && difference.weight === 'damage') difference = { ...difference, ...weigh(expected, false) };
+    findings.push({ difference, write, expected, isReplaced: isOpen });
+  }
+  for (const write of matching.unexpected) {
+    const difference = toDifference(write, 'unexpected', weighUnexpected(write, all, accepted));
+    findings.push({ difference, write, isReplaced: false });
+  }
+  return findings;
+}
+
+export function decideResult(differences: readonly WriteDifference[], isAcknowledged: boolean, isEmpty: boolean) {
+  const damage = differences.filter(({ weight }) => weight === 'damage');
+  if (damage.some(({ kind }) => kind === 'repeated')) return 'repeated';
+  if (damage.length > 0) return isAcknowledged ? 'dropped' : 'partial';
+  if (differences.some(({ weight }) => weight === 'unknown')) return 'unknown';
+  return isEmpty ? 'nothing' : 'all';
+}
+
+/**
+ * Judges requests that may have overlapped, so that only their sum is known: each write must be stored at least once
+ * for each acknowledgement, and at most once for each request.
+ */
+export function compareTotals(
+  expected: readonly ExpectedWrite[],
+  traces: readonly RequestTrace[],
+  acknowledged: number,
+): WriteComparison {
+  // They are not matched, because one request's DELETE would seem to take back the INSERT of the one before.
+  const sent = traces.flatMap(listWrites).filter((write) => isStored(write) || isInDoubt(write));
+  const expectedKeys = new Set(expected.map(({ example }) => example.key));
+  const comparable = expected.filter(({ isJudged, isRegular }) => isJudged && isRegular);
+  const differences: WriteDifference[] = [];
+  for (const [key, writes] of Map.groupBy(comparable, ({ example }) => example.key)) {
+    const [first] = writes;
+    if (first === undefined) continue;
+    const { action, verb, target } = first.example;
+    const runs = sent.filter((write) => write.key === key);
+    const substitutes = sent.filter(
+      (write) => !expectedKeys.has(write.key) && write.verb === verb && write.target === target,
+    );
+
+    // One statement may serve several requests, and one request's batch may be stored row by row.
+    const atMost = Math.max(runs.length, countCopies(first, runs)) + substitutes.length;
+    const stored = runs.filter(isStored);
+    const atLeast = Math.min(stored.length, countCopies(first, stored));
+    const perRequest = expected.filter(({ example }) => example.key === key).length;
+    if (atMost < acknowledged * writes.length && (action !== 'remove' || atMost === 0))
+      differences.push(toMissing(first));
+    else if ((action === 'add' || action === 'adjust') && atLeast > traces.length * perRequest)
+      differences.push(toDifference(first.example, 'repeated', weigh(first, true)));
+  }
+  return { result: decideResult(differences, true, false), committed: [], differences };
+}

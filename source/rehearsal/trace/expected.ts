@@ -1,0 +1,188 @@
+/** Learns from clean requests which writes a request makes, which of their values are constant, and what they are for. */
+
+import { computedValue, timeValue } from '../../systems/contract/relay/effects.ts';
+import { type Loop, learnLoop } from './loops.ts';
+import {
+  findPurposeByName,
+  holdsJobResults,
+  holdsLogins,
+  isActivityColumn,
+  maxRateWindowMs,
+  type WritePurpose,
+} from './purpose.ts';
+import { areEqual, listAllValues, listStoredWrites, nameObject, type RequestTrace, type Write } from './stored.ts';
+import { idValue } from './values.ts';
+
+export type ExpectedWrite = {
+  readonly example: Write;
+  readonly purpose: WritePurpose;
+  /** True for `data`. In a request without any, the other writes take its place. */
+  readonly isJudged: boolean;
+  /** Every clean request made it. */
+  readonly isRequired: boolean;
+  /** Otherwise, clean requests made different numbers of such writes, and this stands for them all. */
+  readonly isRegular: boolean;
+  /** The selector, and then the values. Null where they vary. */
+  readonly constants: readonly (string | null)[];
+  /** The same write in the next clean request, which shows how its numbers move. */
+  readonly successor: Write;
+  readonly loop: Loop;
+  /** Null if the number varies. */
+  readonly rows: number | null;
+  /** Its transaction carries the id, so that a late repetition can be told from the next request. */
+  readonly isTraceable: boolean;
+};
+
+/** Whether it sets nothing but times such as `last_seen`. */
+export const recordsActivity = ({ action, columns, values }: Write): boolean =>
+  action === 'set' &&
+  columns.length > 0 &&
+  values.length > 0 &&
+  columns.every(isActivityColumn) &&
+  values.every((value) => value === timeValue);
+
+/** An ORM may write a session's or a token's whole row to record its use. */
+function isBookkeeping(write: Write, isConstant: boolean): boolean {
+  if (recordsActivity(write)) return true;
+  if (!holdsLogins(write.target)) return false;
+  if (write.action !== 'set' || !write.values.some((value) => value.includes(timeValue))) return false;
+  return isConstant && !listAllValues(write).some((value) => value.includes(idValue) || value === computedValue);
+}
+
+/** `writes` are those of one request to one table or key, in order. */
+function isTransient(writes: readonly Write[]): boolean {
+  const added = writes.find(({ action, columns }) => action === 'add' || (action === 'set' && columns.length === 0));
+  const removed = writes.findLast(({ action }) => action === 'remove');
+  if (added === undefined || removed === undefined) return false;
+  // A worker's blocking command is sent before the job that it receives.
+  const isByWorker = removed.statement.connection !== added.statement.connection;
+  if (isByWorker && removed.exactKey !== undefined) return true;
+  const countRows = (wanted: Write['action']): number =>
+    writes.filter(({ action }) => action === wanted).reduce((sum, { rows }) => sum + (rows ?? 1), 0);
+  if (removed.exactKey === undefined && countRows('add') > countRows('remove')) return false;
+  // A request that adds its own row and removes another one, such as the oldest, leaves data.
+  const isSameField =
+    added.selector.length > 1 &&
+    writes.some((write) => write.action === 'remove' && areEqual(write.selector, added.selector));
+  const isSameItem = isByWorker || isSameField || removed.statement.carriesId === added.statement.carriesId;
+  return isSameItem && removed.statement.number > added.statement.number;
+}
+
+/** `writes` are those of one request to one key. What it adds up, such as a cart, cannot be computed again. */
+function isExpiringCopy(writes: readonly Write[]): boolean {
+  const expiry = writes.find(({ expires }) => expires);
+  if (expiry === undefined || writes.some(({ action }) => action === 'add')) return false;
+  if (!writes.some(({ action }) => action === 'adjust')) return true;
+  return Number(expiry.values[0]) * (expiry.verb === 'PEXPIRE' ? 1 : 1_000) <= maxRateWindowMs;
+}
+
+type PurposeContext = { readonly accepted: readonly string[]; readonly ofTables: ReadonlyMap<string, WritePurpose> };
+
+function findPurpose(
+  write: Write,
+  request: readonly Write[],
+  isConstant: boolean,
+  context: PurposeContext,
+): WritePurpose {
+  const related = request.filter((other) => nameObject(other) === nameObject(write));
+  const object = { name: write.target, exactKey: write.exactKey && write.selector[0] };
+  const traits = { isExpiringCopy: isExpiringCopy(related), isCounter: write.verb === 'INCR' };
+  const byName = findPurposeByName(object, context.accepted, traits);
+  const byRows = (write.statement.tables ?? []).map((tableId) => context.ofTables.get(tableId) ?? byName);
+  const purpose = byRows.includes('data') ? 'data' : (byRows[0] ?? byName);
+  if (byName === 'accepted' || purpose === 'accepted') return 'accepted';
+
+  const polls = related.filter(({ statement }) => statement.deliversJob);
+  const isPoll = write.action !== 'add' && polls.some(({ key }) => key === write.key);
+  // A function may have added the job, so that no INSERT matches its DELETE.
+  const removesJob = write.verb === 'DELETE' && polls.length > 0;
+  if (isPoll || removesJob || isTransient(related)) return 'transient';
+  if (purpose !== 'data') return purpose;
+  return isBookkeeping(write, isConstant) ? 'bookkeeping' : 'data';
+}
+
+/** `samples` are the same write in different requests. */
+function describeSamples(example: Write, samples: readonly Write[]) {
+  const valueLists = samples.map(listAllValues);
+  const isConstant = (value: string, index: number): boolean => valueLists.every((list) => list[index] === value);
+  return {
+    constants: listAllValues(example).map((value, index) => (isConstant(value, index) ? value : null)),
+    successor: samples[1] ?? example,
+    rows: samples.every(({ rows }) => rows === example.rows) ? example.rows : null,
+  };
+}
+
+/** The first of these groups that a request always writes is judged, together with those before it. */
+const judgedPurposes: readonly (readonly WritePurpose[])[] = [
+  ['data', 'accepted'],
+  ['cache', 'transient'],
+  ['bookkeeping'],
+];
+
+type LearnedWrite = Omit<ExpectedWrite, 'isJudged'>;
+
+/** A job whose worker stores nothing, as when it sends a mail, is the only sign of that work. */
+function leadsToData({ example }: LearnedWrite, writes: readonly LearnedWrite[]): boolean {
+  const related = writes.filter((other) => nameObject(other.example) === nameObject(example));
+  const delivery = related.find((other) => other.example.statement.deliversJob) ?? related[0];
+  const later = writes
+    .slice(delivery === undefined ? 0 : writes.indexOf(delivery))
+    .filter((write) => !holdsJobResults(write.example.target));
+  return later.some(({ purpose, isRequired }) => isRequired && (purpose === 'data' || purpose === 'accepted'));
+}
+
+/** Beside its queue, a worker may note the jobs in progress in other keys, as Celery does in `unacked`. */
+function tracksDelivery({ example }: LearnedWrite, writes: readonly LearnedWrite[]): boolean {
+  const deliveries = writes
+    .map((write) => write.example)
+    .filter(({ action, statement }) => action === 'remove' && statement.deliversJob);
+  const isField = example.exactKey !== undefined && /^[HZ]/.test(example.verb);
+  return isField && deliveries.length > 0 && deliveries.every(({ target }) => target !== example.target);
+}
+
+function markJudged(writes: readonly LearnedWrite[]): ExpectedWrite[] {
+  const last = judgedPurposes.findIndex((group) =>
+    writes.some(({ purpose, isRequired }) => isRequired && group.includes(purpose)),
+  );
+  const judged = judgedPurposes.slice(0, Math.max(0, last) + 1).flat();
+  function isJudged(write: LearnedWrite): boolean {
+    if (write.purpose === 'transient' && write.isRegular)
+      return !leadsToData(write, writes) && !tracksDelivery(write, writes);
+    return write.purpose !== 'accepted' && judged.includes(write.purpose);
+  }
+  return writes.map((write) => ({ ...write, isJudged: isJudged(write) }));
+}
+
+/** `ofTables` has the purposes that the rows have shown. Returns the writes in the order in which they were first seen. */
+export function learnWrites(
+  traces: readonly RequestTrace[],
+  accepted: readonly string[],
+  ofTables: PurposeContext['ofTables'],
+): ExpectedWrite[] {
+  const requests = traces.map(listStoredWrites);
+  const requestsByKey = requests.map((writes) => Map.groupBy(writes, ({ key }) => key));
+  const carriers = traces.flatMap(({ statements }) => statements.filter(({ carriesId }) => carriesId));
+  const traceable = new Set(carriers.map(({ transaction }) => transaction));
+  const learned: LearnedWrite[] = [];
+
+  for (const key of new Set(requests.flat().map((write) => write.key))) {
+    const lists = requestsByKey.map((byKey) => byKey.get(key) ?? []);
+    const isRegular = lists.every(({ length }) => length === lists[0]?.length);
+    const isRequired = lists.every(({ length }) => length > 0);
+    const request = requests[lists.findIndex(({ length }) => length > 0)] ?? [];
+    const loop = learnLoop(lists);
+    const examples = isRegular ? (lists[0] ?? []) : lists.flat().slice(0, 1);
+
+    for (const [position, example] of examples.entries()) {
+      const samples = isRegular ? lists.map((list) => list[position] ?? example) : lists.flat();
+      const described = describeSamples(example, samples);
+      const isConstant = samples.length > 1 && !described.constants.includes(null);
+      const purpose = findPurpose(example, request, isConstant, { accepted, ofTables });
+      const isTraceable = traceable.has(example.statement.transaction);
+      learned.push({ ...described, example, purpose, isRequired, isRegular, isTraceable, loop });
+    }
+  }
+  const positions = new Map(requests.flat().map((write, position) => [write, position]));
+  const findPosition = ({ example }: LearnedWrite): number => positions.get(example) ?? 0;
+  return markJudged(learned.toSorted((a, b) => findPosition(a) - findPosition(b)));
+}

@@ -1,0 +1,39 @@
+/** A trace is the list of the statements that passed through the relays. It is plain data. */
+import type { CutKind } from '../../model/drills/rehearsal.ts';
+import type { Change, Fate, StatementEffect } from '../../systems/contract/relay/effects.ts';
+
+export type TracedChange = Change & {
+  /** For `set`: what looks like a time in its values, in seconds since 1970. `values` has only their days. */
+  readonly times?: readonly number[];
+  rows: number | null;
+  fate: Fate;
+};
+
+/** Only `changes` contains the application's values. The fields that are not read-only change as answers arrive. */
+export type TracedStatement = Pick<StatementEffect, 'role' | 'text' | 'summary'> & {
+  /** Statements, connections and transactions are numbered across all relays. */
+  readonly number: number;
+  readonly connection: number;
+  readonly transaction: number;
+  /** The index of its relay. */
+  readonly server: number;
+  readonly system: string;
+  /** By `performance.now()`. */
+  readonly sentAt: number;
+  readonly changes: readonly TracedChange[];
+  /** Null until it has ended. */
+  durationMs: number | null;
+  rows: number | null;
+  error: string | null;
+  fate: Fate;
+  cut: CutKind | null;
+  /** It, or its answer, contains the id of a test request. */
+  carriesId?: boolean;
+  /** It is a worker's poll, and has found the job of a test request. */
+  deliversJob?: boolean;
+  /** Of the tables that changed or could not be read when it ran, those that it can reach. See `toTableId`. */
+  tables?: readonly string[];
+};
+
+/** It is the same for each execution of a statement. */
+export const toStatementKey = ({ server, text }: TracedStatement): string => `${server} ${text}`;

@@ -1,0 +1,289 @@
+/** Runs trials, waits for their late effects, and repeats those that damaged the data. */
+
+import { hasIdPlaceholder } from '../base/app.ts';
+import { StackError } from '../base/errors.ts';
+import { clip, formatElapsed } from '../base/format.ts';
+import { waitUntil } from '../base/wait.ts';
+import { nameStatement } from '../drills/judge/trial.ts';
+import { groupByDamage } from '../drills/judge/trial-groups.ts';
+import { isDamaged } from '../model/drills/rehearsal.ts';
+import { compareRun, findCutRequest } from './evidence.ts';
+import { lastingDamageError, sendCleanWrite } from './learn.ts';
+import { findCutContext } from './plan.ts';
+import { learnPairs } from './race-trial.ts';
+import type { TracedRequest } from './request-log.ts';
+import { findLateWaitMs, settle } from './settle.ts';
+import type { PlannedTrial, Rehearsal, TrialRun } from './state.ts';
+import { listIds } from './writes.ts';
+
+/** A write that every second request makes passes for a constant one in 1 of 256 runs. */
+const furtherCleanWrites = 5;
+/** Likewise, such a write is absent from this many requests in a row in 1 of 256 runs. */
+const maxIncompleteWrites = 8;
+const cleanPairs = 3;
+const usualFaultMs = 8_000;
+const intervalMs = 100;
+
+/** The application is not to blame while the server itself is away. */
+export function findServerError({ relays }: Rehearsal): StackError | null {
+  const error = relays.map((relay) => relay.takeServerError()).find((found) => found !== null);
+  return error === undefined ? null : new StackError(error.code, `The relay lost its server: ${error.message}`);
+}
+
+async function restart({ application, print }: Rehearsal): Promise<void> {
+  print('    restarting the application');
+  await application.start();
+}
+
+function observeTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
+  const { writes, path } = rehearsal;
+  if (planned.point !== undefined || writes === null || path === null) return runTrial(rehearsal, planned);
+  const texts = path.expectation.writes.map(({ example }) => example.statement.text);
+  return writes.log.sumWrites(texts, () => runTrial(rehearsal, planned));
+}
+
+async function runTrial(rehearsal: Rehearsal, planned: PlannedTrial): Promise<TrialRun> {
+  const { writes, signal } = rehearsal;
+  const earlierWrites = writes?.log.requests.length;
+  const observation = await planned.run();
+  signal.throwIfAborted();
+  writes?.log.requireWithinLimits();
+  const serverError = findServerError(rehearsal);
+  if (serverError !== null) throw serverError;
+
+  const requests = writes?.log.requests.slice(earlierWrites) ?? [];
+  const run = { planned, observation, requests, endedAt: performance.now(), check: null, repetition: null };
+  // The requests of a fault are judged by their sum, to which a late write counts only until the next trial.
+  if (planned.point === undefined) await settle(rehearsal, [run]);
+  return run;
+}
+
+/** Leaves the application working, so that the next trial is not blamed for this one. @throws StackError `precondition` */
+async function recover(rehearsal: Rehearsal, run: TrialRun): Promise<void> {
+  const { planned, observation, requests } = run;
+  const { application, path, writes } = rehearsal;
+  // The end of a black hole closes connections.
+  const needsCheck = observation.health === 'working' && planned.subject.kind === 'blackhole';
+  const { health } = needsCheck ? await application.checkHealth() : observation;
+  if (health !== 'working') return restart(rehearsal);
+
+  const last = requests.at(-1);
+  if (path === null || writes === null || last === undefined || planned.point === undefined) return;
+  const { result } = path.expectation.compareStatements(last, true);
+  if (result === 'dropped' || result === 'repeated') {
+    // Only a fresh process shows whether the cut has broken this write, or whether clean requests differ in it.
+    run.observation = { ...observation, isRestarted: true };
+    if (await learnAfterRestart(rehearsal)) return;
+    run.observation = {
+      ...observation,
+      health: 'stalled',
+      why: 'new writes are acknowledged, but stored only in part',
+    };
+    throw lastingDamageError();
+  }
+  // After damage, the next request may repair it, and so change more than a clean one does.
+  const isClean = requests.length === 2 && !showsDamage(rehearsal, run);
+  if (isClean && path.expectation.isComplete(last)) path.expectation.addSample(last);
+}
+
+/**
+ * Damage can outlast a restart, as a lock in a table does. A request that lacks a write therefore counts as clean only
+ * between two that have it, or if that write may have ended by itself. Returns whether any request was clean.
+ */
+async function learnFromCleanWrites(rehearsal: Rehearsal, isRestarted = false): Promise<boolean> {
+  const { path, writes, limitMs, signal } = rehearsal;
+  if (path === null || writes === null) return false;
+  const { expectation } = path;
+  let incomplete: TracedRequest[] = [];
+  let learned = 0;
+  while (learned < furtherCleanWrites && incomplete.length < maxIncompleteWrites) {
+    const request = await sendCleanWrite(writes);
+    await expectation.waitForWork(request, signal, limitMs);
+    if (expectation.lacksWrite(request)) {
+      incomplete.push(request);
+      continue;
+    }
+    const samples = learned === 0 ? [request] : [...incomplete, request];
+    for (const sample of samples) expectation.addSample(sample);
+    learned += samples.length;
+    incomplete = [];
+  }
+  const isGone = incomplete.length > 0 && (isRestarted || learned > 0);
+  const { requests } = writes.log;
+  if (!isGone || !expectation.mayHaveEnded(incomplete, requests)) return learned > 0;
+
+  // A lock file would look the same. The trials go on, since they may still prove other damage.
+  for (const write of new Set(incomplete.flatMap((request) => expectation.listAbsentWrites(request)))) {
+    const last = requests.findLastIndex((request) => !expectation.listAbsentWrites(request).includes(write));
+    const isAtTrial = requests.slice(last, last + 2).some((request) => isDisturbed(rehearsal, request));
+    if (isAtTrial) rehearsal.endedWrites.push(write);
+  }
+  for (const sample of incomplete) expectation.addSample(sample);
+  return true;
+}
+
+/** Whether the request met a trial's cut or fault, or checked the recovery from it. */
+function isDisturbed({ runs }: Rehearsal, request: TracedRequest): boolean {
+  const all = runs.flatMap((run) => [run.requests, run.repetition?.requests ?? []]);
+  return all.some((requests) => requests.indexOf(request) > requests.findIndex(({ precedesFault }) => precedesFault));
+}
+
+async function learnAfterRestart(rehearsal: Rehearsal): Promise<boolean> {
+  await restart(rehearsal);
+  return learnFromCleanWrites(rehearsal, true);
+}
+
+async function verify(rehearsal: Rehearsal, run: TrialRun, mayBeLate: boolean): Promise<void> {
+  const id = (findCutRequest(run) ?? run.requests.at(-1))?.id ?? '';
+  const check = (await rehearsal.verifyData?.(id, mayBeLate ? findLateWaitMs(rehearsal) : 0)) ?? null;
+  if (run.check === null || (run.check.result === 'passed' && check?.result !== 'skipped')) run.check = check;
+}
+
+/** An exit after the last trial is blamed on the last one that left work to do. Returns whether there was one. */
+export async function recordLateExit(rehearsal: Rehearsal): Promise<boolean> {
+  const { application, runs } = rehearsal;
+  const suspect = findLateSuspect(runs);
+  if (suspect === undefined || !application.hasExited()) return false;
+  suspect.observation = { ...suspect.observation, ...application.withExit(suspect.observation) };
+  await restart(rehearsal);
+  return true;
+}
+
+const findLateSuspect = (runs: readonly TrialRun[]): TrialRun | undefined =>
+  runs.findLast(({ observation }) => observation.mayRetryLater) ?? runs.at(-1);
+
+/** A late write may have broken what held straight after its trial. */
+async function verifyAgain(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+  const hasWorker = rehearsal.path?.expectation.timing.hasWorker ?? false;
+  const suspects = runs.filter(({ observation }) => hasWorker || observation.mayRetryLater);
+  const isForOneWrite = hasIdPlaceholder({ command: rehearsal.verify ?? '' });
+  const blamed = isForOneWrite ? suspects : suspects.filter((run) => run === findLateSuspect(suspects));
+  for (const run of blamed) await verify(rehearsal, run, false);
+}
+
+const showsDamage = (rehearsal: Rehearsal, run: TrialRun): boolean => isDamaged(compareRun(rehearsal, run));
+
+function groupDamagedRuns(rehearsal: Rehearsal, runs: readonly TrialRun[]): TrialRun[][] {
+  const damaged = runs.filter((run) => run.observation.health === 'working' && showsDamage(rehearsal, run));
+  return groupByDamage(damaged, (run) => compareRun(rehearsal, run));
+}
+
+/** Repeats the first trial of each group, and returns these second runs. */
+async function repeatGroups(rehearsal: Rehearsal, groups: readonly (readonly TrialRun[])[]): Promise<TrialRun[]> {
+  const repetitions: TrialRun[] = [];
+  for (const [index, group] of groups.entries()) {
+    const planned = group[0]?.planned;
+    if (planned === undefined) continue;
+    rehearsal.print(`  confirming ${index + 1}/${groups.length}  ${planned.subject.id}`);
+    const repetition = await observeTrial(rehearsal, planned);
+    for (const run of group) run.repetition = repetition;
+    repetitions.push(repetition);
+    await recover(rehearsal, repetition);
+  }
+  return repetitions;
+}
+
+/** A first trial whose damage was chance must not hide that of the others in its group. */
+function repeatUnconfirmed(rehearsal: Rehearsal, groups: readonly (readonly TrialRun[])[]): Promise<TrialRun[]> {
+  const others = groups.flatMap((group) => group.slice(1));
+  const unconfirmed = others.filter(({ repetition }) => repetition !== null && !showsDamage(rehearsal, repetition));
+  return repeatGroups(rehearsal, groupDamagedRuns(rehearsal, unconfirmed));
+}
+
+/** A worker may stall only after several cuts, and the command for one trial would then show nothing. */
+async function confirmStall(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+  const stalled = runs.find(({ planned, observation }) => planned.point && observation.health === 'stalled');
+  if (stalled === undefined || stalled === runs[0]) return;
+  await restart(rehearsal);
+  await repeatGroups(rehearsal, [[stalled]]);
+}
+
+async function confirmDamage(rehearsal: Rehearsal, runs: readonly TrialRun[]): Promise<void> {
+  const { signal } = rehearsal;
+  // A value that was the same by chance looks like a constant.
+  const isUnclear = runs.some((run) => compareRun(rehearsal, run)?.result === 'unknown');
+  if (!isUnclear && groupDamagedRuns(rehearsal, runs).length === 0) return;
+  if (!(await learnFromCleanWrites(rehearsal))) await learnAfterRestart(rehearsal);
+
+  const groups = groupDamagedRuns(rehearsal, runs);
+  const repetitions = await repeatGroups(rehearsal, groups);
+  const isOver = (): boolean =>
+    rehearsal.application.hasExited() || repetitions.every((run) => showsDamage(rehearsal, run));
+  await waitUntil(isOver, { intervalMs, timeoutMs: findLateWaitMs(rehearsal), signal });
+  repetitions.push(...(await repeatUnconfirmed(rehearsal, groups)));
+  await recordLateExit(rehearsal);
+  // The checks must know of this damage, or they would blame it on the next trial.
+  for (const repetition of repetitions.slice(-1)) await verify(rehearsal, repetition, false);
+}
+
+/** `trials` are those of one family, of which `done` have run since `startedAt`. */
+function printProgress(rehearsal: Rehearsal, trials: readonly PlannedTrial[], done: number, startedAt: number): void {
+  const { runs, plannedCount, print } = rehearsal;
+  const subject = trials[done]?.subject;
+  const parts = [`${runs.length + 1}/${plannedCount}`, subject?.id, clip(subject ? nameStatement(subject) : '', 40)];
+  if (done > 0) {
+    const left = trials.length - done;
+    const groups = groupDamagedRuns(rehearsal, runs.slice(-done)).length;
+    // Each group is confirmed once, after some clean requests, and the trials to come will add groups.
+    const confirmations = groups === 0 ? 0 : (groups * trials.length) / done + furtherCleanWrites / 2;
+    const trialsMs = ((performance.now() - startedAt) / done) * (left + confirmations);
+    const settleMs = rehearsal.path?.expectation.timing.hasWorker && subject?.kind !== 'race' ? rehearsal.settleMs : 0;
+    const laterMs = usualFaultMs * (plannedCount - runs.length - left);
+    parts.push(`(about ${formatElapsed(trialsMs + settleMs + laterMs)} left)`);
+  }
+  print(`  ${parts.filter(Boolean).join('  ')}`);
+}
+
+/** After the last fault, a restart is worth its time only for a read, a check or a repetition. */
+function needsApplication(rehearsal: Rehearsal): boolean {
+  const { runs, plannedCount, writes, verifyData } = rehearsal;
+  const faults = runs.filter(({ planned }) => planned.point === undefined);
+  if (runs.length < plannedCount || faults.length === 0 || writes?.hasRead || verifyData !== null) return true;
+  return faults.some((run) => isDamaged(compareRun(rehearsal, run)));
+}
+
+/** Runs the cuts, or the faults. A fault may end in a restart, which must not cancel the late retry of a cut. */
+export async function runTrials(rehearsal: Rehearsal, trials: readonly PlannedTrial[]): Promise<void> {
+  const { writes, path } = rehearsal;
+  const first = rehearsal.runs.length;
+  const startedAt = performance.now();
+  for (const [index, planned] of trials.entries()) {
+    printProgress(rehearsal, trials, index, startedAt);
+    const run = await observeTrial(rehearsal, planned);
+    rehearsal.runs.push(run);
+    if (run.observation.health !== 'working' && !needsApplication(rehearsal)) return rehearsal.onTrialEnded();
+    await recover(rehearsal, run);
+    await writes?.readBack(listIds(run.requests));
+    await verify(rehearsal, run, Boolean(run.observation.mayRetryLater || path?.expectation.timing.hasWorker));
+    rehearsal.onTrialEnded();
+  }
+
+  const runs = rehearsal.runs.slice(first);
+  await settle(rehearsal, runs);
+  await recordLateExit(rehearsal);
+  await verifyAgain(rehearsal, runs);
+  await confirmDamage(rehearsal, runs);
+  await confirmStall(rehearsal, runs);
+}
+
+export async function runRaces(rehearsal: Rehearsal, trials: readonly PlannedTrial[]): Promise<void> {
+  const context = findCutContext(rehearsal);
+  if (context === null || trials.length === 0) return;
+  rehearsal.print('learning what the request stores if it is sent twice in sequence');
+  await learnPairs(context, cleanPairs);
+
+  const startedAt = performance.now();
+  for (const [index, planned] of trials.entries()) {
+    printProgress(rehearsal, trials, index, startedAt);
+    const run = await observeTrial(rehearsal, planned);
+    rehearsal.runs.push(run);
+    await recover(rehearsal, run);
+    rehearsal.onTrialEnded();
+  }
+
+  const runs = rehearsal.runs.slice(-trials.length);
+  if (groupDamagedRuns(rehearsal, runs).length > 0) await learnPairs(context, furtherCleanWrites);
+  const groups = groupDamagedRuns(rehearsal, runs);
+  await repeatGroups(rehearsal, groups);
+  await repeatUnconfirmed(rehearsal, groups);
+}

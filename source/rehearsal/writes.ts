@@ -1,0 +1,154 @@
+/** The test writes of a rehearsal: their traces, and what the application's read has said about each. */
+
+import { redactedAppName } from '../application/app.ts';
+import { type AppLedger, createAppLedger } from '../application/app-ledger.ts';
+import type { FailedRead, ReadAnswer, Reading } from '../application/read.ts';
+import { type AppReader, defaultReadWaits, proveRead, readAllIds, readId } from '../application/read-back.ts';
+import { type AppRead, fillRequest, hasIdPlaceholder, type WritingApp } from '../base/app.ts';
+import { pause } from '../base/wait.ts';
+import type { TrialReadBack } from '../model/drills/rehearsal.ts';
+import type { DrillReason } from '../model/drills/report.ts';
+import type { AppClient } from './app-client.ts';
+import { RequestLog, type TracedRequest } from './request-log.ts';
+import type { RowSource } from './rows/watch.ts';
+
+const firstReadIntervalMs = 20;
+const maxReadIntervalMs = 400;
+
+export class TestWrites {
+  readonly app: WritingApp;
+  readonly ledger: AppLedger;
+  readonly log: RequestLog;
+  readonly hasId: boolean;
+  /** A read without `{id}` is a counter, which the verifier follows instead. */
+  readonly hasRead: boolean;
+  readonly withinMs: number;
+  countsCopies = false;
+  readonly #client: AppClient;
+  readonly #signal: AbortSignal;
+  readonly #mostCopies = new Map<string, number>();
+  /** The result of each id's latest read. An id whose read failed is absent. */
+  readonly #copies = new Map<string, number>();
+  #absent: ReadAnswer | null = null;
+
+  constructor(
+    app: WritingApp,
+    client: AppClient,
+    limitMs: number,
+    signal: AbortSignal,
+    rowSources: readonly RowSource[] = [],
+  ) {
+    this.app = app;
+    // The ledger gets no read, because it would send one while the statements of the write are being traced.
+    this.ledger = createAppLedger({ write: app.write }, limitMs, (request) => client.send(request));
+    this.log = new RequestLog(this.ledger.idPrefix, rowSources);
+    this.hasId = hasIdPlaceholder(app.write);
+    this.hasRead = app.read !== undefined && hasIdPlaceholder(app.read.request);
+    this.withinMs = app.read?.withinMs ?? 0;
+    this.#client = client;
+    this.#signal = signal;
+  }
+
+  /** The request leaves only after the caller has yielded. `failure` resolves with null for an acknowledgement. */
+  async start(cutAt: string | null = null) {
+    await this.log.separateRows();
+    const answering = this.ledger.write();
+    const request = this.log.begin(this.ledger.log.attempts.at(-1)?.id ?? '', cutAt);
+    const failure = answering.then((reason) => {
+      request.respondedAt = performance.now();
+      request.isAcknowledged = reason === null;
+      return reason;
+    });
+    return { request, failure };
+  }
+
+  /** Sends the request in progress a second time. Resolves with null for an acknowledgement. */
+  async sendTwin(request: TracedRequest): Promise<DrillReason | null> {
+    const failure = await this.#client.check(fillRequest(this.app.write, request.id));
+    request.twin = { isAcknowledged: failure === null };
+    return failure;
+  }
+
+  describeLastAnswer(): string {
+    return this.#client.describeLastAnswer();
+  }
+
+  /** Call it after an acknowledged write. @throws StackError `precondition` */
+  async proveRead(): Promise<void> {
+    const { read } = this.app;
+    if (read === undefined || !this.hasRead) return;
+    const name = `${redactedAppName(this.app)} (answered with ${this.describeLastAnswer()})`;
+    this.#absent = await this.log.check(() => proveRead(this.#createReader(read), name));
+  }
+
+  /** Returns null if the read failed. */
+  async countCopies(id: string): Promise<number | null> {
+    this.#signal.throwIfAborted();
+    const reader = this.#findProvenReader();
+    if (reader !== null) this.#record(id, await this.log.check(() => readId(reader, id)));
+    return this.#copies.get(id) ?? null;
+  }
+
+  async waitUntilStored(id: string, waitMs: number, isHopeless = (): boolean => false): Promise<boolean> {
+    const deadline = performance.now() + waitMs;
+    for (let intervalMs = firstReadIntervalMs; !(await this.countCopies(id)); intervalMs *= 1.5) {
+      if (performance.now() >= deadline || isHopeless()) return false;
+      await pause(Math.min(intervalMs, maxReadIntervalMs), this.#signal);
+    }
+    return true;
+  }
+
+  /** A first look, which ends at the first failure. */
+  async readBack(ids: readonly string[]): Promise<void> {
+    for (const id of ids) if ((await this.countCopies(id)) === null) return;
+  }
+
+  /** The drills' final read. It replaces all earlier results, so that only it can prove a pass. */
+  async readAllBack(): Promise<void> {
+    const reader = this.#findProvenReader();
+    if (reader === null) return;
+    const waits = { ...reader.waits, catchUpMs: [reader.waits.missingMs] };
+    const readings = await this.log.check(() => readAllIds({ ...reader, waits }));
+    this.forgetReadings();
+    if ('why' in readings) return;
+    for (const [id, reading] of readings) this.#record(id, reading);
+  }
+
+  /** Duplicates remain known. */
+  forgetReadings(): void {
+    this.#copies.clear();
+  }
+
+  tally(requests: readonly TracedRequest[]): TrialReadBack {
+    if (!this.hasRead) return { lostIds: [], duplicatedIds: [], unread: 0 };
+    // An application may remove data on purpose, at its start or by expiry. Its first write then goes too.
+    const [firstStoredId = ''] = this.#mostCopies.keys();
+    const removesData = this.#copies.get(firstStoredId) === 0;
+    const isLost = (id: string): boolean => this.#copies.get(id) === 0 && !(removesData && this.#mostCopies.has(id));
+    return {
+      lostIds: listIds(requests.filter(({ isAcknowledged }) => isAcknowledged)).filter(isLost),
+      duplicatedIds: listIds(requests).filter((id) => (this.#mostCopies.get(id) ?? 0) > 1),
+      unread: requests.filter(({ id }) => !this.#copies.has(id)).length,
+    };
+  }
+
+  #record(id: string, reading: Reading | FailedRead): void {
+    this.#copies.delete(id);
+    if ('why' in reading) return;
+    this.countsCopies ||= reading.isCounted;
+    this.#copies.set(id, reading.copies);
+    if (reading.copies > (this.#mostCopies.get(id) ?? 0)) this.#mostCopies.set(id, reading.copies);
+  }
+
+  #createReader(read: AppRead): AppReader {
+    const request = this.#client.fill(read.request);
+    return { read: { ...read, request }, ledger: this.ledger, waits: defaultReadWaits, signal: this.#signal };
+  }
+
+  #findProvenReader() {
+    const { read } = this.app;
+    return read === undefined || this.#absent === null ? null : { ...this.#createReader(read), absent: this.#absent };
+  }
+}
+
+export const listIds = (requests: readonly TracedRequest[]): string[] => requests.map(({ id }) => id);

@@ -1,0 +1,86 @@
+/** Reads from a statement's text what it works on. It is no parser: a wrong table is not found in the catalog. */
+import { type SqlToken, tokenizeSql } from '../../../base/redact/sql-tokens.ts';
+import type { FailedStatement, StatementTarget } from '../../contract/diagnosis/work.ts';
+
+export const listTokens = (sql: string): readonly SqlToken[] =>
+  tokenizeSql(sql).filter(({ kind }) => kind !== 'space' && kind !== 'comment');
+
+function toName(token: SqlToken | undefined): string | null {
+  if (token?.kind === 'identifier') return token.text.slice(1, -1).replaceAll('""', '"');
+  return token?.kind === 'word' ? token.text.toLowerCase() : null;
+}
+
+/** Tells from the words before a name whether it is a table, and what is done with it. */
+function findOperation(first = '', second = ''): StatementTarget['operation'] | null {
+  if (second === 'into') return first === 'insert' ? 'insert' : 'other';
+  if (second === 'from') return first === 'delete' ? 'delete' : 'select';
+  if (second === 'copy') return 'other';
+  return second === 'update' && !['for', 'do', 'key', 'on', 'then'].includes(first) ? 'update' : null;
+}
+
+/** The outermost table comes first, because a subquery may never run. */
+export function listTargets(sql: string): readonly StatementTarget[] {
+  const tokens = listTokens(sql).filter(({ text }) => text.toLowerCase() !== 'only');
+  const words = tokens.map(({ text }) => text.toLowerCase());
+  const isQueryName = (index: number): boolean =>
+    words[index + 1] === 'as' && ['(', 'materialized', 'not'].includes(words[index + 2] ?? '');
+  const queryNames = new Set(tokens.filter((_, index) => isQueryName(index)).map(toName));
+  const targets: (StatementTarget & { readonly depth: number })[] = [];
+  let depth = 0;
+  for (const [index, token] of tokens.entries()) {
+    if (token.text === '(') depth++;
+    if (token.text === ')') depth--;
+    const operation = findOperation(words[index - 2], words[index - 1]);
+    const name = toName(token);
+    if (operation === null || name === null || words[index - 4] === 'extract') continue;
+
+    if (words[index + 1] === '.') targets.push({ operation, schema: name, table: toName(tokens[index + 2]), depth });
+    else if (operation !== 'select' || !queryNames.has(name))
+      targets.push({ operation, schema: null, table: name, depth });
+  }
+  return targets.sort((a, b) => a.depth - b.depth).map(({ depth: _, ...target }) => target);
+}
+
+/** Prefers a write to a read, and the table that the error names. A function's statement is in the error's context. */
+export function findStatementTarget({ text, statement, context = '' }: FailedStatement): StatementTarget {
+  const inner = /^SQL statement "(.*)/s.exec(context)?.[1] ?? '';
+  const targets = [...listTargets(statement ?? ''), ...listTargets(inner)];
+  const named = targets.filter(({ table }) => text.includes(`"${table}"`));
+  const candidates = named.length > 0 ? named : targets;
+  // A deferred constraint fails at COMMIT.
+  const table = / on table "([^"]+)"/.exec(text)?.[1] ?? null;
+  return (
+    candidates.find(({ operation }) => operation !== 'select') ??
+    candidates[0] ?? { operation: 'other', schema: null, table }
+  );
+}
+
+/** Returns the first token of each item of the list whose parenthesis is at `start`. */
+function readList(tokens: readonly SqlToken[], start: number): readonly (SqlToken | undefined)[] {
+  const items = [];
+  let depth = 0;
+  for (let index = start; index < tokens.length; index++) {
+    const text = tokens[index]?.text;
+    if (text === '(' || text === '[') depth++;
+    if (text === ')' || text === ']') depth--;
+    if (depth === 0) break;
+    if (index === start || (text === ',' && depth === 1)) items.push(tokens[index + 1]);
+  }
+  return items;
+}
+
+/** Whether an INSERT leaves a column to its default. `columns` are all of the table's, in order. */
+export function isLeftToDefault(sql: string, column: string, columns: readonly string[]): boolean {
+  const tokens = listTokens(sql);
+  const words = tokens.map(({ text }) => text.toLowerCase());
+  const insert = words.indexOf('insert');
+  const source = words.findIndex((word, index) => index > insert && ['values', 'select'].includes(word));
+  if (insert < 0 || source < 0) return false;
+
+  const list = words.indexOf('(', insert);
+  const listed = list >= 0 && list < source ? readList(tokens, list).map(toName) : columns;
+  if (!listed.includes(column)) return true;
+  if (words[source] === 'select') return false;
+  const value = readList(tokens, source + 1)[listed.indexOf(column)];
+  return value === undefined || /^(?:default|nextval)$/i.test(value.text);
+}

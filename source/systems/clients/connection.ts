@@ -1,0 +1,103 @@
+import { debug } from '../../base/debug.ts';
+import { StackError } from '../../base/errors.ts';
+import { withMemberTimeout } from '../../base/timeout.ts';
+import type { MemberAccess } from '../../model/access.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { Endpoint, Platform } from '../../platform/platform.ts';
+import { explainAssumedTlsFailure, noEndpointError, toSocketError } from './failures.ts';
+
+/** A connection that is reused between probes, until it fails or `isDead` reports that it is unusable. */
+export type ProbeConnection = {
+  /** Destroys the sockets at once, because a hung peer would block a graceful close. */
+  close(): void;
+  isDead?(): boolean;
+};
+
+type PersistentProbeOptions<C extends ProbeConnection, T> = {
+  /** The member's label in messages, such as `etcd1 (127.0.0.1:2379)`. */
+  readonly subject: string;
+  readonly endpoint: Endpoint | null;
+  readonly timeoutMs: number;
+  /** Prepares a connection without connecting. `query` connects, so that the timeout covers it. */
+  readonly open: (endpoint: Endpoint) => C;
+  readonly query: (connection: C, hints?: PollHints) => Promise<T>;
+  /** Converts a client library error to a StackError. If it returns null, the socket's error code is used. */
+  readonly classifyError?: (error: unknown) => StackError | null;
+};
+
+/** Creates a probe over one persistent connection, which is dropped after any failure so that the next call reconnects. */
+export function createPersistentProbe<C extends ProbeConnection, T>(options: PersistentProbeOptions<C, T>): Probe<T> {
+  const { subject, endpoint, timeoutMs } = options;
+  const closing = new AbortController();
+  let connection: C | null = null;
+  let hasAnswered = false;
+
+  function toProbeFailure(error: unknown): StackError {
+    const failure =
+      error instanceof StackError ? error : (options.classifyError?.(error) ?? toSocketError(subject, error));
+    // Until the member has answered once, a failure may only mean that we wrongly assumed TLS on its port.
+    const mayLackTls = endpoint?.ssl?.isTlsAssumed && !hasAnswered;
+    return mayLackTls ? explainAssumedTlsFailure(subject, failure) : failure;
+  }
+
+  return {
+    async query(hints) {
+      const startedAt = performance.now();
+      let usedConnection: C | null = null;
+      try {
+        if (closing.signal.aborted) throw new StackError('closed', `the request to ${subject} was cancelled`);
+        if (endpoint === null) throw noEndpointError(subject);
+
+        if (connection?.isDead?.()) {
+          connection.close();
+          connection = null;
+        }
+
+        connection ??= options.open(endpoint);
+        usedConnection = connection;
+        const answer = await withMemberTimeout(
+          options.query(usedConnection, hints),
+          timeoutMs,
+          subject,
+          closing.signal,
+        );
+        hasAnswered = true;
+        return answer;
+      } catch (error) {
+        usedConnection?.close();
+        // An overlapping query may have opened a new connection meanwhile, which must be kept.
+        if (connection === usedConnection) connection = null;
+
+        const failure = toProbeFailure(error);
+        const tookMs = Math.round(performance.now() - startedAt);
+        debug?.writeError('poll', `failed after ${tookMs} ms`, failure);
+        throw new StackError(failure.code, failure.message, { cause: failure.cause, tookMs });
+      }
+    },
+    close() {
+      closing.abort();
+      connection?.close();
+      connection = null;
+    },
+  };
+}
+
+/** Formats a member's label for messages: its name and the address that was queried. */
+export function formatMemberWithAddress(name: string, endpoint: Endpoint | null): string {
+  if (endpoint?.remote !== undefined) return `${name} (port ${endpoint.remote.port}, over SSH)`;
+  return endpoint === null ? name : `${name} (${endpoint.host}:${endpoint.port})`;
+}
+
+/** A repeatable query to one member. `query` never retries, rejects within the timeout, and reconnects after a failure. */
+export type Probe<T> = { query(hints?: PollHints): Promise<T>; close(): void };
+
+/** `wasSignalled`: the platform has told the member's container to stop. */
+export type PollHints = { readonly wasSignalled?: boolean };
+
+export type OpenProbe<Result> = (access: MemberAccess, timeoutMs: number) => Probe<Result>;
+
+/** A running member, with the engine and connection needed for further queries such as the doctor's. */
+export type RunningMember = Readonly<{ platform: Platform; access: MemberAccess; details: ContainerDetails }>;
+
+/** `details` is null for a member that is known by its address only. */
+export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details: ContainerDetails | null };

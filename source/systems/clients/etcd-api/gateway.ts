@@ -1,0 +1,144 @@
+import { StackError } from '../../../base/errors.ts';
+import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
+import { startCountdown } from '../../../base/wait.ts';
+import type { MemberAccess } from '../../../model/access.ts';
+import { formatMemberWithAddress } from '../connection.ts';
+import { createProbeError, missingPasswordError, noEndpointError } from '../failures.ts';
+import { type HttpJsonResponse, openMemberHttpClient } from '../http.ts';
+
+export type EtcdGateway = {
+  readonly subject: string;
+  /** Sends one request, such as `/v3/kv/range`, with a timeout. @throws StackError with etcd's own message */
+  call(path: string, body: unknown, timeoutMs: number): Promise<UnknownRecord>;
+  /**
+   * Watches keys and passes each message, `{ header, events? }`, including the `created` one, to `onMessage`. Resolves
+   * when etcd ends the watch. @throws StackError, or the socket error
+   */
+  watch(request: EtcdWatchRequest, onMessage: (result: UnknownRecord) => void): Promise<void>;
+  /** Streams the member's whole database, followed by a 32-byte SHA-256 digest. @throws StackError, or the socket error */
+  snapshot(onBytes: (bytes: Buffer) => Promise<void>, signal: AbortSignal): Promise<void>;
+  close(): void;
+};
+
+/** The keys from `key` up to but excluding `range_end`, both in base64. Without `range_end`, only `key` itself. */
+export type EtcdRange = { readonly key: string; readonly range_end?: string };
+/** With `progress_notify`, etcd reports the delivered revision every ten minutes (etcd api/etcdserverpb/rpc.proto). */
+export type EtcdWatchRequest = EtcdRange & { readonly start_revision?: string; readonly progress_notify?: boolean };
+
+/** The timeout for fetching the auth token before a stream is opened. */
+const streamAuthTimeoutMs = 2_000;
+
+/**
+ * Opens a client for one member's JSON gateway, with optional TLS and credentials (etcd-io/website,
+ * dev-guide/api_grpc_gateway). The auth token is fetched on the first call and expires after 5 minutes without use.
+ */
+export function openEtcdGateway(access: MemberAccess): EtcdGateway {
+  const { credentials, endpoint, tls } = access;
+  const subject = formatMemberWithAddress(access.member.name, endpoint);
+  if (endpoint === null) throw noEndpointError(subject);
+
+  // All calls share one token request. `currentToken` is its result, which the HTTP client must read synchronously.
+  let tokenRequest: Promise<string | null> | null = null;
+  let currentToken: string | null = null;
+  const closing = new AbortController();
+  const client = openMemberHttpClient(endpoint, tls, subject, () => currentToken);
+
+  async function post(path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> {
+    const expired = new AbortController();
+    const waitMs = Math.round(timeoutMs * timeoutMultiplier());
+    const stop = startCountdown(waitMs, () => expired.abort());
+    try {
+      return await client.post(path, body, AbortSignal.any([expired.signal, closing.signal]));
+    } catch (error) {
+      if (!expired.signal.aborted) throw error;
+      throw new StackError('timeout', `${subject} did not answer within ${waitMs} ms`, { cause: error });
+    } finally {
+      stop();
+    }
+  }
+
+  /** Returns an auth token, or null if there are no credentials or authentication is disabled. */
+  async function authenticate(timeoutMs: number): Promise<string | null> {
+    const { username, password } = credentials;
+    if (username === null || password === null) return null;
+    const { status, body } = await post('/v3/auth/authenticate', { name: username, password }, timeoutMs);
+    if (status === 200) return stringOrEmpty(recordOrEmpty(body).token);
+    if (/not enabled/.test(gatewayErrorText(body))) return null;
+    throw createProbeError('unauthorized', subject);
+  }
+
+  /** Runs a request after authenticating. A rejected token is discarded, so that the next request fetches a new one. */
+  async function withToken<T>(timeoutMs: number, send: () => Promise<T>): Promise<T> {
+    tokenRequest ??= authenticate(timeoutMs);
+    currentToken = await tokenRequest.catch((error: unknown) => {
+      tokenRequest = null;
+      throw error;
+    });
+    try {
+      return await send();
+    } catch (error) {
+      if (error instanceof StackError && (error.kind === 'unauthorized' || /token/.test(error.message)))
+        tokenRequest = null;
+      throw error;
+    }
+  }
+
+  return {
+    subject,
+    call: (path, body, timeoutMs) =>
+      withToken(timeoutMs, async () => {
+        const answer = await post(path, body, timeoutMs);
+        if (answer.status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
+        if (answer.status === 200) return recordOrEmpty(answer.body);
+        throw toGatewayError(answer.body, subject);
+      }),
+    watch: (request, onMessage) =>
+      withToken(streamAuthTimeoutMs, () => {
+        const onLine = (line: unknown) => onMessage(recordOrEmpty(recordOrEmpty(line).result));
+        return client.stream('/v3/watch', { create_request: request }, onLine, closing.signal);
+      }),
+    snapshot: (onBytes, signal) =>
+      withToken(streamAuthTimeoutMs, () => {
+        const onLine = async (line: unknown) => {
+          const { result, error } = recordOrEmpty(line);
+          if (error !== undefined) {
+            const detail = stringOrEmpty(recordOrEmpty(error).message);
+            throw createProbeError('rejected', subject, undefined, detail);
+          }
+          const blob = stringOrEmpty(recordOrEmpty(result).blob);
+          await onBytes(Buffer.from(blob, 'base64'));
+        };
+        return client.stream('/v3/maintenance/snapshot', {}, onLine, AbortSignal.any([signal, closing.signal]));
+      }),
+    close() {
+      closing.abort();
+      client.close();
+    },
+  };
+}
+
+export const toBase64 = (text: string): string => Buffer.from(text).toString('base64');
+export const fromBase64 = (value: unknown): string => Buffer.from(stringOrEmpty(value), 'base64').toString();
+
+/** Returns the range of all keys with a prefix. It ends at the prefix with its last byte incremented. */
+export function etcdPrefixRange(prefix: string): EtcdRange {
+  const end = Buffer.from(prefix);
+  end[end.length - 1] = (end.at(-1) ?? 0) + 1;
+  return { key: toBase64(prefix), range_end: end.toString('base64') };
+}
+
+/** Returns the range from `key` up to but excluding `until`, or only `key` if `until` is omitted. */
+export const etcdKeyRange = (key: string, until?: string): EtcdRange =>
+  until === undefined ? { key: toBase64(key) } : { key: toBase64(key), range_end: toBase64(until) };
+
+/** Returns the gateway's error text, which is in `error` up to etcd 3.5 and in `message` in later versions. */
+const gatewayErrorText = (body: unknown): string =>
+  stringOrEmpty(recordOrEmpty(body).error) || stringOrEmpty(recordOrEmpty(body).message);
+
+export function toGatewayError(body: unknown, subject: string): StackError {
+  const text = gatewayErrorText(body);
+  return /user name is empty/.test(text)
+    ? missingPasswordError(subject)
+    : createProbeError('rejected', subject, undefined, text);
+}

@@ -1,0 +1,219 @@
+import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
+import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
+import type { TLSSocket } from 'node:tls';
+import { debug } from '../../base/debug.ts';
+import { timeOrNull } from '../../base/fields.ts';
+import type { TlsSetting } from '../../model/access.ts';
+import type { Endpoint } from '../../platform/platform.ts';
+import { createProbeError, errorMessageOf, toTlsVerificationError } from './failures.ts';
+import { reportHandshake } from './handshakes.ts';
+import { memberTlsOptions } from './tls.ts';
+
+export type HttpJsonResponse = { readonly status: number; readonly body: unknown };
+export type HttpTextResponse = { readonly status: number; readonly text: string };
+
+/** Handles one parsed line of a streamed response. If it returns a promise, reading pauses until that resolves. */
+type OnLine = (line: unknown) => void | Promise<void>;
+
+export type MemberHttpClient = {
+  /** GETs a JSON document, whatever the HTTP status. Aborting `signal` destroys the socket. */
+  get(path: string, signal?: AbortSignal): Promise<HttpJsonResponse>;
+  getText(path: string, signal?: AbortSignal): Promise<HttpTextResponse>;
+  /** GETs a page and returns the server's time from its Date header, in epoch ms; null if it has none. */
+  getTime(path: string, signal?: AbortSignal): Promise<number | null>;
+  post(path: string, body: unknown, signal?: AbortSignal): Promise<HttpJsonResponse>;
+  postForText(path: string, body: unknown, signal?: AbortSignal): Promise<HttpTextResponse>;
+  /** POSTs a form as a browser does, and returns the redirect location. */
+  submit(path: string, form: string, signal?: AbortSignal): ReturnType<typeof readLocation>;
+  patchForText(path: string, body: unknown, signal?: AbortSignal): Promise<HttpTextResponse>;
+  /** POSTs and passes each JSON line of the response to `onLine`. Rejects on a status other than 200 or a disconnect. */
+  stream(path: string, body: unknown, onLine: OnLine, signal: AbortSignal): Promise<void>;
+  /** Destroys every socket, busy ones included. */
+  close(): void;
+};
+
+/** The value of an Authorization header. Servers compare UTF-8 bytes (RFC 7617, section 2.1; patroni/api.py). */
+export const basicAuthorization = (username: string, password: string): string =>
+  `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
+
+const maxBytes = 1024 * 1024;
+
+/** Opens a keep-alive HTTP client for one member. `authorization` is called for each request; null sends no header. */
+export function openMemberHttpClient(
+  endpoint: Endpoint,
+  tls: TlsSetting,
+  subject: string,
+  authorization: () => string | null = () => null,
+): MemberHttpClient {
+  const agentOptions = { keepAlive: true, maxSockets: 4 };
+  const agent = tls ? new TlsAgent({ ...agentOptions, ...memberTlsOptions(tls, endpoint) }) : new Agent(agentOptions);
+  const send = tls ? tlsRequest : request;
+  const running = new Set<ClientRequest>();
+
+  const sendRequest = <T>(
+    method: 'GET' | 'POST' | 'PATCH',
+    path: string,
+    body: string,
+    read: (incoming: IncomingMessage, subject: string) => Promise<T>,
+    signal?: AbortSignal,
+    extraHeaders: Readonly<Record<string, string>> = {},
+  ): Promise<T> => {
+    const { host, port } = endpoint;
+    let status: number | undefined;
+    const outcome = new Promise<T>((resolve, reject) => {
+      const secret = authorization();
+      const headers = { ...defaultHeaders, ...extraHeaders, ...(secret !== null && { authorization: secret }) };
+      const options = { method, host, port, path, agent, headers, ...(signal !== undefined && { signal }) };
+
+      const outgoing = send(options, (incoming) => {
+        status = incoming.statusCode;
+        // Make the server's certificate available to the certificate checks, once per connection.
+        if (tls && !outgoing.reusedSocket) reportHandshake(endpoint, incoming.socket as TLSSocket);
+        read(incoming, subject).then(resolve, reject);
+      });
+
+      running.add(outgoing);
+      outgoing.once('close', () => running.delete(outgoing));
+      outgoing.on('error', (error) => {
+        if (isParseError(error)) reject(createProbeError('garbage.not-http', subject, error, 'not HTTP'));
+        else reject(toTlsVerificationError(subject, error) ?? error);
+      });
+      outgoing.end(body);
+    });
+
+    debug?.track(
+      'http',
+      `${method} ${tls ? 'https' : 'http'}://${host}:${port}${path.split('?', 1)[0]}`,
+      outcome,
+      () => `HTTP ${status}`,
+    );
+    return outcome;
+  };
+
+  return {
+    get: (path, signal) => sendRequest('GET', path, '', readJson, signal),
+    getText: (path, signal) => sendRequest('GET', path, '', readText, signal),
+    getTime: (path, signal) => sendRequest('GET', path, '', readTime, signal),
+    post: (path, body, signal) => sendRequest('POST', path, JSON.stringify(body), readJson, signal),
+    postForText: (path, body, signal) => sendRequest('POST', path, JSON.stringify(body), readText, signal),
+    submit: (path, form, signal) => sendRequest('POST', path, form, readLocation, signal, formHeaders),
+    patchForText: (path, body, signal) => sendRequest('PATCH', path, JSON.stringify(body), readText, signal),
+    stream: (path, body, onLine, signal) =>
+      sendRequest('POST', path, JSON.stringify(body), (incoming) => readLines(incoming, subject, onLine), signal),
+    close() {
+      for (const outgoing of running) outgoing.destroy();
+      agent.destroy();
+    },
+  };
+}
+
+const defaultHeaders = { accept: 'application/json', 'user-agent': 'paws-top' };
+
+const formHeaders = { 'content-type': 'application/x-www-form-urlencoded' };
+
+async function readLocation(incoming: IncomingMessage, subject: string): Promise<{ status: number; location: string }> {
+  const { status } = await readText(incoming, subject);
+  return { status, location: incoming.headers.location ?? '' };
+}
+
+async function readTime(incoming: IncomingMessage, subject: string): Promise<number | null> {
+  await readText(incoming, subject);
+  return timeOrNull(incoming.headers.date);
+}
+
+/** The error codes of Node's HTTP parser begin with `HPE_`. */
+const isParseError = (error: Error): boolean => 'code' in error && String(error.code).startsWith('HPE_');
+
+async function readJson(incoming: IncomingMessage, subject: string): Promise<HttpJsonResponse> {
+  const { status, text } = await readText(incoming, subject);
+  if (status === 404) return { status, body: null }; // ignore the body of the error page
+  try {
+    return { status, body: JSON.parse(text) };
+  } catch (error) {
+    throw notJsonError(status, text, subject, error);
+  }
+}
+
+function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextResponse> {
+  const status = incoming.statusCode ?? 0;
+  const endsOnlyByClosing = (incoming.headers['content-length'] ?? incoming.headers['transfer-encoding']) === undefined;
+  return new Promise((resolve, reject) => {
+    let text = '';
+    incoming.setEncoding('utf8');
+    incoming.on('data', (chunk: string) => {
+      text += chunk;
+      if (text.length > maxBytes)
+        incoming.destroy(createProbeError('garbage.too-large', subject, undefined, 'more than 1 MiB'));
+      // Finish as soon as the JSON is complete. Patroni sends no length, and waiting for the connection to close would
+      // cost a second when containerd forwards it.
+      else if (endsOnlyByClosing && isWholeJson(text)) finish();
+    });
+    incoming.on('error', reject);
+    incoming.on('end', finish);
+
+    function finish(): void {
+      if (status === 401) reject(createProbeError('unauthorized', subject, undefined, 'HTTP 401'));
+      else if (status === 403) reject(forbiddenError(subject, text));
+      else resolve({ status, text });
+    }
+  });
+}
+
+function isWholeJson(text: string): boolean {
+  try {
+    return /[}\]]$/.test(text) && JSON.parse(text) !== null;
+  } catch {
+    return false;
+  }
+}
+
+/** Hints for the two causes of HTTP 403 in Patroni. Neither is a wrong password (patroni/api.py, check_access). */
+const forbiddenHints: ReadonlyMap<string, string> = new Map([
+  ['Access is denied', "add this machine's address to restapi.allowlist"],
+  ['client certificate required', 'set ctl.certfile and ctl.keyfile to a certificate that restapi.cafile accepts'],
+]);
+
+function forbiddenError(subject: string, body: string): Error {
+  const isHtml = body.trimStart().startsWith('<');
+  const reason = isHtml ? '' : body.trim();
+  const hint = forbiddenHints.get(reason);
+
+  let detail = 'HTTP 403';
+  if (reason) detail += `, ${reason}`;
+  if (hint) detail += `; ${hint}`;
+  return createProbeError('rejected.forbidden', subject, undefined, detail);
+}
+
+async function readLines(incoming: IncomingMessage, subject: string, onLine: OnLine): Promise<void> {
+  if (incoming.statusCode !== 200) {
+    const { status, text } = await readText(incoming, subject);
+    throw createProbeError('rejected.http-status', subject, undefined, `HTTP ${status}, ${text}`);
+  }
+
+  let partialLine = '';
+  incoming.setEncoding('utf8');
+  for await (const chunk of incoming as AsyncIterable<string>) {
+    const lines = (partialLine + chunk).split('\n');
+    partialLine = lines.pop() ?? '';
+    if (partialLine.length > maxBytes)
+      throw createProbeError('garbage.too-large', subject, undefined, 'a line exceeds 1 MiB');
+    for (const line of lines) {
+      if (line.trim() !== '') await onLine(parseJsonLine(line, subject));
+    }
+  }
+}
+
+function parseJsonLine(line: string, subject: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch (error) {
+    throw createProbeError('garbage.not-json', subject, error, 'a line of the response is not valid JSON');
+  }
+}
+
+function notJsonError(status: number, text: string, subject: string, error: unknown): Error {
+  // An HTTP/1.0 response may have no length, so a dropped connection looks like a truncated body.
+  if (text === '' || /end of JSON|Unterminated/i.test(errorMessageOf(error)))
+    return createProbeError('closed', subject, error);
+  return createProbeError('garbage.not-json', subject, error, `HTTP ${status} with a body that is not JSON`);
+}

@@ -1,0 +1,31 @@
+import { toProblem } from '../../base/errors.ts';
+import { withMemberTimeout } from '../../base/timeout.ts';
+
+/** Timeout for one query to one member, so that a hung member does not hold up the doctor. */
+export const doctorQueryTimeoutMs = 1_500;
+
+export type ReadFailureCollector = {
+  /** Returns the work's result. On failure or timeout, records the message `what: reason` and returns null. */
+  attempt<T>(what: string, work: () => Promise<T>, timeoutMs?: number): Promise<T | null>;
+  add(message: string): void;
+  /** Returns the recorded messages in alphabetical order. */
+  messages(): readonly string[];
+};
+
+/** Collects read failures, so that the doctor reports missing data instead of guessing. */
+export function createReadFailureCollector(defaultTimeoutMs = doctorQueryTimeoutMs): ReadFailureCollector {
+  const messages = new Set<string>();
+  return {
+    async attempt(what, work, timeoutMs = defaultTimeoutMs) {
+      try {
+        return await withMemberTimeout(work(), timeoutMs + 100, what);
+      } catch (error) {
+        const { message } = toProblem(error);
+        messages.add(message.startsWith(`${what} `) ? message : `${what}: ${message}`);
+        return null;
+      }
+    },
+    add: (message) => void messages.add(message),
+    messages: () => [...messages].sort(),
+  };
+}

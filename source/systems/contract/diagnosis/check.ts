@@ -1,0 +1,94 @@
+import type { Level } from '../../../base/levels.ts';
+import type { SystemName } from '../../../base/topology.ts';
+import type { Finding, FindingCode, FindingId, Fix } from '../../../model/finding.ts';
+import { createReason } from '../../../model/member-reasons.ts';
+import type { DoctorFacts } from './doctor-facts.ts';
+
+export type CheckArea = 'machine' | 'containers' | SystemName;
+
+export type DoctorCheck = {
+  /** A unique id such as `sentinel.host-names`. */
+  readonly id: string;
+  readonly area: CheckArea;
+  /** A check of the machine that also applies without a container engine. */
+  readonly appliesWithoutEngine?: true;
+  /** The expected condition, such as `Sentinels monitor by address`; `why` explains why it matters. */
+  readonly what: string;
+  readonly why: string;
+  /** How to fix the problem: one sentence, or a command on its own line. */
+  readonly fix: string;
+  /** The fix for stacks other than the shipped one, if their files and commands differ. */
+  readonly customStackFix?: string;
+  /** The reference for this check: a documentation page, source file or issue, or "verified by experiment". */
+  readonly source: string;
+  /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
+  find(facts: DoctorFacts): readonly Finding[];
+};
+
+/** How the doctor grades a finding: `bad` if it causes an outage or loses data, now or in the next failover. */
+export type Severity = 'warning' | 'bad';
+
+/**
+ * `code` is the verdict's code if `status` knows the problem too, which is then listed once; otherwise it is the check's
+ * id. `member` is null for the machine or a whole cluster. `evidence` is a command or query, with its relevant output.
+ */
+export function createFinding(
+  code: FindingCode,
+  severity: Severity,
+  member: string | null,
+  text: string,
+  evidence: string,
+  fix?: Fix,
+): Finding {
+  const level = severity === 'bad' ? 'down' : 'degraded';
+  const finding = { ...createReason(code, level, member, text, fix), evidence: [evidence] };
+  return code.startsWith('machine.') ? { ...finding, system: 'engine' } : finding;
+}
+
+/** A finding and its check, as `doctor --json` prints them. */
+export type DoctorEntry = Pick<DoctorCheck, 'area' | 'what' | 'why' | 'source'> & {
+  readonly check: string;
+  /** The codes of the verdict's findings that the entry stands for. */
+  readonly codes: readonly FindingCode[];
+  readonly level: Severity;
+  readonly subject: string | null;
+  readonly text: string;
+  /** What the verdict says about the same problem, if it causes an outage. */
+  readonly effect?: string;
+  /** The finding of the verdict that explains this one. */
+  readonly cause?: FindingId;
+  /** How the problem was found: the commands or queries, and quoted log lines. */
+  readonly how: string;
+  /** How to fix the problem. */
+  readonly mend: string;
+  /** What that may lose or endanger. */
+  readonly risk?: string | undefined;
+};
+
+/** The output format of `doctor --json`. */
+export type Diagnosis = {
+  readonly schema: 1;
+  readonly at: string;
+  readonly stack: string | null;
+  readonly tookMs: number;
+  /** The number of checks that ran. */
+  readonly checks: number;
+  /** The level that `status` reports; null if the members could not be polled. */
+  readonly verdict: Level | null;
+  /** The most severe findings come first. */
+  readonly findings: readonly DoctorEntry[];
+  /** The verdict's notes, and the findings that the project file accepts. They are not problems. */
+  readonly notes: readonly Readonly<{ code: string; text: string }>[];
+  /** Messages about data that could not be read and was therefore not checked. */
+  readonly unread: readonly string[];
+};
+
+/** The doctor interface that the UI uses. */
+export type Doctor = {
+  /** Runs all checks. Only one examination runs at a time. @throws StackError */
+  examine(): Promise<Diagnosis>;
+  /** Listeners are also notified when an examination begins. */
+  readonly latest: { get(): Diagnosis | null; subscribe(listener: () => void): () => void };
+  /** `error` is set if the last examination failed. */
+  readonly status: () => { readonly isRunning: boolean; readonly error: string | null };
+};

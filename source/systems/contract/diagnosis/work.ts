@@ -1,0 +1,60 @@
+/** What a server can tell about the work that meets an error. These readings are plain data, so they can be replayed. */
+import type { MemberAccess } from '../../../model/access.ts';
+import type { ErrorOutcome } from '../../../model/errors.ts';
+
+/** What a statement works on. The names are as the catalog has them. */
+export type StatementTarget = {
+  readonly operation: 'insert' | 'update' | 'delete' | 'select' | 'other';
+  readonly schema: string | null;
+  readonly table: string | null;
+};
+
+/** An error in a server's log. Not redacted. */
+export type FailedStatement = {
+  readonly text: string;
+  readonly statement: string | null;
+  readonly context?: string | undefined;
+};
+
+/** Only their growth has a meaning. */
+export type TableCounters = {
+  /** Rows of committed transactions. */
+  readonly inserted: number;
+  readonly changed: number;
+  readonly changedInDatabase: number;
+  /** These include the attempts that failed. */
+  readonly updates: number;
+  readonly deletes: number;
+  readonly scans: number;
+  /** Changes when the table is created anew or truncated. Null if no single table was counted. */
+  readonly storage?: number | null;
+};
+
+export type WorkReading<Catalog = unknown> = {
+  /** The session that had the error; null if it has ended. */
+  readonly session: Readonly<{ role: string; application: string; address: string | null }> | null;
+  readonly database: string;
+  /** The table that was counted; null for all tables of the database. */
+  readonly table: string | null;
+  /** Null if the server does not count. */
+  readonly counters: TableCounters | null;
+  readonly catalog: Catalog;
+};
+
+/** With `isProof`, no application could expect the error, so its work fails whatever the counters say. */
+export type CatalogCause = NonNullable<ErrorOutcome['cause']> & { readonly isProof?: boolean };
+
+export type StatementWork<Catalog = unknown> = {
+  /** `pid` is the server's process that had the error. @throws StackError */
+  read(access: MemberAccess, target: StatementTarget, pid: string | undefined): Promise<WorkReading<Catalog>>;
+  /** Pure. */
+  findCause(failure: FailedStatement, reading: WorkReading<Catalog>): CatalogCause | undefined;
+};
+
+/** The totals of a server that counts its errors, and does not log them. */
+export type CommandCounts = {
+  /** The applications' commands that have ever failed. */
+  readonly commands: Readonly<Record<string, Readonly<{ succeeded: number; failed: number }>>>;
+  /** By the first word of the reply. */
+  readonly errors: Readonly<Record<string, number>>;
+};

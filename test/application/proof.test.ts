@@ -1,0 +1,142 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { sendAppRequest } from '../../source/application/app.ts';
+import { createAppWriter } from '../../source/application/app-writes.ts';
+import { endAppChecks, measureAppDowntime, startAppProbe, waitForAppRecovery } from '../../source/application/probe.ts';
+import { proveAppWork } from '../../source/application/proof.ts';
+import { chooseRedirectStep } from '../../source/application/redirects.ts';
+import { addRemediesToReport } from '../../source/application/remedies.ts';
+import { findAppRuntime } from '../../source/application/runtime.ts';
+import { parseDrillLimits } from '../../source/commands/drill/drill-limits.ts';
+import { defaultFlags } from '../../source/commands/flags.ts';
+import { findInapplicableReason } from '../../source/drills/plan/applicability.ts';
+import { findDrill } from '../../source/drills/plan/choose.ts';
+import { summarizeEntryPoints } from '../../source/drills/report/summary-view.ts';
+import { holdFaultForApps } from '../../source/drills/run/hold-for-apps.ts';
+import type { WritingSession } from '../../source/drills/run/session.ts';
+import { stackStateWith } from '../drills/stack-state.ts';
+import { patroniLeaderKill } from '../helpers/drill-reports.ts';
+import { rejudge } from '../helpers/judge.ts';
+import { serveHttp } from './serve.ts';
+
+const { signal } = new AbortController();
+const refused = { code: 'app.wrong-status', text: 'HTTP 500' };
+
+/** Holds a fault for an application that gets ten requests a second, undoes it, and judges. */
+async function drill(fails: (request: number, isUndone: boolean) => boolean) {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const injectedAt = performance.now();
+  let requests = 0;
+  let isUndone = false;
+  const probe = startAppProbe({ url: 'http://app/' }, async () => (fails(requests++, isUndone) ? refused : null));
+
+  async function run(): Promise<void> {
+    await proveAppWork([probe], { limitMs: 20_000, signal });
+    isUndone = true;
+    await waitForAppRecovery([probe], signal);
+    await endAppChecks([probe], signal);
+  }
+  await Promise.all([run(), vi.advanceTimersByTimeAsync(100_000)]);
+  return rejudge(patroniLeaderKill, { apps: [measureAppDowntime(probe, { injectedAt, writableAt: injectedAt })] });
+}
+
+test.each<readonly [string, Parameters<typeof drill>[0], string, object]>([
+  ['recovers late', (request) => request < 150, 'passed', { backMs: 15_000 }],
+  ['fails one more request', (request) => request < 10 || request === 45, 'passed', { outageMs: 1_000 }],
+  ['still fails four requests of five', (request) => request % 5 > 0, 'failed', { backMs: null }],
+  ['needs the old server back', (_, isUndone) => !isUndone, 'failed', { neededUndo: true }],
+  ['fails on and off after the undo', (request, isUndone) => isUndone && request % 5 > 0, 'failed', {}],
+])('an application that %s', async (_, fails, verdict, app) => {
+  expect(await drill(fails)).toMatchObject({ verdict, apps: [app] });
+});
+
+test('a Python application that does not recover gets a lower bound, and advice for Python', async () => {
+  const report = await drill(() => true);
+  const runtime = await findAppRuntime({ url: 'http://app/' }, 'WSGIServer/0.2 CPython/3.12.1');
+  const apps = (report.apps ?? []).map((app) => ({ ...app, runtime }));
+  const { cures } = await addRemediesToReport({ ...report, apps, isImitation: true });
+
+  expect(summarizeEntryPoints(report).at(-1)?.downtime).toMatch(/^over 20\.\d s/);
+  expect(cures?.map(({ text }) => text.split(':')[0])).toEqual(['psycopg pool', 'SQLAlchemy', 'Django']);
+});
+
+test.each([
+  ['POST', 301, '/orders/', { follow: 'http://me:pw@shop/orders/' }],
+  ['POST', 307, 'http://shop/v2', { follow: 'http://me:pw@shop/v2' }],
+  ['POST', 303, '/orders/7', 'accept'],
+  ['POST', 301, '/home', 'refuse'],
+  ['GET', 302, '/login', { follow: 'http://me:pw@shop/login' }],
+  ['GET', 302, 'http://other/orders', 'refuse'],
+  ['GET', 301, 'http://', 'refuse'],
+])('%s with a redirect %i to %s', (method, status, location, step) => {
+  expect(chooseRedirectStep('http://me:pw@shop/orders', method, status, location)).toEqual(step);
+});
+
+test('an endless redirect fails without its query, unless its status is expected', async () => {
+  const url = await serveHttp((_, response) => response.writeHead(302, { location: '/?token=hush' }).end());
+  const failure = { code: 'app.redirected', text: expect.not.stringContaining('hush') };
+
+  expect(await sendAppRequest({ url }, 10_000)).toMatchObject({ failure });
+  expect(await sendAppRequest({ url, status: 302 }, 10_000)).toMatchObject({ status: 302 });
+});
+
+test('a read that always lags is noticed before the fault, and the setting is named', async () => {
+  const asked = new Set<string | undefined>();
+  const origin = await serveHttp(({ method, url }, response) => {
+    response.end(asked.has(url) ? '1' : '0');
+    if (method === 'GET') asked.add(url);
+  });
+  const url = `${origin}/{id}`;
+  const writer = createAppWriter({ write: { url, method: 'POST' }, read: { request: { url }, withinMs: 0 } }, 10_000);
+  for (let count = 0; count < 5; count += 1) await writer.write();
+  await writer.stop();
+
+  const message = expect.stringContaining('--app-read-within');
+  await expect(writer.proveRead(signal)).rejects.toMatchObject({ code: 'precondition.app-read', message });
+});
+
+test("one drill's limits apply to its databases and its application", () => {
+  const parse = (maxDowntime: string) =>
+    parseDrillLimits(
+      { ...defaultFlags, maxDowntime, maxLost: '0' },
+      findDrill('redis-master-kill', stackStateWith()),
+      true,
+    );
+
+  expect(parse('redis=5s,9s')).toEqual({ redis: { outageMs: 5_000, lost: 0 }, app: { outageMs: 9_000 } });
+  expect(() => parse('etcd=5s')).toThrow(expect.objectContaining({ code: 'usage.invalid-value' }));
+});
+
+test('a stack with Patroni is not told that it lacks PostgreSQL', () => {
+  const state = stackStateWith();
+  expect(findInapplicableReason(findDrill('postgres-demote', state), state)?.text).toContain('Patroni');
+});
+
+test.each([
+  [true, []],
+  [false, [[{ unproven: 'undone-early' }]]],
+])('at the end of a fault of fixed length, a queued write is readable: %s', async (isStored, findings) => {
+  const probe = {
+    samples: () => [{ endedAt: performance.now(), failure: null }],
+    writer: { hasStoredSince: async () => isStored },
+    record: vi.fn(),
+  };
+  const plan = { drill: { hold: { ms: 30_000 } }, breaks: [{ fault: { kind: 'pause' } }] };
+  await holdFaultForApps({ plan, writers: [], probes: [probe], signal } as unknown as WritingSession, 0);
+  expect(probe.record.mock.calls).toEqual(findings);
+});
+
+test.each([
+  ['replaced', false, 'not-read-back'],
+  ['replaced', true, undefined],
+  ['per-request', false, undefined],
+] as const)('unread writes with %s connections; another database: %s', async (fate, hasOtherDatabase, unproven) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const times = { injectedAt: performance.now(), writableAt: null, isImitation: true, hasOtherDatabase };
+  const request = { url: 'http://app/{id}' };
+  const probe = { ...startAppProbe(request, async () => null), writer: createAppWriter({ write: request }, 1_000) };
+  const proof = proveAppWork([probe], { limitMs: 6_000, describeConnections: () => fate, signal });
+  await Promise.all([proof.finally(probe.stop), vi.advanceTimersByTimeAsync(10_000)]);
+  expect(measureAppDowntime(probe, times).unproven).toBe(unproven);
+});

@@ -1,0 +1,175 @@
+/** Runs a whole rehearsal against a simulated application, whose tables show what was really stored. */
+import { vi } from 'vitest';
+import * as requests from '../../source/application/app.ts';
+import type { AppRequest } from '../../source/base/app.ts';
+import { pause, withTimeout } from '../../source/base/wait.ts';
+import * as points from '../../source/rehearsal/points.ts';
+import { reportRehearsal } from '../../source/rehearsal/report.ts';
+import type { RehearsalSettings } from '../../source/rehearsal/state.ts';
+import { runOnSimulatedClock } from '../helpers/simulated-clock.ts';
+import { type Answer, type Connection, type Query, simulateServer } from './simulated-server.ts';
+
+/** The defaults are those of a correct application that inserts one row, and answers a failure with 500. */
+export type Shop = {
+  /** It acknowledges a failed write, and repeats it at this interval. */
+  readonly retryMs?: number | undefined;
+  /** It acknowledges at once, and writes after this time. */
+  readonly workerMs?: number | undefined;
+  readonly ignoresFailures?: boolean;
+  readonly isIdempotent?: boolean;
+  readonly updatesStock?: boolean;
+  readonly usesTransaction?: boolean;
+  readonly exitsAfterRetry?: boolean;
+  /** After this many failures, its worker stores nothing until a restart. */
+  readonly stallsAfterFailures?: number;
+  /** After a failure, it never updates the stock again, not even after a restart. */
+  readonly leavesStockLocked?: boolean;
+  /** Otherwise, that lock is outside the database. */
+  readonly storesLock?: boolean;
+  /** After a failure, it does not update the stock until a restart. */
+  readonly disablesStock?: boolean;
+  readonly skipsStock?: (orderNumber: number) => boolean;
+  readonly keepsReadOnlyConnections?: boolean;
+  readonly hasNoQueryTimeout?: boolean;
+  readonly connectsPerRequest?: boolean;
+};
+
+const queryTimeoutMs = 1_000;
+const toFailure = (code: string): requests.AppFailure => ({ failure: { code, text: code }, isRefused: false });
+
+function simulateShop(shop: Shop) {
+  const server = simulateServer();
+  const orders = new Map<string, { rows: number; stockUpdates: number; isAcknowledged: boolean }>();
+  const pool: Connection[] = [];
+  let isStockLocked = false;
+  let process = { hasExited: true, failures: 0 };
+
+  function findOrder(id: string) {
+    const order = orders.get(id) ?? { rows: 0, stockUpdates: 0, isAcknowledged: false };
+    orders.set(id, order);
+    return order;
+  }
+
+  function listQueries(id: string): Query[] {
+    const order = findOrder(id);
+    const text = `INSERT INTO orders VALUES ('${id}')${shop.isIdempotent ? ' ON CONFLICT DO NOTHING' : ''}`;
+    const isSkipped = shop.isIdempotent && order.rows > 0;
+    const writes: Query[] = [isSkipped ? { text, rows: 0 } : { text, rows: 1, store: () => order.rows++ }];
+    if (shop.updatesStock && !isSkipped && !isStockLocked && !shop.skipsStock?.(orders.size))
+      writes.push({ text: 'UPDATE stock SET n = n - 1 WHERE id = 1', rows: 1, store: () => order.stockUpdates++ });
+    return shop.usesTransaction ? [{ text: 'BEGIN' }, ...writes, { text: 'COMMIT' }] : writes;
+  }
+
+  async function tryToStore(id: string): Promise<boolean> {
+    const connection = pool.pop() ?? server.connect();
+    let answer: Answer = 'ok';
+    for (const query of listQueries(id)) if (answer === 'ok') answer = await server.send(connection, query);
+    if (answer === 'silence') await (shop.hasNoQueryTimeout ? new Promise(() => {}) : pause(queryTimeoutMs));
+
+    if (answer !== 'ok' && (shop.leavesStockLocked || shop.disablesStock)) isStockLocked = true;
+    if (answer !== 'ok' && shop.storesLock)
+      await server.send(server.connect(), { text: `INSERT INTO locks VALUES ('${id}')`, rows: 1 });
+    const isKept = answer === 'ok' || (answer === 'read-only' && shop.keepsReadOnlyConnections);
+    if (isKept && !shop.connectsPerRequest) pool.push(connection);
+    else server.close(connection);
+    return answer === 'ok';
+  }
+
+  /** An exit or a restart discards the work that is waiting. */
+  async function storeLater(id: string, delayMs: number, isRetry: boolean): Promise<void> {
+    const owner = process;
+    await pause(delayMs);
+    if (owner.hasExited) return;
+    if (!isRetry && owner.failures === shop.stallsAfterFailures) return;
+    const isStored = await tryToStore(id);
+    if (!isStored) owner.failures++;
+    if (isRetry && shop.exitsAfterRetry) owner.hasExited = true;
+    if (!isStored && shop.retryMs !== undefined) await storeLater(id, shop.retryMs, true);
+  }
+
+  async function write(id: string): Promise<requests.AppResponse | requests.AppFailure> {
+    if (shop.workerMs !== undefined) void storeLater(id, shop.workerMs, false);
+    else if (!(await tryToStore(id))) {
+      if (shop.retryMs !== undefined) void storeLater(id, shop.retryMs, true);
+      else if (!shop.ignoresFailures) return { ...toFailure('app.wrong-status'), status: 500 };
+    }
+    findOrder(id).isAcknowledged = true;
+    return { status: 201, body: '' };
+  }
+
+  async function answer(request: AppRequest, timeoutMs: number) {
+    await pause(1);
+    if (process.hasExited || !('url' in request)) return { ...toFailure('app.refused'), isRefused: true };
+    const id = new URL(request.url).pathname.slice(1);
+    if (request.method === 'POST') return withTimeout(write(id), timeoutMs, () => toFailure('app.timeout'));
+    return { status: 200, body: String(findOrder(id).rows) };
+  }
+
+  const launcher = {
+    async start() {
+      process.hasExited = true;
+      if (shop.disablesStock) isStockLocked = false;
+      for (const connection of pool.splice(0)) server.close(connection);
+      process = { hasExited: false, failures: 0 };
+    },
+    // It runs on, so that the tables also show what the rehearsal did not wait for.
+    async stop() {},
+    describeExit: () => (process.hasExited ? 'exited with 1' : null),
+    readOutput: () => [],
+  };
+
+  const isDamaged = (): boolean =>
+    [...orders.values()].some(
+      ({ rows, stockUpdates, isAcknowledged }) =>
+        rows > 1 || (isAcknowledged && rows === 0) || (shop.updatesStock && stockUpdates !== rows),
+    );
+  return { relay: server.relay, launcher, answer, isDamaged };
+}
+
+type Settings = Partial<RehearsalSettings> & {
+  readonly hasRead?: boolean;
+  readonly reorder?: (cuts: points.CutPoint[]) => points.CutPoint[];
+};
+
+export async function rehearseSimulatedShop(shop: Shop, { reorder = (cuts) => cuts, ...settings }: Settings) {
+  const { relay, launcher, answer, isDamaged } = simulateShop(shop);
+  const url = 'http://127.0.0.1/{id}';
+  const read = { request: { url }, withinMs: 0 };
+  const options = {
+    apps: [{ write: { url, method: 'POST' }, ...(settings.hasRead && { read }) }],
+    setup: null,
+    verify: null,
+    accepted: [],
+    only: [],
+    limitMs: 10_000,
+    settleMs: 65_000,
+    workerDelayMs: 0,
+    hasRaces: false,
+    ...settings,
+    relays: [relay],
+    // No rows can be read, so the statements decide.
+    rowSources: [{ system: 'postgres', open: null }],
+    areRelaysNamed: true,
+    launcher,
+    argv: [],
+    env: {},
+    signal: new AbortController().signal,
+    print() {},
+  };
+
+  const spy = vi.spyOn(requests, 'sendAppRequest').mockImplementation(answer);
+  const { selectPoints } = points;
+  const order = vi.spyOn(points, 'selectPoints').mockImplementation((...args) => reorder([...selectPoints(...args)]));
+  try {
+    return await runOnSimulatedClock(async () => {
+      const { verdict, why, rehearsal } = await reportRehearsal(options, String);
+      await pause(600_000);
+      const trials = rehearsal?.trials ?? [];
+      const outcomes = trials.map(({ id, outcome }) => `${id.replace(/-\w{4}:/, ':')} ${outcome}`);
+      return { verdict, why, trials, outcomes, isDamaged: isDamaged() };
+    });
+  } finally {
+    spy.mockRestore();
+    order.mockRestore();
+  }
+}
