@@ -1,8 +1,10 @@
 /** Runs the doctor's checks, lists each problem once, and turns those that the project file accepts into notes. */
 
 import type { ProbedMember } from '../model/by-system.ts';
-import { conditionOf, describeCode, type Finding, fixOf } from '../model/finding.ts';
-import { findExplanation, groupByCause, idOf, isLoggedAbout, kindOf, listContext } from '../stack/causes.ts';
+import { conditionOf, describeCode, type Finding, fixOf, idOf } from '../model/finding.ts';
+import { findExplanation, isLoggedAbout, listContext } from '../stack/causes/explanations.ts';
+import { groupByCause } from '../stack/causes/groups.ts';
+import { kindOf } from '../stack/causes/kinds.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { CheckArea, Diagnosis, DoctorCheck, DoctorEntry } from '../systems/contract/diagnosis/check.ts';

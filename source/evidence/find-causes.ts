@@ -4,7 +4,7 @@ import { sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import { type Finding, problemsOf } from '../model/finding.ts';
-import { clusterAround } from '../stack/causes.ts';
+import { clusterAround } from '../stack/causes/place.ts';
 import type { CauseContext, CauseSearch } from '../systems/contract/diagnosis/cause-search.ts';
 import { isResponding, listRunningMembers } from '../systems/contract/diagnosis/examined-members.ts';
 import { probeTimeoutMs } from '../systems/contract/diagnosis/inspection.ts';

@@ -1,5 +1,5 @@
 import { type CodeDescription, readCodeTable } from '../base/code-table.ts';
-import type { Finding, FindingCode } from '../base/finding.ts';
+import type { Finding, FindingCode, FindingId } from '../base/finding.ts';
 
 // The type is declared in base/, because platforms report findings too.
 export type { Finding, FindingCode, FindingId } from '../base/finding.ts';
@@ -7,6 +7,12 @@ export type { Finding, FindingCode, FindingId } from '../base/finding.ts';
 /** Returns a verdict's findings without the notes, which have the level `ok`. */
 export const problemsOf = ({ reasons }: { readonly reasons: readonly Finding[] }): readonly Finding[] =>
   reasons.filter(({ level }) => level !== 'ok');
+
+export const idOf = ({ code, member, cluster }: FindingId): FindingId => ({
+  code,
+  ...(member !== undefined && { member }),
+  ...(cluster !== undefined && { cluster }),
+});
 
 /** Whether a wait for a healthy stack may end. */
 export const isSettledOk = (verdict: { readonly reasons: readonly Finding[] } | undefined): boolean =>

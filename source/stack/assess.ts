@@ -11,7 +11,8 @@ import { buildRecordBySystem, splitIntoClusters, systemNames } from '../systems/
 import type { Cluster } from '../systems/contract/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { linkFindings, withContext, withRestart } from './causes.ts';
+import { withContext, withRestart } from './causes/explanations.ts';
+import { linkFindings } from './causes/link.ts';
 import { assessContainers, listOneOffRows } from './container-rules.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';

@@ -3,7 +3,7 @@ import { findWorstLevel, type Level } from '../base/levels.ts';
 import type { Report } from '../model/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { systemByName } from '../systems/systems.ts';
-import { orderByCause } from './causes.ts';
+import { orderByCause } from './causes/groups.ts';
 import { clustersIn } from './clusters.ts';
 import { isWriteTarget } from './components.ts';
 

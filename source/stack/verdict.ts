@@ -2,12 +2,11 @@ import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { findWorstLevel, levelRanks } from '../base/levels.ts';
 import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
-import { adviceOf, withFix } from '../model/finding.ts';
+import { adviceOf, idOf, withFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import type { Report } from '../model/report.ts';
 import { namespaceOf, platformTitleOf, type Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { idOf } from './causes.ts';
 import { createStoppedReason, listProjectNotes } from './project-rules.ts';
 
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */

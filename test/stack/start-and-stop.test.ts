@@ -3,7 +3,7 @@ import type { Container } from '../../source/base/topology.ts';
 import { createShutdownTracker } from '../../source/monitor/engine-times.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { groupByCause } from '../../source/stack/causes.ts';
+import { groupByCause } from '../../source/stack/causes/groups.ts';
 import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
 import { StartAndStopTracker } from '../../source/stack/start-and-stop.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';

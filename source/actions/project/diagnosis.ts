@@ -3,7 +3,7 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { type Finding, fixOf, problemsOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
-import { groupByCause } from '../../stack/causes.ts';
+import { groupByCause } from '../../stack/causes/groups.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { OutputError } from './progress.ts';
 import type { AcceptanceCheck } from './readiness.ts';

@@ -2,7 +2,7 @@ import { clip, sanitizeLine } from '../../base/format.ts';
 import type { Level } from '../../base/levels.ts';
 import { problemsOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
-import { orderByCause } from '../../stack/causes.ts';
+import { orderByCause } from '../../stack/causes/groups.ts';
 
 /** The exit codes of a monitoring plugin (Nagios convention). */
 export const verdictExitCodes: Readonly<Record<Level, number>> = { ok: 0, degraded: 1, down: 2, unknown: 3 };

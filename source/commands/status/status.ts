@@ -10,7 +10,7 @@ import { type Finding, isSettledOk, toJsonFinding } from '../../model/finding.ts
 import type { Report } from '../../model/report.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
-import { withFixesOfCauses } from '../../stack/causes.ts';
+import { withFixesOfCauses } from '../../stack/causes/groups.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { buildRecordBySystem, systemNames } from '../../systems/by-system.ts';

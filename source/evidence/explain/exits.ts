@@ -1,5 +1,5 @@
+import { idOf } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { idOf } from '../../stack/causes.ts';
 import { chooseQuotes, type QuoteInput, type Quotes, toQuotedText } from './quotes.ts';
 import { rankBeforeExit } from './rank.ts';
 import type { Scope, Source } from './scope.ts';

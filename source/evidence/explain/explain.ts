@@ -1,11 +1,10 @@
 /** Adds to each root cause what the logs say, what has changed, and what differs. A healthy stack costs no request. */
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { Evidence, Fact } from '../../model/evidence.ts';
-import { type Finding, problemsOf } from '../../model/finding.ts';
+import { type Finding, idOf, problemsOf } from '../../model/finding.ts';
 import { isSameFinding } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
-import { idOf } from '../../stack/causes.ts';
 import { assessContainers } from '../../stack/container-rules.ts';
 import { createReadFailureCollector } from '../../systems/clients/read-failures.ts';
 import { expensiveCheckIntervalMs } from '../../systems/contract/diagnosis/inspection.ts';

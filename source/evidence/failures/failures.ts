@@ -1,10 +1,10 @@
 /** Quotes the error of a container that has a finding, and adds the cause and the fix that the facts show. */
 import { sanitizeLine } from '../../base/format.ts';
 import type { Explanation } from '../../model/evidence.ts';
-import { type Finding, problemsOf } from '../../model/finding.ts';
+import { type Finding, idOf, problemsOf } from '../../model/finding.ts';
 import { adviseOnFailure } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { findContainer, idOf } from '../../stack/causes.ts';
+import { findContainer } from '../../stack/causes/place.ts';
 import { upCommandOf } from '../../stack/project-rules.ts';
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { findEngineError, signalExitCodes } from '../explain/exits.ts';

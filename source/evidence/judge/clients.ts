@@ -53,7 +53,7 @@ const maxNotes = 3;
 
 /**
  * Adds the errors to the evidence, with the error with which a client exited. A failing client gets one finding, the
- * one that says most: its link's, else its error's, else its symptom's. `stack/causes.ts` relates that to the servers.
+ * one that says most: its link's, else its error's, else its symptom's. `stack/causes/` relates that to the servers.
  */
 export function judgeClients(
   errors: readonly ErrorRow[],

@@ -4,7 +4,7 @@ import type { SystemName } from '../../base/topology.ts';
 import { type ClientProtocol, defaultPorts } from '../../config/clients/settings.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
-import { kindOf } from '../../stack/causes.ts';
+import { kindOf } from '../../stack/causes/kinds.ts';
 import { clustersIn } from '../../stack/clusters.ts';
 import type { ExaminedMember } from '../../systems/clients/connection.ts';
 import type { ProxyRoute } from '../../systems/clients/connection-strings.ts';

@@ -1,7 +1,7 @@
 import { sortEventsByTime } from '../../base/events.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import type { Finding } from '../../model/finding.ts';
-import { textWithEvidence } from '../../stack/causes.ts';
+import { textWithEvidence } from '../../stack/causes/explanations.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
 import { applyFilter, createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';

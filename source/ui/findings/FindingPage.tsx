@@ -1,5 +1,6 @@
 import { describeCode, type Finding, fixOf, problemsOf } from '../../model/finding.ts';
-import { groupByCause, listContext } from '../../stack/causes.ts';
+import { listContext } from '../../stack/causes/explanations.ts';
+import { groupByCause } from '../../stack/causes/groups.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';

@@ -1,0 +1,103 @@
+/** Adds to a finding what an inspection has quoted or noticed for it. */
+
+import { formatDuration } from '../../base/format.ts';
+import type { Explanation } from '../../model/evidence.ts';
+import { adviceOf, conditionOf, type Finding, withFix } from '../../model/finding.ts';
+import { adviseOnFailure, isSameFinding } from '../../model/member-reasons.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import { kindOf } from './kinds.ts';
+import { findContainer } from './place.ts';
+
+/** Adds the log line that an inspection has quoted for this finding. Returns the same object if there is none. */
+export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
+  const explanation = findExplanation(finding, snapshot);
+  if (explanation === undefined) return finding;
+
+  const { quote, otherQuotes = [], diagnosis, member } = explanation;
+  const separator = member === finding.member ? ':' : `; ${member}:`;
+  // One line of a service's log is enough.
+  const earlier = (finding.evidence ?? []).filter(
+    (line) => finding.system !== 'containers' || !line.startsWith(`${member} logs: `),
+  );
+  const text = diagnosis === undefined ? finding.text : extendFirstClause(finding.text, `${separator} ${diagnosis}`);
+  return withFix({ ...finding, text, evidence: [quote, ...otherQuotes, ...earlier] }, adviceOf(explanation));
+}
+
+export function findExplanation(finding: Finding, snapshot: Snapshot): Explanation | undefined {
+  return snapshot.evidence?.explanations?.find((candidate) => {
+    if (candidate.code === finding.code && finding.members?.includes(candidate.member ?? '')) return true;
+    if (candidate.exitCode === undefined) return isSameFinding(candidate, finding);
+
+    const isAboutMember = candidate.member === finding.member && candidate.code.startsWith(`${finding.system}.`);
+    return isAboutMember && isExplainedByExit(finding, candidate.exitCode, snapshot);
+  });
+}
+
+/**
+ * In a crash loop, a member's finding alternates between stopped and silent, so the quote for an exit applies to both,
+ * unless the container has since ended with another exit code, as after a kill.
+ */
+function isExplainedByExit(finding: Finding, quotedExitCode: number | null, snapshot: Snapshot): boolean {
+  const kind = kindOf(finding);
+  if (kind === 'silent') return true;
+  if (kind !== 'stopped') return false;
+
+  const latestExitCode = findContainer(finding, snapshot)?.exitCode ?? null;
+  return latestExitCode === null || latestExitCode === quotedExitCode;
+}
+
+export const hasEvidence = ({ evidence = [] }: Finding): boolean => evidence.length > 0;
+
+/** Whether a recurring line, which the doctor lists even if the verdict does not, belongs to a problem that has a quote. */
+export function isLoggedAbout(line: Finding, problem: Finding): boolean {
+  if (conditionOf(line.code) !== 'recurring-error' || problem.level === 'ok' || !hasEvidence(problem)) return false;
+  const error = findQuotedError(problem);
+  return error === undefined ? line.member === problem.member : line.text.includes(error);
+}
+
+const findQuotedError = ({ code, evidence }: Finding): string | undefined =>
+  code === 'containers.client-errors' ? evidence?.[0]?.replace(/^\S+ (?:logs|answers): /, '') : undefined;
+
+/** Puts a finding's first evidence after what is wrong, and before any remark such as the remaining tolerance. */
+export function textWithEvidence(finding: Finding): string {
+  const { text, member, evidence = [] } = finding;
+  // Where the line is cut off, a client's error says more than our description of it.
+  const error = findQuotedError(finding);
+  if (error !== undefined && !finding.isAccepted) return `${member}: ${error}; ${text}`;
+
+  const [quote] = evidence;
+  return quote === undefined ? text : extendFirstClause(text, `: ${quote}`);
+}
+
+/** Says that a client's failure began with a restart of its server, which has no finding once it is back. */
+export function withRestart(finding: Finding, snapshot: Snapshot): Finding {
+  if (finding.system !== 'containers' || finding.level === 'ok' || finding.cause !== undefined) return finding;
+  const restart = snapshot.evidence?.restartEffects?.find(({ client }) => client === finding.member);
+  if (restart === undefined) return finding;
+
+  const ago = formatDuration(Math.max(1_000, snapshot.at - restart.at));
+  const text = `${finding.text}; this began when ${restart.member} ${restart.isCrash ? 'crashed' : 'restarted'} ${ago} ago`;
+  const fix = `Restart ${restart.client}. To prevent this, make it handle a lost connection to ${restart.member}, and connect again.`;
+  const hasOwnFix = finding.fix !== undefined && finding.fix !== adviseOnFailure(restart.client);
+  return hasOwnFix ? { ...finding, text } : { ...finding, text, fix };
+}
+
+const extendFirstClause = (text: string, addition: string): string => text.replace(/(?=; )|$/, () => addition);
+
+/** Adds what an inspection has noticed around a finding. It changes no level, cause or fix. */
+export function withContext(finding: Finding, { evidence, at: now }: Snapshot): Finding {
+  const facts = evidence?.contexts?.find((candidate) => isSameFinding(candidate, finding))?.facts;
+  if (facts === undefined || finding.level === 'ok') return finding;
+
+  const shown = [finding.text, ...(finding.evidence ?? [])].join('\n');
+  const newFacts = facts.filter(({ text }) => !shown.includes(text.replace(/^\S+ log(?:s|ged): /, '')));
+  const context = newFacts.map(({ text, at }) =>
+    at === undefined ? text : `${formatDuration(Math.max(1_000, now - at))} ago, ${text}`,
+  );
+  return context.length === 0 ? finding : { ...finding, context };
+}
+
+/** Lists the context of several findings, each line once. */
+export const listContext = (findings: readonly Finding[]): readonly string[] => [
+  ...new Set(findings.flatMap(({ context = [] }) => context)),
+];
