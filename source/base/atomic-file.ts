@@ -6,7 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import type { Writable } from 'node:stream';
 import { StackError } from './errors.ts';
-import { deferUntilExit } from './process/deferred.ts';
+import { deferUntilExit } from './process/supervise.ts';
 
 /** Resolves a path that the user typed, relative to the working directory or, with `~/`, to the home directory. */
 export const resolveUserPath = (typed: string): string =>

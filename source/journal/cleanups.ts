@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
-import { deferUntilExit } from '../base/process/deferred.ts';
+import { deferUntilExit } from '../base/process/supervise.ts';
 import { currentProcessIdentity, isProcessAlive } from '../base/process/identity.ts';
 import type { RegisterCleanup } from '../platform/faults/undo-steps.ts';
 import type { JournalEntry } from '../systems/contract/drills/types.ts';

@@ -2,7 +2,7 @@
 
 import { fstatSync } from 'node:fs';
 import process from 'node:process';
-import { isInBackground } from '../../base/process/background.ts';
+import { isInBackground } from '../../base/process/interactive.ts';
 
 const parentIntervalMs = 500;
 

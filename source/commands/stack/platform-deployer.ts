@@ -7,7 +7,7 @@ import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
-import { isInBackground } from '../../base/process/background.ts';
+import { isInBackground } from '../../base/process/interactive.ts';
 import { waitUntil } from '../../base/wait.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';

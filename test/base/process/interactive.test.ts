@@ -6,7 +6,7 @@ test.each(hasProc ? ['linux', 'darwin'] : ['darwin'])(
   'as on %s, a background job is told from one in the foreground',
   async (platform) => {
     const script = `
-    const { isInBackground } = await import('${new URL('../../../source/base/process/background.ts', import.meta.url)}');
+    const { isInBackground } = await import('${new URL('../../../source/base/process/interactive.ts', import.meta.url)}');
     Object.defineProperty(process, 'platform', { value: '${platform}' });
     console.log('background=' + isInBackground());`;
     const job = '"$0" --input-type=module -e "$1"';

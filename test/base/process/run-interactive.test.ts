@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createInteractiveRunner } from '../../source/base/process/run.ts';
+import { createInteractiveRunner } from '../../../source/base/process/run.ts';
 
 const run = createInteractiveRunner({ PATH: process.env.PATH, KEPT: 'kept' });
 const sh = (script: string, signal = new AbortController().signal) =>
