@@ -261,6 +261,22 @@ test('each client library is imported by the one module that wraps it', () => {
   }
 });
 
+test('only base/process/ starts child processes', () => {
+  const importers = files.filter((file) =>
+    importsOf(file).some(({ specifier }) => specifier.endsWith('child_process')),
+  );
+  // The watchdog has a protocol of its own, the attach agent is bundled without execa, and testing/ imports nothing of ours.
+  expect(importers.filter((file) => !file.startsWith('base/process/')).sort()).toEqual([
+    'journal/watchdog.ts',
+    'platform/attach/namespace.ts',
+    'testing/index.ts',
+  ]);
+});
+
+test('one function signals process groups', () => {
+  expect(files.filter((file) => textOf(file).includes('.kill(-'))).toEqual(['base/process/supervise.ts']);
+});
+
 test('test/ has the folders of source/, and a few that support the tests', () => {
   const folders = readdirSync(import.meta.dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
   const mirrored = readdirSync(source);

@@ -1,8 +1,8 @@
-import { spawn } from 'node:child_process';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { debug } from '../base/debug.ts';
 import { createProxyAgent, findHttpProxy } from '../base/http-proxy.ts';
+import { signalProcessGroup, startProcess } from '../base/process/supervise.ts';
 import { alertBodyFormatters } from './bodies.ts';
 import { classifyDeliveryResponse, type DeliveryFailure } from './http-failures.ts';
 import type { AlertMessage } from './message.ts';
@@ -105,7 +105,7 @@ async function post(receiver: HttpAlertReceiver, message: AlertMessage, options:
 function runCommand(command: string, message: AlertMessage, { env, timeoutMs, onSent }: DeliveryOptions): Delivery {
   const { event, level, title, text } = message;
   return new Promise((resolve) => {
-    const child = spawn(command, {
+    const child = startProcess([command], {
       shell: true,
       detached: true, // own process group, so that a timeout also kills its children
       stdio: ['pipe', 'ignore', 'ignore'],
@@ -113,7 +113,7 @@ function runCommand(command: string, message: AlertMessage, { env, timeoutMs, on
     });
     const timer = setTimeout(() => {
       end({ message: `timed out after ${timeoutMs / 1_000} s`, isRetryable: false });
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+      signalProcessGroup(child.pid, 'SIGKILL');
     }, timeoutMs);
 
     function end(failure: DeliveryFailure | null): void {
@@ -129,7 +129,6 @@ function runCommand(command: string, message: AlertMessage, { env, timeoutMs, on
       const reason = code === null ? `killed by ${signal}` : `exit code ${code}`;
       end(code === 0 ? null : { message: reason, isRetryable: true });
     });
-    child.stdin.on('error', () => {}); // the command does not have to read stdin
-    child.stdin.end(`${JSON.stringify(message)}\n`);
+    child.stdin?.end(`${JSON.stringify(message)}\n`);
   });
 }

@@ -1,17 +1,16 @@
 /** Sends requests to the user's application, by HTTP or through a command, and names it without revealing secrets. */
-import { spawn } from 'node:child_process';
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import type { AppCommand, AppHttpRequest, AppRequest, HealthCheckedApp } from '../base/app.ts';
 import { debug } from '../base/debug.ts';
 import { clip } from '../base/format.ts';
+import { closePipes, keepLastOutput, signalProcessGroup, startProcess } from '../base/process/supervise.ts';
 import { redactShellCommand, redactUrl } from '../base/redact/arguments.ts';
 import { createLogRedactor } from '../base/redact/log-redactor.ts';
 import { startCountdown } from '../base/wait.ts';
 import { startupEnvVarNames } from '../config/startup.ts';
 import { findLastError } from '../logs/last-error.ts';
 import type { DrillReason } from '../model/drills/report.ts';
-import { signalProcessGroup } from '../platform/process-groups.ts';
 import { addCurlStatus, chooseShell, curlRefusal, splitCurlStatus } from './curl.ts';
 import { chooseRedirectStep, describeRedirect, isOtherPage } from './redirects.ts';
 
@@ -211,7 +210,7 @@ function toCommandAnswer(exit: number | string | null, stdout: string, stderr: s
 const runCommand = ({ command, env: variables = process.env }: AppCommand, timeoutMs: number) =>
   new Promise<AppResponse | AppFailure>((resolve, reject) => {
     const env = { ...variables, [startupEnvVarNames.startPasswords]: undefined };
-    const child = spawn(command, {
+    const child = startProcess([command], {
       env,
       shell: chooseShell(command),
       detached: true,
@@ -220,7 +219,7 @@ const runCommand = ({ command, env: variables = process.env }: AppCommand, timeo
 
     const kill = (): void => {
       resolve(toFailure('app.timeout', `command timed out after ${timeoutMs / 1_000} s`));
-      if (child.pid !== undefined) signalProcessGroup(child.pid, 'SIGKILL');
+      signalProcessGroup(child.pid, 'SIGKILL');
     };
 
     const timer = setTimeout(kill, timeoutMs);
@@ -228,24 +227,17 @@ const runCommand = ({ command, env: variables = process.env }: AppCommand, timeo
     child.on('error', reject).on('close', (code, signal) => {
       clearTimeout(timer);
       process.off('exit', kill);
-      resolve(toCommandAnswer(code ?? signal, body, errors));
+      resolve(toCommandAnswer(code ?? signal, body, readErrors()));
     });
 
     let body = '';
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+    child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
       if (body.length <= maxBodyLength) body += chunk;
     });
-    let errors = '';
-    child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
-      errors = (errors + chunk).slice(-maxErrorLength);
-    });
+    const readErrors = keepLastOutput([child.stderr], maxErrorLength);
 
-    function closeOutput(): void {
-      child.stdout.destroy();
-      child.stderr.destroy();
-    }
     child.on('exit', () => {
-      const cancel = startCountdown(outputGraceMs, () => setImmediate(closeOutput));
+      const cancel = startCountdown(outputGraceMs, () => setImmediate(closePipes, child));
       child.once('close', cancel);
     });
   }).catch(({ code }: NodeJS.ErrnoException) => toFailure('app.command-failed', `spawn failed: ${code}`, true));

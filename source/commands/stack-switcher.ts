@@ -1,6 +1,6 @@
-import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { StackError } from '../base/errors.ts';
+import { replaceProcess } from '../base/process/interactive.ts';
 import { isEntryOnEngine, openJournal } from '../journal/journal.ts';
 import { isLedgerCleanupEntry } from '../journal/journal-entry.ts';
 import { connectPlatform } from '../platform/connect.ts';
@@ -53,11 +53,7 @@ export function createStackSwitcher({ host, cluster }: Flags, env: NodeJS.Proces
     },
     restartOnExit(flags) {
       const args = [...process.execArgv, '--', ...withoutSelectingFlags(process.argv.slice(1)), ...flags];
-      process.once('exit', () => {
-        // `execve` replaces this process and never returns. Before Node.js 22.15, a child process is used instead.
-        process.execve?.(process.execPath, [process.execPath, ...args], env);
-        process.exitCode = spawnSync(process.execPath, args, { env, stdio: 'inherit' }).status ?? 1;
-      });
+      process.once('exit', () => replaceProcess(process.execPath, args, env));
     },
   };
 }

@@ -1,22 +1,12 @@
 /** The processes that a command of the user starts on this machine. Only Linux lists them (proc_pid_stat(5)). */
 import { readdirSync } from 'node:fs';
+import { signalProcessGroup } from '../base/process/supervise.ts';
 import { readTextOrNull } from './address.ts';
 
 // Every process belongs to a process group, and every group to a session. A child inherits its parent's session and
 // keeps it when the parent exits, so sessions also reveal the descendants that have become orphans.
 
 export type LocalProcess = Readonly<{ pid: number; name: string; parent: number; group: number; session: number }>;
-
-/** Returns false if the group has no process left that we may signal. The signal 0 only checks that. */
-export function signalProcessGroup(group: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(-group, signal);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === 'ESRCH' || code === 'EPERM') return false;
-    throw error;
-  }
-}
 
 /** Returns null for a process that has ended, even if its parent has not collected it yet. */
 function readProcess(pid: number): LocalProcess | null {

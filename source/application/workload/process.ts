@@ -1,9 +1,9 @@
 /** Runs the workload's command, and makes sure that none of its processes outlives paws-top. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { StackError } from '../../base/errors.ts';
+import { closePipes, signalProcessGroup, startDaemon, startProcess } from '../../base/process/supervise.ts';
 import { waitUntil, withTimeout } from '../../base/wait.ts';
-import { type LocalProcess, signalProcessGroup, trackDescendants } from '../../platform/process-groups.ts';
+import { type LocalProcess, trackDescendants } from '../../platform/process-groups.ts';
 import { createOutputTail } from './output.ts';
 
 /**
@@ -27,21 +27,20 @@ function throwNotStarted({ code }: NodeJS.ErrnoException): never {
 
 /** The command gets a session of its own, and no input. @throws StackError `precondition` */
 export async function startWorkloadProcess(command: string, env: NodeJS.ProcessEnv) {
-  const guard = spawn('/bin/sh', ['-c', guardScript], { env, detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+  // If the guard is killed, `stop` still ends the workload.
+  const guard = startDaemon(['/bin/sh', '-c', guardScript], { env, stdio: ['pipe', 'ignore', 'ignore'] });
   await once(guard, 'spawn').catch(throwNotStarted);
-  guard.stdin.on('error', () => {}); // if the guard is killed, `stop` still ends the workload
-  guard.unref();
 
   // One pipe keeps the two streams in order. A syntax error may still arrive on the other.
   // Without the trap, SIGINT would end the shell too, and the exit code of the program that it stopped would be lost.
-  const child = spawn('/bin/sh', ['-c', `exec 2>&1; trap 'exit $?' INT; ${command}`], {
+  const child = startProcess(['/bin/sh', '-c', `exec 2>&1; trap 'exit $?' INT; ${command}`], {
     env,
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const { pid } = child;
   if (pid === undefined) {
-    guard.stdin.end();
+    guard.stdin?.end();
     const [error] = await once(child, 'error');
     throwNotStarted(error);
   }
@@ -53,7 +52,7 @@ export async function startWorkloadProcess(command: string, env: NodeJS.ProcessE
 
   const closed = once(child, 'close');
   const output = createOutputTail();
-  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', output.add);
+  for (const stream of [child.stdout, child.stderr]) stream?.setEncoding('utf8').on('data', output.add);
 
   const listDescendants = trackDescendants(pid);
   let groups: readonly number[] = [pid];
@@ -66,12 +65,12 @@ export async function startWorkloadProcess(command: string, env: NodeJS.ProcessE
     const processes = listDescendants?.() ?? null;
     const current = processes?.map(({ group }) => group) ?? groups.filter((group) => signalProcessGroup(group, 0));
     const distinct = [...new Set(current)];
-    if (distinct.join() !== groups.join()) guard.stdin.write(`${distinct.join(' ')}\n`);
+    if (distinct.join() !== groups.join()) guard.stdin?.write(`${distinct.join(' ')}\n`);
     groups = distinct;
     return processes;
   }
 
-  guard.stdin.write(`${pid}\n`);
+  guard.stdin?.write(`${pid}\n`);
   const tracking = setInterval(refreshProcesses, trackIntervalMs);
 
   /** Returns whether any process group was left to receive the signal. Signal 0 only checks that. */
@@ -88,9 +87,8 @@ export async function startWorkloadProcess(command: string, env: NodeJS.ProcessE
     await withTimeout(closed, outputTimeoutMs, () => {});
 
     clearInterval(tracking);
-    guard.stdin.end();
-    child.stdout.destroy();
-    child.stderr.destroy();
+    guard.stdin?.end();
+    closePipes(child);
     child.unref();
   }
 

@@ -1,3 +1,4 @@
+/** Programs that act on our terminal. They run synchronously, so that they also work while this process exits. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
@@ -24,4 +25,25 @@ function readGroupsFromPs(): readonly string[] {
   const args = ['-o', 'pgid=', '-o', 'tpgid=', '-p', String(process.pid)];
   const { status, stdout } = spawnSync('ps', args, { encoding: 'utf8', timeout: 5_000 });
   return status === 0 ? stdout.trim().split(/\s+/) : [];
+}
+
+/** Saves and restores the terminal's line discipline settings. Tests substitute their own implementation. */
+export type TtySettingsAccessor = { save(): string | null; restore(saved: string): void };
+
+/** Saves and restores the settings with stty, because Node has no API for reading them. */
+export const stty: TtySettingsAccessor = {
+  save() {
+    const { status, stdout } = spawnSync('stty', ['-g'], { stdio: ['inherit', 'pipe', 'ignore'], timeout: 1_000 });
+    return status === 0 ? stdout.toString().trim() : null;
+  },
+  restore(saved) {
+    spawnSync('stty', [saved], { stdio: ['inherit', 'ignore', 'ignore'], timeout: 1_000 });
+  },
+};
+
+/** Continues as another program. Call it only while this process exits. */
+export function replaceProcess(program: string, args: readonly string[], env: NodeJS.ProcessEnv): void {
+  // `execve` never returns. Before Node.js 22.15, a child process is used instead.
+  process.execve?.(program, [program, ...args], env);
+  process.exitCode = spawnSync(program, args, { env, stdio: 'inherit' }).status ?? 1;
 }

@@ -1,3 +1,5 @@
+/** Programs that are run to their end, for their exit code and their output. */
+import { execFile } from 'node:child_process';
 import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import { shellExitCodes } from '../errors.ts';
@@ -99,6 +101,19 @@ export function createInteractiveRunner(env: NodeJS.ProcessEnv): RunInteractive 
     const { signal } = result;
     return { exitCode: signal === undefined ? toExitCode(result) : 128 + constants.signals[signal] };
   };
+}
+
+/** Runs a helper that `status` or the idle screen may need, where loading execa would cost more than the helper. */
+export function runHelperProgram(
+  [file = '', ...rest]: readonly string[],
+  { env, input = '', timeoutMs }: Readonly<{ env: NodeJS.ProcessEnv; input?: string; timeoutMs: number }>,
+): Promise<{ readonly succeeded: boolean; readonly output: string }> {
+  return new Promise((resolve) => {
+    const child = execFile(file, rest, { env, timeout: timeoutMs }, (error, output) =>
+      resolve({ succeeded: error === null, output }),
+    );
+    child.stdin?.on('error', () => {}).end(input); // it exited without reading; its exit code reports that
+  });
 }
 
 function toExitCode(result: { exitCode?: number | undefined; timedOut: boolean; code?: string | undefined }): number {

@@ -1,8 +1,8 @@
-import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { basename } from 'node:path';
 import type { DebugLog } from '../../base/debug.ts';
+import type { ChildProcess } from '../../base/process/supervise.ts';
 
 /** Any argument may be a password, so only the subcommands of these programs are shown. */
 const programsWithSubcommands = ['docker', 'podman', 'kubectl'];

@@ -1,12 +1,12 @@
 /** Manages the `paws-top metrics` process that Prometheus scrapes. It runs on the host, which has the engine socket. */
 
-import { spawn } from 'node:child_process';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { isProcessAlive } from '../../base/process/identity.ts';
 import { findLockHolder, tryLock } from '../../base/process/lock.ts';
+import { startDaemon } from '../../base/process/supervise.ts';
 import { waitUntil } from '../../base/wait.ts';
 import type { MonitorStore } from '../../monitor/types.ts';
 import { projectStateDir, stackStateDir, writeInStateDir } from '../../platform/state-dir.ts';
@@ -57,12 +57,10 @@ export async function startMetricsProcess(options: {
   const path = join(folder, 'watcher.log');
   const log = await writeInStateDir(folder, () => open(path, 'w', 0o600));
   const args = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${metricsPort}`];
-  const child = spawn(process.execPath, [process.argv[1] ?? '', ...args, '--host', host], {
+  const child = startDaemon([process.execPath, process.argv[1] ?? '', ...args, '--host', host], {
     env,
-    detached: true,
     stdio: ['ignore', log.fd, log.fd],
   });
-  child.unref();
   await log.close();
 
   // The child takes the lock once it serves metrics, so a lock holder shows that it has started.

@@ -1,10 +1,10 @@
 /** The user's command, which is the fault of a measurement. */
 
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { redactedAppName } from '../../application/app.ts';
 import type { CommandExit } from '../../application/workload/process.ts';
 import { StackError } from '../../base/errors.ts';
+import { startProcess } from '../../base/process/supervise.ts';
 import { whenAborted, withTimeout } from '../../base/wait.ts';
 
 export type UserCommand = {
@@ -23,9 +23,8 @@ export const formatProgramName = ({ argv: [program = ''] }: UserCommand): string
 
 /** Starts the command on our terminal, without a shell. @throws StackError `precondition` */
 export async function startCommand(command: UserCommand) {
-  const [program = '', ...args] = command.argv;
   const outputFd = command.redirectsOutput ? 2 : 1;
-  const child = spawn(program, args, { env: command.env, stdio: [0, outputFd, 2] });
+  const child = startProcess(command.argv, { env: command.env, stdio: [0, outputFd, 2] });
   const exit = new Promise<CommandExit>((resolve) => {
     child.once('exit', (exitCode, signal) => resolve({ exitCode, signal, endedAt: performance.now() }));
   });

@@ -1,9 +1,9 @@
 /** Runs the commands of faults. No shell ever parses their arguments on this machine. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { StackError } from '../../base/errors.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
+import { closePipes, keepLastOutput, startProcess } from '../../base/process/supervise.ts';
 import { formatCommand, listCommandSecrets } from '../../base/redact/arguments.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { withTimeout } from '../../base/wait.ts';
@@ -34,7 +34,7 @@ export async function runCommand(
   signal?: AbortSignal,
 ): Promise<CommandResult> {
   signal?.throwIfAborted();
-  const child = spawn('/bin/sh', ['-c', wrapperScript, 'paws-top', ...argv], {
+  const child = startProcess(['/bin/sh', '-c', wrapperScript, 'paws-top', ...argv], {
     cwd: folder,
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
@@ -46,12 +46,7 @@ export async function runCommand(
 
   const lifeline = child.stdio[3] as Duplex;
   lifeline.on('error', () => {}); // the command may have killed its own group
-  let output = '';
-  for (const pipe of [child.stdout, child.stderr]) {
-    pipe?.setEncoding('utf8').on('data', (text: string) => {
-      output = (output + text).slice(-maxOutputLength);
-    });
-  }
+  const readOutput = keepLastOutput([child.stdout, child.stderr], maxOutputLength);
 
   const closed = new Promise((resolve) => child.once('close', resolve));
   try {
@@ -62,14 +57,14 @@ export async function runCommand(
     lifeline.end('\n');
     await withTimeout(closed, outputGraceMs, () => {});
 
-    const rawLastLine = output.trim().split('\n').at(-1) ?? '';
+    const rawLastLine = readOutput().trim().split('\n').at(-1) ?? '';
     const redact = createLogRedactor(process.env, listCommandSecrets(argv));
     const lastLine = clip(redact(sanitizeLine(rawLastLine)), maxLastLineLength);
     return { exitCode: exitCode ?? killedExitCode, lastLine };
   } catch (error) {
     throw signal?.aborted ? signal.reason : error;
   } finally {
-    for (const pipe of child.stdio) pipe?.destroy();
+    closePipes(child);
   }
 }
 

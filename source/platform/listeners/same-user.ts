@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { runHelperProgram } from '../../base/process/run.ts';
 import { parseTcpConnections, readTcpSocketTables } from '../processes.ts';
 
 /** Whether the client of a connection accepted on 127.0.0.1 runs as the current user; false if unknown. */
@@ -20,9 +20,9 @@ export async function isSameUserConnection(accepted: Socket, platform = process.
 }
 
 /** macOS has no /proc, but ships lsof. With `-Fn` it prints `nLOCAL->REMOTE` for each connection (lsof(8)). */
-const listOpenFiles = (uid: number, address: string): Promise<readonly string[]> =>
-  new Promise((resolve) => {
-    const args = ['-nP', '-Fn', '-a', '-u', String(uid), `-iTCP@${address}`];
-    // The error is ignored because lsof also exits with 1 when nothing matches.
-    execFile('lsof', args, { timeout: 5_000 }, (_, output) => resolve(output.split('\n')));
-  });
+async function listOpenFiles(uid: number, address: string): Promise<readonly string[]> {
+  const argv = ['lsof', '-nP', '-Fn', '-a', '-u', String(uid), `-iTCP@${address}`];
+  // A failure is ignored because lsof also exits with 1 when nothing matches.
+  const { output } = await runHelperProgram(argv, { env: process.env, timeoutMs: 5_000 });
+  return output.split('\n');
+}

@@ -1,8 +1,8 @@
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
+import { runHelperProgram } from '../../base/process/run.ts';
 import { parseSshAddress } from '../address.ts';
 import { isSshMasterRunning, type SshMaster, sshControlSocketPath, startSshMaster } from './master.ts';
 import { parseRemoteHostInfo, type RemoteHostInfo, remoteDiscoveryScript } from './remote-host.ts';
@@ -161,10 +161,5 @@ async function addForwards(master: SshMaster, env: NodeJS.ProcessEnv, specs: rea
 /** Runs ssh over the existing login only. `ProxyCommand=false` stops ssh from opening a new one if the master is gone. */
 function runViaMaster(master: SshMaster, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {
   const sshArgs = ['-F', '/dev/null', '-S', sshControlSocketPath(master), '-o', 'ProxyCommand=false', ...argv];
-  return new Promise<{ readonly succeeded: boolean; readonly output: string }>((resolve) => {
-    const child = execFile('ssh', sshArgs, { env, timeout: 20_000 }, (error, output) =>
-      resolve({ succeeded: error === null, output }),
-    );
-    child.stdin?.on('error', () => {}).end(input); // ssh exited without reading; its exit code reports that
-  });
+  return runHelperProgram(['ssh', ...sshArgs], { env, input, timeoutMs: 20_000 });
 }

@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { existsSync, lstatSync, mkdtempSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -7,6 +6,7 @@ import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ErrorCode, StackError, shellExitCodes } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import { keepLastOutput, startProcess } from '../../base/process/supervise.ts';
 import { parseSshAddress } from '../address.ts';
 
 /** A logged-in ssh ControlMaster process. */
@@ -63,18 +63,16 @@ export async function startSshMaster(address: string, env: NodeJS.ProcessEnv, ca
   const argv = ['-NT', '-S', join(folder, 'control'), ...options, ...login, '--', host];
 
   // A jump host's ssh ignores BatchMode, so detach from the terminal to keep its prompts off the screen.
-  const child = spawn('/bin/sh', ['-c', wrapperScript, 'paws-top', folder, ...argv], {
+  const child = startProcess(['/bin/sh', '-c', wrapperScript, 'paws-top', folder, ...argv], {
     env,
     stdio: ['pipe', 'ignore', 'pipe'],
     detached: !canPrompt,
   });
-  let stderrText = '';
+  const readStderr = keepLastOutput([child.stderr], 4_000);
+  let startError: string | null = null;
   let hasEnded = false;
-  child.stderr.on('data', (text) => {
-    stderrText = (stderrText + text).slice(-4_000);
-  });
   child.on('error', ({ message }) => {
-    stderrText = message;
+    startError = message;
   });
   child.on('close', () => {
     hasEnded = true;
@@ -85,10 +83,10 @@ export async function startSshMaster(address: string, env: NodeJS.ProcessEnv, ca
   // ssh creates its control socket once the login has succeeded.
   while (!isSshMasterRunning(master)) {
     if (hasEnded || performance.now() > deadline) {
-      child.stdin.destroy();
+      child.stdin?.destroy();
       if (child.exitCode === shellExitCodes.commandNotFound)
         throw new StackError('no-engine.ssh-missing', 'ssh is not installed on this machine');
-      const [code, message] = describeLoginFailure(stderrText, ['ssh', ...login, host].join(' '));
+      const [code, message] = describeLoginFailure(startError ?? readStderr(), ['ssh', ...login, host].join(' '));
       throw new StackError(code, message);
     }
     await sleep(10);

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { startDaemon } from '../../base/process/supervise.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import type { FeatureContext } from '../feature.ts';
 import { isOverSsh, setClipboard } from '../logs/log-clipboard.ts';
@@ -37,10 +37,9 @@ async function startBrowser(url: string, env: Context['env']): Promise<boolean> 
   const opener = chooseOpener(env);
   if (opener === null) return false;
   return new Promise((resolve) => {
-    const child = spawn(opener, [url], { env: { ...env }, stdio: 'ignore', detached: true });
+    const child = startDaemon([opener, url], { env: { ...env }, stdio: 'ignore' });
     child.on('error', () => resolve(false));
     child.on('exit', (code) => resolve(code === 0));
-    child.unref();
     setTimeout(resolve, 1_000, true).unref();
   });
 }

@@ -1,7 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { openSync } from 'node:fs';
 import { setImmediate as tick } from 'node:timers/promises';
 import { ReadStream } from 'node:tty';
+import type { TtySettingsAccessor } from '../../base/process/interactive.ts';
 import { withTimeout } from '../../base/wait.ts';
 import type { FramePacer } from '../terminal/frame-pacer.ts';
 
@@ -30,9 +30,6 @@ export type TerminalHandover = {
 };
 
 export type SuspendTerminal = (during: () => Promise<void>) => Promise<unknown>;
-
-/** Saves and restores the terminal's line discipline settings. Tests substitute their own implementation. */
-export type TtySettingsAccessor = { save(): string | null; restore(saved: string): void };
 
 type Options = {
   readonly stdin: NodeJS.ReadStream;
@@ -79,20 +76,10 @@ const resetSequence = [
   '\x1b[0 q\x1b[?25h', // cursor style and visibility
 ].join('');
 
-/** Saves and restores the settings with stty, because Node has no API for reading them. */
-const stty: TtySettingsAccessor = {
-  save() {
-    const { status, stdout } = spawnSync('stty', ['-g'], { stdio: ['inherit', 'pipe', 'ignore'], timeout: 1_000 });
-    return status === 0 ? stdout.toString().trim() : null;
-  },
-  restore(saved) {
-    spawnSync('stty', [saved], { stdio: ['inherit', 'ignore', 'ignore'], timeout: 1_000 });
-  },
-};
-
 /** Creates an object that hands the terminal over to other programs, one at a time. */
 export function createTerminalHandover(options: Options): TerminalHandover {
-  const { stdin, stdout, pacer, modes, rawModes = '', settings = stty } = options;
+  const { stdin, stdout, pacer, modes, rawModes = '' } = options;
+  let { settings } = options;
   let session: { readonly abort: AbortController; readonly ended: Promise<void>; restore(): void } | null = null;
   let endEnterWait: (() => void) | null = null;
 
@@ -131,7 +118,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
       const restore = (): void => {
         if (isRestored) return;
         isRestored = true;
-        if (saved !== null) settings.restore(saved);
+        if (saved !== null) settings?.restore(saved);
         // The program may have stopped in the middle of a line, where the shell's prompt would later appear.
         stdout.write(`${resetSequence}${modes}\r\n`);
       };
@@ -141,6 +128,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
         stdout.write(disableMouseAndFocusReports);
         // Wait for the terminal's replies to our status queries, which the other program would read as input.
         await pacer?.drain();
+        settings ??= (await import('../../base/process/interactive.ts')).stty;
         if (abort.signal.aborted) return;
 
         await suspend(async () => {
@@ -148,7 +136,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
           await tick();
           stdin.pause();
           await tick();
-          saved = settings.save();
+          saved = settings?.save() ?? null;
           isRestored = false;
           stdout.write(defaultTerminalModes);
           try {

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { startProcess } from '../../base/process/supervise.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 type Command = readonly [program: string, ...args: string[]];
@@ -69,14 +69,11 @@ function listCopyCommands(env: Env): Command[] {
 }
 
 /** Resolves to whether the program exists, and succeeded within 1 s. */
-function pipeTo([program, ...args]: Command, text: string, env: Env): Promise<boolean> {
+function pipeTo(command: Command, text: string, env: Env): Promise<boolean> {
   return new Promise((resolve) => {
-    const child = spawn(program, args, { env: { ...env }, stdio: ['pipe', 'ignore', 'ignore'], timeout: 1_000 });
+    const child = startProcess(command, { env: { ...env }, stdio: ['pipe', 'ignore', 'ignore'], timeout: 1_000 });
     child.on('error', () => resolve(false));
     child.on('close', (code) => resolve(code === 0));
-
-    // The program may exit before reading its input.
-    child.stdin.on('error', () => {});
-    child.stdin.end(text);
+    child.stdin?.end(text);
   });
 }

@@ -1,9 +1,9 @@
-import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, openSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
+import { hasExited, startDaemon } from '../../../base/process/supervise.ts';
 import { readTextOrNull } from '../../address.ts';
 import { isProgramRunning, removeStaleDaemonFiles } from './setup-leftovers.ts';
 
@@ -91,15 +91,14 @@ async function startService({ run, log, signal, timeoutMs = 60_000 }: StartDocke
 /** Spawns dockerd in its own session, so that Ctrl+C in this terminal does not reach it. */
 function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): StartingDaemon & { stop(): void } {
   const log = openSync(logFile, 'w', 0o640);
-  const child = spawn('dockerd', [], { detached: true, stdio: ['ignore', log, log], env, cwd: '/' });
+  const child = startDaemon(['dockerd'], { stdio: ['ignore', log, log], env, cwd: '/' });
   let failed = false;
   child.once('error', () => {
     failed = true;
   });
-  child.unref();
 
   return {
-    exited: () => failed || child.exitCode !== null || child.signalCode !== null,
+    exited: () => failed || hasExited(child),
     log: () => readTail(logFile),
     stop: () => child.kill(),
   };

@@ -1,10 +1,10 @@
 /** A kubeconfig user's credentials. Plugins follow kubernetes.io, "Authenticating", "client-go credential plugins". */
 
-import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
+import { type ChildProcess, closePipes, keepLastOutput, startProcess } from '../../../base/process/supervise.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
 import { pause } from '../../../base/wait.ts';
 import { readBytes } from '../../../config/text-file.ts';
@@ -181,32 +181,29 @@ async function runPlugin(target: Target, env: Env, isInteractive: boolean): Prom
 
   const subject = `the credential plugin ${command} of user "${user.name}"`;
   const signal = AbortSignal.timeout(isInteractive ? interactiveTimeoutMs : pluginTimeoutMs);
-  const output = { stdout: '', stderr: '' };
+  let output: { readonly stdout: string; readonly stderr: string };
   let child: ChildProcess | undefined;
 
   try {
-    child = spawn(command.includes('/') ? resolve(user.folder, command) : command, args, {
+    child = startProcess([command.includes('/') ? resolve(user.folder, command) : command, ...args], {
       env: { ...env, ...Object.fromEntries(variables), KUBERNETES_EXEC_INFO: info },
       stdio: [mayReadStdin ? 'inherit' : 'ignore', 'pipe', isInteractive ? 'inherit' : 'pipe'],
     });
-    for (const name of ['stdout', 'stderr'] as const) {
-      child[name]?.setEncoding('utf8').on('data', (chunk: string) => {
-        output[name] = (output[name] + chunk).slice(-maxPluginOutputLength);
-      });
-    }
+    const readStdout = keepLastOutput([child.stdout], maxPluginOutputLength);
+    const readStderr = keepLastOutput([child.stderr], maxPluginOutputLength);
 
     const closed = new AbortController();
     child.once('close', () => closed.abort());
     await once(child, 'exit', { signal });
     await pause(outputGraceMs, closed.signal);
+    output = { stdout: readStdout(), stderr: readStderr() };
   } catch (error) {
     child?.kill('SIGKILL');
     if (signal.aborted) throw credentialsError(`${subject} did not finish; log in with kubectl first`);
     const { code } = error as NodeJS.ErrnoException;
     throw credentialsError(`cannot run ${subject} (${code}); ${textIn(plugin, 'installHint') ?? 'install it'}`);
   } finally {
-    child?.stdout?.destroy();
-    child?.stderr?.destroy();
+    if (child !== undefined) closePipes(child);
   }
 
   if (child.exitCode !== 0) {

@@ -1,9 +1,9 @@
 /** pg_dumpall on this machine, for a primary without a container (PostgreSQL manual, "pg_dumpall"). */
 
-import { spawn } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import { StackError } from '../../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../../base/format.ts';
+import { hasExited, keepLastOutput, signalProcessGroup, startProcess } from '../../../base/process/supervise.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { readProgramVersion } from '../../clients/local-client.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
@@ -91,26 +91,20 @@ async function checkVersion(serverMajor: number, member: string, env: NodeJS.Pro
 }
 
 /** Starts a program. Its output ends once the exit code is known, and destroying the output ends the program. */
-export function spawnLocalDump(
-  [program = '', ...args]: readonly string[],
-  env: NodeJS.ProcessEnv,
-): PostgresExecProcess {
+export function spawnLocalDump(argv: readonly string[], env: NodeJS.ProcessEnv): PostgresExecProcess {
   // In a process group of its own, because pg_dumpall leaves its pg_dump running when it is killed.
-  const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+  const child = startProcess(argv, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
   const stdio = new PassThrough();
-  let stderr = '';
-  child.stderr.on('data', (chunk: Buffer) => {
-    stderr = `${stderr}${chunk.toString()}`.slice(-maxStderrLength);
-  });
-  child.stdout.pipe(stdio, { end: false });
+  const readStderr = keepLastOutput([child.stderr], maxStderrLength);
+  let startError: string | null = null;
+  child.stdout?.pipe(stdio, { end: false });
   child.once('error', (error) => {
-    stderr = error.message;
+    startError = error.message;
   });
   child.once('close', () => stdio.end());
   stdio.once('close', () => {
-    child.stdout.destroy();
-    const isRunning = child.exitCode === null && child.signalCode === null;
-    if (child.pid !== undefined && isRunning) process.kill(-child.pid);
+    child.stdout?.destroy();
+    if (!hasExited(child)) signalProcessGroup(child.pid, 'SIGTERM');
   });
-  return { stdio, stderrTail: () => stderr, exitCode: () => child.exitCode };
+  return { stdio, stderrTail: () => startError ?? readStderr(), exitCode: () => child.exitCode };
 }
