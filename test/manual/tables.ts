@@ -24,13 +24,20 @@ export const drillsMarkdown = (): string =>
     drillCatalogue.map(({ id, does }) => [`\`${id}\``, does]),
   );
 
-export const checksMarkdown = (): string =>
-  [...Map.groupBy(doctorChecks, ({ area }) => area)]
-    .map(([area, group]) => {
-      const rows = group.map(({ id, what, why }) => [`\`${id}\``, what, why]);
-      return `## ${area}\n\n${table(['check', 'expects', 'why it matters'], rows)}`;
-    })
-    .join('\n\n');
+/** Checks that matter for the same reason share a row, unless they expect different things. */
+export function checksMarkdown(): string {
+  const verdictReason = doctorChecks.find(({ id }) => id === 'machine.status')?.why;
+  const described = doctorChecks.map(({ id, what, why }) => ({
+    id,
+    cells: [why === verdictReason ? '`status` finds no problem in this part of the stack' : what, why],
+  }));
+  const groups = Map.groupBy(described, ({ cells }) => cells.join('|'));
+  const rows = [...groups.values()].map((group) => [
+    group.map(({ id }) => `\`${id}\``).join(', '),
+    ...(group[0]?.cells ?? []),
+  ]);
+  return table(['check', 'expects', 'why it matters'], rows);
+}
 
 /** Turns the table of `paws-top keys --markdown` into one table for each context. */
 export function keyBindingsMarkdown(): string {
