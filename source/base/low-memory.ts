@@ -30,9 +30,8 @@ export function keepHeapSmall(): void {
 }
 
 /**
- * A small heap needs frequent long collections, which a drill would measure as downtime, and which slow down
- * a flood of log lines. This trades memory for rarer and shorter ones, until each
- * caller has called the returned function once.
+ * A small heap needs frequent long collections, which a drill would measure as downtime. This trades memory for rarer
+ * and shorter ones, until each caller has called the returned function once.
  */
 export function preferShortPauses(): () => void {
   if (!keepsHeapSmall) return () => {};

@@ -14,11 +14,13 @@ export function findMemberByAddress<M extends Addressed>(
   if (addressOrName === null || addressOrName === '') return null;
 
   const hostAndPort = addressOrName.toLowerCase().replace(urlScheme, '').replace(urlPath, '');
-  const host = hostOfAddress(hostAndPort);
+  const exact = uniqueMatch(members, hostAndPort);
+  if (exact !== null) return exact;
 
+  const host = hostOfAddress(hostAndPort);
   // Each Kubernetes cluster chooses the domain after `.svc`, and a pod is also known without it.
   const withoutDomain = host.replace(/\.svc\..*/s, '.svc');
-  return uniqueMatch(members, hostAndPort) ?? uniqueMatch(members, host) ?? uniqueMatch(members, withoutDomain);
+  return uniqueMatch(members, host) ?? uniqueMatch(members, withoutDomain);
 }
 
 function uniqueMatch<M extends Addressed>(members: readonly M[], wanted: string): M | null {

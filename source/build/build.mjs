@@ -190,5 +190,7 @@ writeFileSync('dist/metafiles.json', JSON.stringify(metafiles));
 // etcd3 reads these files from ../proto, relative to its own code.
 cpSync('node_modules/etcd3/proto', 'dist/proto', { recursive: true });
 copyFileSync('test/demo/demo.paws', 'dist/demo.paws');
+// For each import, Node.js copies and parses the nearest package.json's exports (package_json_reader.js). This has none.
+writeFileSync('dist/bundle/package.json', '{ "type": "module" }\n');
 writeFileSync('dist/cli.js', launcher);
 chmodSync('dist/cli.js', 0o755);

@@ -45,7 +45,7 @@ export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimesta
 
   const startEntry = (text: Uint8Array, at: LogTimestamp): LogTimestamp => {
     headLength = Math.min(text.length, inspectedBytes);
-    for (let index = 0; index < headLength; index += 1) head[index] = text[index] ?? 0;
+    head.set(headLength === text.length ? text : text.subarray(0, headLength));
     entry = at;
     lines = 1;
     mode = detectMode(text);

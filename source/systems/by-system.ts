@@ -34,9 +34,16 @@ export function buildRecordBySystem<Values extends Record<Name, unknown>>(
   return Object.fromEntries(entries) as unknown as BySystem<Values>;
 }
 
+/** Each poll asks for a system's clusters several times. */
+const clustersBySnapshot = new WeakMap<Snapshot, Partial<Record<Name, readonly Cluster[]>>>();
+
 /** Splits a snapshot into a system's clusters. A system that does not name its clusters has one, with the name ''. */
 export function splitIntoClusters(snapshot: Snapshot, name: Name): readonly Cluster[] {
+  const known = clustersBySnapshot.get(snapshot) ?? {};
+  clustersBySnapshot.set(snapshot, known);
+
   const system = systems[name] as System;
-  const clusters = system.clusters?.(snapshot, (dependency) => splitIntoClusters(snapshot, dependency));
-  return clusters ?? [{ name: '', snapshot }];
+  const splitDependency = (dependency: Name): readonly Cluster[] => splitIntoClusters(snapshot, dependency);
+  known[name] ??= system.clusters?.(snapshot, splitDependency) ?? [{ name: '', snapshot }];
+  return known[name];
 }

@@ -18,6 +18,7 @@ if (values.against === undefined || !(seconds > 0)) {
 
 const project = 'overview-bench';
 const server = `
+require('http').createServer((request, response) => response.end()).listen(3000);
 let count = 0;
 const line = () => 'GET /orders/' + count++ + ' 200 ' + (count % 37) + ' ms user=' + (count * 7919) % 1000;
 setInterval(() => console.log(line()), 200);

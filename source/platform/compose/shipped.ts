@@ -7,8 +7,16 @@ import type { ContainerDetails } from '../container.ts';
 /** The label with the context hash on images built by `paws-top up`. Containers inherit their image's labels. */
 export const buildContextHashLabel = 'paws-top.context';
 
-/** Finds the shipped `compose/` folder: next to `dist/` in the package, next to `source/` in a clone. */
-export function shippedComposeDir(from: string = import.meta.dirname): string {
+let installedComposeDir: string | undefined;
+
+/** Returns the shipped `compose/` folder. A discovery asks for it once for each container. */
+export function shippedComposeDir(): string {
+  installedComposeDir ??= findComposeDir(import.meta.dirname);
+  return installedComposeDir;
+}
+
+/** The folder is next to `dist/` in the package, and next to `source/` in a clone. */
+export function findComposeDir(from: string): string {
   for (let folder = from, levels = 0; levels < 5; levels++, folder = dirname(folder)) {
     const candidate = join(folder, 'compose');
     if (existsSync(join(candidate, 'compose.yaml'))) return candidate;

@@ -1,7 +1,9 @@
 /** Turns the members of every cluster into nodes of the topology diagram. */
+
 import { sanitizeLine } from '../../base/format.ts';
 import { findWorstLevel, type Level } from '../../base/levels.ts';
 import type { SystemName } from '../../base/topology.ts';
+import { compareByName } from '../../base/topology.ts';
 import type { Finding } from '../../model/finding.ts';
 import { isLoginFailure } from '../../model/presence.ts';
 import type { MemberRowBase } from '../../model/report.ts';
@@ -47,10 +49,9 @@ export type PlacedCluster = Omit<DescribedCluster, 'members'> & {
   readonly members: readonly PlacedMember[];
 };
 
-const collator = new Intl.Collator('en', { numeric: true });
 /** The order must not depend on roles, so that members keep their place in a failover. */
 const byHostAndName = ({ node: a }: PlacedMember, { node: b }: PlacedMember): number =>
-  collator.compare(a.host ?? '', b.host ?? '') || collator.compare(a.name, b.name);
+  compareByName({ name: a.host ?? '' }, { name: b.host ?? '' }) || compareByName(a, b);
 
 /** Has every system describe its clusters, and adds what is common to all members: host, availability and problems. */
 export function describeClusters(state: StackState): readonly PlacedCluster[] {

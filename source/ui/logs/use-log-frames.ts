@@ -1,13 +1,10 @@
 import { useEffect, useEffectEvent, useReducer } from 'react';
-import { preferShortPauses } from '../../base/low-memory.ts';
 import type { LogPipeline } from '../../logs/types.ts';
 import type { Clock } from '../frame/use-view.ts';
 import type { FramePacer } from '../terminal/frame-pacer.ts';
 
 /** Interval for merging new lines into the buffer while the log is hidden; otherwise they would pile up in the queue. */
 const hiddenFlushMs = 1_000;
-/** A view that has received this many lines gets a larger heap until it closes. */
-const floodLines = 20_000;
 
 /**
  * Redraws when new lines arrive, as often as the frame pacing allows. Without new lines there are no timers or frames.
@@ -20,13 +17,10 @@ export function useRedrawOnLogLines(logs: LogPipeline | null, active: boolean, c
 
     let isScheduled = false;
     let cancel = () => {};
-    let shrinkHeap: (() => void) | undefined;
-    const floodAt = logs.buffer.counts.added + floodLines;
 
     const frame = (): void => {
       isScheduled = false;
       if (logs.settle() && active) draw();
-      if (active && logs.buffer.counts.added > floodAt) shrinkHeap ??= preferShortPauses();
     };
 
     const scheduleFrame = (): void => {
@@ -44,7 +38,6 @@ export function useRedrawOnLogLines(logs: LogPipeline | null, active: boolean, c
       unsubscribe();
       cancel();
       stopPacing();
-      shrinkHeap?.();
     };
   }, [logs, active, clock, pacer]);
 }

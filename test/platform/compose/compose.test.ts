@@ -11,7 +11,7 @@ import {
   requireZeroExitCode,
 } from '../../../source/platform/compose/compose.ts';
 import { pickComposeContainer, readComposeFileLabels } from '../../../source/platform/compose/compose-files.ts';
-import { shippedComposeDir } from '../../../source/platform/compose/shipped.ts';
+import { findComposeDir, shippedComposeDir } from '../../../source/platform/compose/shipped.ts';
 import { containerWith, labelled } from '../containers.ts';
 import { errorWith } from '../error-with.ts';
 
@@ -44,8 +44,8 @@ const open = (change: {
 test('the shipped folder is found from the source and from the bundle', () => {
   const shipped = join(import.meta.dirname, '..', '..', '..', 'compose');
   expect(shippedComposeDir()).toBe(shipped);
-  expect(shippedComposeDir(join(shipped, '..', 'dist', 'chunks'))).toBe(shipped);
-  expect(() => shippedComposeDir('/nowhere/at/all')).toThrow(errorWith('internal', 'compose/'));
+  expect(findComposeDir(join(shipped, '..', 'dist', 'chunks'))).toBe(shipped);
+  expect(() => findComposeDir('/nowhere/at/all')).toThrow(errorWith('internal', 'compose/'));
 });
 
 test('the shipped project is named by the flag, then the environment, then .env, and defaults to paws', async () => {

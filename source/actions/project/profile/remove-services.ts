@@ -1,5 +1,6 @@
 import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { ContainerRole } from '../../../base/topology.ts';
+import { compareByName } from '../../../base/topology.ts';
 import type { ComposeProject, RunCompose } from '../../../platform/compose/compose.ts';
 import { requireZeroExitCode } from '../../../platform/compose/compose.ts';
 import { createInputRunner, type ProjectEngine } from '../../../platform/compose/project/config.ts';
@@ -31,13 +32,12 @@ export function sortInRemovalOrder(containers: readonly DepartingContainer[]): r
     (a, b) =>
       order.indexOf(a.role) - order.indexOf(b.role) ||
       Number(a.isSynchronous) - Number(b.isSynchronous) ||
-      collator.compare(b.name, a.name),
+      compareByName(b, a),
   );
 }
 
 /** Removal order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd last. */
 const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toReversed()];
-const collator = new Intl.Collator('en', { numeric: true });
 
 /** Compose's `down SERVICE` would also remove the dependents. */
 export const removalArgs = ['rm', '--stop', '--force'];
