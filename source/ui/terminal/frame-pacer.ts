@@ -36,7 +36,7 @@ const statusQuery = '\x1b[5n';
 const statusReply = '\x1b[0n';
 
 /** The minimum frame interval. Log lines should appear within 200 ms, and reading and drawing take about 50 ms. */
-const minIntervalMs = 120;
+const minIntervalMs = 150;
 /** Larger frames are drawn less often to limit the data rate, but their size never delays them longer than this. */
 const maxIntervalMs = 250;
 /** The data rate that background frames should stay under. */

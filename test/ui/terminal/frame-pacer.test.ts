@@ -69,12 +69,12 @@ const replyAfter = (subject: ReturnType<typeof paced>, delayMs: number) => (now:
 };
 const gaps = (times: readonly number[]) => times.slice(1).map((time, index) => time - (times[index] ?? 0));
 
-test('the first frame is drawn immediately and later ones 120 ms apart', () => {
+test('the first frame is drawn immediately and later ones 150 ms apart', () => {
   const subject = paced();
   subject.begin();
   expect(subject.frames).toEqual([0]);
   subject.pass(1_000, replyAfter(subject, 2));
-  expect(new Set(gaps(subject.frames))).toEqual(new Set([120]));
+  expect(new Set(gaps(subject.frames))).toEqual(new Set([150]));
 });
 
 test('no queries are sent unless pacing is open', () => {
@@ -89,10 +89,10 @@ test("a key's frame is drawn immediately, even while another frame is in flight"
   const subject = paced();
   subject.begin();
   subject.pass(50, replyAfter(subject, 40));
-  subject.pass(75, replyAfter(subject, 40));
-  expect(subject.frames).toEqual([0, 120]);
+  subject.pass(105, replyAfter(subject, 40));
+  expect(subject.frames).toEqual([0, 150]);
   subject.press();
-  expect(subject.keyFrames).toEqual([125]);
+  expect(subject.keyFrames).toEqual([155]);
 });
 
 test('holding a key down on a slow link keeps at most two pages in flight', () => {
@@ -127,8 +127,8 @@ test('cursor moves are never delayed, because their frames are small', () => {
 test('an empty frame sends no query and causes no delay', () => {
   const subject = paced(0);
   subject.begin();
-  subject.pass(240);
-  expect(subject.frames).toEqual([0, 120, 240]);
+  subject.pass(300);
+  expect(subject.frames).toEqual([0, 150, 300]);
   expect(subject.requests).toEqual([]);
 });
 
