@@ -32,8 +32,8 @@ export type KeyIntent =
   /** Switches between the topology and the tables, or selects the next node of the topology. */
   | { readonly ui: 'topology' }
   | { readonly ui: 'node-step'; readonly by: 1 | -1 }
-  /** Opens or closes one of the `namedDialogs` of ui/OpenLayer.tsx. */
-  | { readonly ui: 'dialog'; readonly name: DialogName }
+  /** Opens or closes one of the `namedDialogs` of ui/OpenLayer.tsx. A test checks the name. */
+  | { readonly ui: 'dialog'; readonly name: string }
   /** Opens the details of a row. */
   | { readonly ui: 'show'; readonly pane: PaneId; readonly key: string }
   | { readonly ui: 'accept' | 'erase' | 'erase-all' }
@@ -128,6 +128,3 @@ type TraceIntent =
   | { readonly ui: 'trace'; readonly request?: AttachRequest }
   | { readonly ui: 'trace-open' | 'trace-explain' | 'trace-copy' | 'trace-menu' | 'trace-comparison' | 'trace-detach' }
   | { readonly ui: 'trace-cut'; readonly kind: CutKind; readonly statement: LiveStatement };
-
-/** The dialogs that only show something. */
-export type DialogName = 'legend';

@@ -9,6 +9,12 @@ export const span = (text: string, style: Style = 'plain'): TextSpan => ({ text,
 
 export const spansWidth = (spans: Spans): number => spans.reduce((sum, { text }) => sum + widthOf(text), 0);
 
+export const areSpansEqual = (a: Spans, b: Spans): boolean =>
+  a.length === b.length &&
+  a.every(
+    ({ text, style, link }, index) => b[index]?.text === text && b[index].style === style && b[index].link === link,
+  );
+
 /** Puts a separator between groups of spans, leaving out empty groups. */
 export const joinSpans = (groups: readonly Spans[], separator: string): Spans =>
   groups

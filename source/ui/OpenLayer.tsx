@@ -1,7 +1,6 @@
 /** The component of each kind of layer. This file is loaded when the first layer opens. */
 
 import type { ReactNode } from 'react';
-import type { DialogName } from '../keys/types.ts';
 import { ActionInputDialog, ActionProgressDialog, ConfirmActionDialog } from './actions/ActionDialogs.tsx';
 import { ActionMenu } from './actions/ActionMenu.tsx';
 import { ConnectionStringsMenu, PasswordDialog } from './connections/ConnectionDialogs.tsx';
@@ -14,7 +13,7 @@ import { DrillPage } from './drills/DrillPage.tsx';
 import { EventsPage } from './events/EventsPage.tsx';
 import { FindingPage } from './findings/FindingPage.tsx';
 import { pendingQuitMessage } from './frame/activity-header.ts';
-import type { LayerProps, LayerViews, ScreenModel } from './frame/screen.ts';
+import type { LayerViews, OpenLayerProps, ScreenModel } from './frame/screen.ts';
 import type { DialogLayer, PageLayer } from './layers.ts';
 import { isActivityPane } from './overview/panes.ts';
 import { CommandPalette, SortMenu } from './palette/CommandPalette.tsx';
@@ -26,49 +25,54 @@ import { listNodeKeys, TopologyPage } from './topology/TopologyPage.tsx';
 export const layerViews: LayerViews = { OpenPage, OpenDialog, listNodeKeys };
 
 /** A page takes the place of the overview. Without a layer, it is the topology. */
-function OpenPage({ layer, model }: LayerProps<PageLayer | undefined>) {
-  const { view, now, state, logs, trace } = model;
-  if (layer === undefined) return <TopologyPage model={model} />;
+function OpenPage({ layer, model }: OpenLayerProps<PageLayer | undefined>) {
+  const { view, now, state, actions, drills, doctor, logs, logFeed, trace, sessions = null } = model;
+  const shown = { view, state, now };
+  if (layer === undefined) return <TopologyPage {...shown} />;
   switch (layer.kind) {
     case 'detail':
-      if (isActivityPane(layer.pane)) return <ActivityDetails layer={layer} model={model} />;
-      return <DetailPage layer={layer} model={model} />;
+      if (isActivityPane(layer.pane))
+        return <ActivityDetails layer={layer} {...shown} sessions={sessions} logFeed={logFeed} />;
+      return <DetailPage layer={layer} {...shown} description={model.description} />;
     case 'finding':
-      return <FindingPage layer={layer} model={model} />;
+      return <FindingPage layer={layer} {...shown} actions={actions} drills={drills} />;
     case 'events':
-      return <EventsPage layer={layer} model={model} />;
+      return <EventsPage layer={layer} {...shown} doctor={doctor} />;
     case 'help':
       return <HelpPage layer={layer} view={view} state={state} />;
     case 'drills':
-      return <DrillMenu layer={layer} view={view} all={model.drills?.plans(layer.member) ?? null} />;
-    case 'drill':
-      return <DrillPage layer={layer} model={model} />;
+      return <DrillMenu layer={layer} view={view} all={drills?.plans(layer.member) ?? null} />;
+    case 'drill': {
+      const report = drills?.progress ? drills.progress.report : (model.recordedDrillReport?.() ?? null);
+      return <DrillPage layer={layer} {...shown} progress={drills?.progress ?? null} report={report} />;
+    }
     case 'doctor':
-      return <DoctorPage layer={layer} doctor={model.doctor} now={now} />;
+      return <DoctorPage layer={layer} doctor={doctor} now={now} />;
     case 'sessions':
-      return <SessionsPage layer={layer} sessions={model.sessions ?? null} state={state} />;
+      return <SessionsPage layer={layer} sessions={sessions} state={state} />;
     case 'session':
       return <SessionDetails layer={layer} />;
     case 'log':
-      return logs && <logs.Page layer={layer} logs={logs.logs} model={model} />;
+      return logs && <logs.Page layer={layer} {...shown} now={model.clock ?? now} logs={logs.logs} logFeed={logFeed} />;
     default:
       return trace?.renderPage(layer, state.isPaused, view);
   }
 }
 
 /** The dialogs that only show something. A key opens one with the intent `{ ui: 'dialog', name }`. */
-const namedDialogs: Readonly<Record<DialogName, (top: number, model: ScreenModel) => ReactNode>> = {
+export const namedDialogs: Readonly<Record<string, (top: number, model: ScreenModel) => ReactNode>> = {
   legend: (top) => <LegendDialog top={top} />,
 };
 
 /** A dialog or a menu covers the bottom of the page. */
-function OpenDialog({ layer, model }: LayerProps<DialogLayer>) {
-  const { now, state, drills, actions, logs, trace } = model;
+function OpenDialog({ layer, model }: OpenLayerProps<DialogLayer>) {
+  const { view, now, state, drills, actions, logs, trace, projectCommands = [] } = model;
+  const menuModel = { view, state, actions, drills, trace, projectCommands };
   switch (layer.kind) {
     case 'dialog':
-      return namedDialogs[layer.name](layer.top, model);
+      return namedDialogs[layer.name]?.(layer.top, model);
     case 'actions':
-      return <ActionMenu layer={layer} model={model} />;
+      return <ActionMenu layer={layer} {...menuModel} />;
     case 'action':
       return <ConfirmActionDialog layer={layer} />;
     case 'action-input':
@@ -88,7 +92,7 @@ function OpenDialog({ layer, model }: LayerProps<DialogLayer>) {
     case 'password':
       return <PasswordDialog {...layer} />;
     case 'palette':
-      return <CommandPalette layer={layer} model={model} />;
+      return <CommandPalette layer={layer} {...menuModel} />;
     case 'connections':
       return <ConnectionStringsMenu layer={layer} connections={model.connections ?? []} />;
     case 'sort':

@@ -1,7 +1,6 @@
 /** The whole screen, as a tree. It has no state: the same model always gives the same frame. */
 import { Box, type DOMElement } from 'ink';
 import { useRef } from 'react';
-import { systemPanes } from '../keys/panes.ts';
 import { Area, type AreaSize, FrameStyleContext, ThemeContext, useArea } from './components/Area.tsx';
 import { Canvas } from './components/Canvas.tsx';
 import { useKeyLayout } from './components/key-layout.ts';
@@ -46,6 +45,7 @@ function MainLayout({ model }: ModelProps) {
   // Pages and dialogs are loaded on first use. Until then, the overview is shown in their place.
   const showsPage = layerViews !== null && (page !== undefined || pageState.pane === topologyPane);
   const overview = useOverview(pageModel, body, !showsPage);
+  const rowKeys = page ? [] : (overview?.keyLayout.keys ?? layerViews?.listNodeKeys(view) ?? []);
 
   // An open dialog takes the mouse from what is beneath it.
   const mouseRoot = useRef<DOMElement>(null);
@@ -68,26 +68,29 @@ function MainLayout({ model }: ModelProps) {
           </Box>
         )}
       </Area>
-      <Footer model={model} rowKeys={page ? [] : (overview?.keyLayout.keys ?? layerViews?.listNodeKeys(view) ?? [])} />
+      <Footer view={view} state={model.state} actions={model.actions} rowKeys={rowKeys} />
     </>
   );
 }
 
-/** A pane that the stack lacks, or that got no room, is not rendered. */
-function Overview({ bands, pane, log, keyLayout, LogPane }: OverviewProps & Pick<LazyUiParts, 'LogPane'>) {
+/** A pane that the stack lacks, or that got no room, is not rendered. The rest are the proxies and plain PostgreSQL. */
+function Overview({ bands, panes, log, keyLayout, LogPane }: OverviewProps & Pick<LazyUiParts, 'LogPane'>) {
+  const { containers, etcd, patroni, redis: redisAndSentinel, errors, statements, clients, timeline, ...rest } = panes;
   useKeyLayout(keyLayout);
   return (
     <PaneGrid bands={bands}>
-      <TablePane {...pane('containers')} listsContainers />
-      {/* etcd, Patroni, Redis with its Sentinels, and the other systems, which declare their own columns. */}
-      {systemPanes.map(({ id }) => (
-        <TablePane key={id} {...pane(id)} />
+      {containers && <TablePane {...containers} />}
+      {etcd && <TablePane {...etcd} />}
+      {patroni && <TablePane {...patroni} />}
+      {redisAndSentinel && <TablePane {...redisAndSentinel} />}
+      {Object.values(rest).map((pane) => (
+        <TablePane key={pane.id} {...pane} />
       ))}
       {LogPane && <LogPane id="log" {...log} />}
-      <TablePane {...pane('errors')} />
-      <TablePane {...pane('statements')} />
-      <TablePane {...pane('clients')} />
-      <TablePane {...pane('timeline')} showsEnd />
+      {errors && <TablePane {...errors} />}
+      {statements && <TablePane {...statements} />}
+      {clients && <TablePane {...clients} />}
+      {timeline && <TablePane {...timeline} />}
     </PaneGrid>
   );
 }

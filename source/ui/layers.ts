@@ -1,5 +1,5 @@
 import type { ProjectCommand } from '../base/project-command.ts';
-import type { DialogName, KeyIntent } from '../keys/types.ts';
+import type { KeyIntent } from '../keys/types.ts';
 import type { GraphSpan } from '../model/view.ts';
 import type { StackChoice } from '../platform/platform.ts';
 import type { PasswordQuestion } from '../systems/contract/actions/console-types.ts';
@@ -20,7 +20,7 @@ export type Layer =
   /** With `stacks`, it lists the stacks to switch to instead of the commands. A string is a message to show instead. */
   | Readonly<{ kind: 'palette'; index: number; filter: string; stacks?: readonly StackChoice[] | string }>
   | { readonly kind: 'sort'; readonly index: number; readonly columns: readonly SortableColumn[] }
-  | { readonly kind: 'dialog'; readonly name: DialogName; readonly top: number }
+  | { readonly kind: 'dialog'; readonly name: string; readonly top: number }
   | Readonly<{ kind: 'password'; question: PasswordQuestion; typed: string; error: null }>
   /** A root cause and its fix. `step` counts the moves through the causes, which wrap around. */
   | { readonly kind: 'finding'; readonly step: number; readonly top: number }

@@ -97,9 +97,9 @@ test('the jump to a time keeps adjusting while the backlog is being read', async
 test('matches are counted while a search is typed, and an invalid pattern shows an error immediately', async () => {
   const { logs, screen } = await openWithLogs();
   screen.type('lsa\r/leader(');
-  await screen.until(/\/leader\(▏.*invalid regex/);
+  expect((await screen.until(/invalid regex.*\/leader\(▏/s)).match(/invalid regex/g)).toHaveLength(1);
   screen.type('\x7f');
-  await screen.until(/\/leader▏ 29 matches/);
+  await screen.until(/\/leader 29 matches.*\/leader▏/s);
   expect(logs.finder.state?.pattern).toBe('leader');
   screen.type('\rn');
   await screen.until(/paused/);

@@ -10,7 +10,7 @@ import { useKeyLayout } from '../components/key-layout.ts';
 import { Line, Paragraphs } from '../components/Line.tsx';
 import { Menu, type MenuItem, useMenuInside } from '../components/Menu.tsx';
 import { listOneOffShell, listProjectCommands } from '../connections/project-commands.tsx';
-import type { LayerProps, ScreenModel } from '../frame/screen.ts';
+import type { LayerProps, MenuModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { suggestActions } from '../overview/suggestions.ts';
 import { listSelectionCommands } from '../trace/commands.ts';
@@ -21,7 +21,7 @@ import { loadingProfilesText } from './state-actions.ts';
 type MenuLayer = LayerOfKind<'actions'>;
 
 /** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
-function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionMenuItem[] {
+function visibleActionMenuItems(layer: MenuLayer, { actions, view }: MenuModel): readonly ActionMenuItem[] {
   if (actions === null || view === null || layer.of === 'commands' || layer.note === loadingProfilesText) return [];
   const all =
     layer.of === 'profiles'
@@ -36,7 +36,7 @@ const filterEntries = <Entry extends PlainEntry>(entries: readonly Entry[], type
   typed === '' ? entries : searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
 
 /** Returns the drills of the selected member, which follow the actions. They are planned only in the drill menu. */
-function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: ScreenModel): readonly MenuDrill[] {
+function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: MenuModel): readonly MenuDrill[] {
   const member = subjects.length === 1 ? subjects[0]?.member : null;
   if (drills === null || view === null || member == null) return [];
 
@@ -50,7 +50,7 @@ function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: 
 }
 
 /** What the row needs now comes first, then the team's commands. What cannot run now comes last. */
-function listEntries(layer: MenuLayer, model: ScreenModel): readonly MenuEntry[] {
+function listEntries(layer: MenuLayer, model: MenuModel): readonly MenuEntry[] {
   const { subjects, filter, of } = layer;
   const { view, state } = model;
   const row = of === 'selection' && subjects.length === 1 ? subjects[0] : undefined;
@@ -80,11 +80,11 @@ const maxLines = 20;
 const detailLineCount = 2;
 
 /** The actions, grouped by scope. Unavailable ones show the reason. */
-export function ActionMenu({ layer, model }: LayerProps<MenuLayer>) {
+export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuModel) {
   const all = listEntries(layer, model);
   useKeyLayout({ menuEntries: all });
   const { columns: innerWidth, lines } = useMenuInside();
-  const hasRoomForDetails = model.rows >= 20 || layer.of === 'commands' || all.length + detailLineCount <= lines;
+  const hasRoomForDetails = lines >= 13 || layer.of === 'commands' || all.length + detailLineCount <= lines;
   const selected = all[layer.index];
   const selectedText = selected && 'action' in selected ? describeItem(selected) : (selected?.description ?? '');
   const names = all.map((entry) => ('action' in entry ? shortenLabel(entry.action) : entry.name));
@@ -99,12 +99,12 @@ export function ActionMenu({ layer, model }: LayerProps<MenuLayer>) {
       span(padToWidth(groups[index] === groups[index - 1] ? '' : (groups[index] ?? ''), 11), 'faint'),
       span(`${padToWidth(sanitizeText(names[index] ?? ''), nameWidth)}  `, isAvailable ? 'plain' : 'faint'),
     ];
-    const description = sanitizeText(isAction ? summarizeItem(entry, model) : entry.description);
+    const description = sanitizeText(isAction ? summarizeItem(entry, model, innerWidth) : entry.description);
     const descriptionWidth = innerWidth - spansWidth([...label, ...badge]) - 1;
     return [[...label, span(truncateEnd(description, descriptionWidth), 'faint')], badge];
   });
 
-  const title = drawTitle(layer, model);
+  const title = drawTitle(layer, model.view?.report.stack ?? '', innerWidth);
   return (
     <Menu title={title} items={rows} index={layer.index} maxLines={maxLines} empty="no action matches">
       {layer.note !== null && <Line style="faint">{layer.note}</Line>}
@@ -116,11 +116,11 @@ export function ActionMenu({ layer, model }: LayerProps<MenuLayer>) {
 }
 
 /** An unavailable entry shows the reason instead of its description, except for the profile that is running. */
-function summarizeItem(item: ActionMenuItem, model: ScreenModel): string {
+function summarizeItem(item: ActionMenuItem, model: MenuModel, columns: number): string {
   const summary = profileSummary(item, model);
   const isDescribed = item.unavailableReason === null || (summary !== null && isRunningProfile(item, model));
   if (isDescribed) return summary ?? item.action.description;
-  return `${model.columns < 76 ? '✖' : 'unavailable:'} ${item.unavailableReason}`;
+  return `${columns < 72 ? '✖' : 'unavailable:'} ${item.unavailableReason}`;
 }
 
 function describeItem({ action, unavailableReason, skipped }: ActionMenuItem): string {
@@ -135,7 +135,7 @@ function formatGroupName({ action, targets }: ActionMenuItem): string {
 }
 
 /** Describes a profile: its number of containers, and their memory use if all are running. Null for other entries. */
-function profileSummary({ action }: ActionMenuItem, { view }: ScreenModel): string | null {
+function profileSummary({ action }: ActionMenuItem, { view }: MenuModel): string | null {
   const { services } = action;
   if (services === undefined || view === null) return null;
 
@@ -150,24 +150,23 @@ function profileSummary({ action }: ActionMenuItem, { view }: ScreenModel): stri
 }
 
 /** The badge at the end of an entry, which marks the running profile or an available destructive action. */
-function drawBadge(item: ActionMenuItem, model: ScreenModel): Spans {
+function drawBadge(item: ActionMenuItem, model: MenuModel): Spans {
   if (isRunningProfile(item, model)) return [span('●', 'good'), span(' active')];
   return item.action.danger === 'destroys' && item.unavailableReason === null ? [span('destructive', 'strong')] : [];
 }
 
-const isRunningProfile = ({ action }: ActionMenuItem, { view }: ScreenModel): boolean =>
+const isRunningProfile = ({ action }: ActionMenuItem, { view }: MenuModel): boolean =>
   [view?.report.profile, ...(view?.report.project?.profiles ?? [])].some((name) => action.id === `profile.${name}`);
 
 /** Strips the scope from the start of the label, because the group name already shows it. */
 const shortenLabel = ({ label, scope }: ActionMenuItem['action']): string =>
   label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
 
-function drawTitle({ of, subjects, filter }: MenuLayer, { view, columns }: ScreenModel): Spans {
-  const stack = view?.report.stack ?? '';
+function drawTitle({ of, subjects, filter }: MenuLayer, stack: string, columns: number): Spans {
   const names = subjects.map(({ name }) => name);
   const subjectLabel = names.length > 1 ? `${names.length} marked: ${formatList(names)}` : (names[0] ?? stack);
   // A long subject must leave room for the typed text and the visible range.
-  const fittedLabel = truncateEnd(sanitizeText(subjectLabel), columns - 31 - filter.length);
+  const fittedLabel = truncateEnd(sanitizeText(subjectLabel), columns - 27 - filter.length);
   const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', fittedLabel);
   return [...title, span('  : ', 'strong'), span(sanitizeText(filter)), span('▏')];
 }

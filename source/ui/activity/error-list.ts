@@ -2,7 +2,7 @@
 import type { LoggedError } from '../../evidence/services/types.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { ListedError, PaneOptions } from '../../systems/contract/pane.ts';
-import type { ScreenModel } from '../frame/screen.ts';
+import type { ModelPart } from '../frame/screen.ts';
 
 const recentMs = 60_000;
 /** A client logs an error within this time of its server. */
@@ -11,11 +11,11 @@ const sameErrorMs = 2_000;
 export const isRecentError = ({ isOngoing, lastAt }: ErrorRow, now: number): boolean =>
   isOngoing || now - lastAt < recentMs;
 
-export const readLiveActivity = ({ state, sessions = null }: ScreenModel): PaneOptions['activity'] =>
+export const readLiveActivity = ({ state, sessions = null }: ModelPart<'sessions'>): PaneOptions['activity'] =>
   state.sessions && !state.replay && state.past === null ? sessions : undefined;
 
 /** The order does not follow each occurrence, which would make recurring errors swap places all the time. */
-export function listErrors(model: ScreenModel): readonly ListedError[] {
+export function listErrors(model: ModelPart<'sessions' | 'logFeed'>): readonly ListedError[] {
   const { view, state, logFeed } = model;
   if (view === null) return [];
 

@@ -9,12 +9,12 @@ import { sanitizeText, wrapText } from '../../text/text.ts';
 import type { MenuCommand, RowTarget } from '../actions/action-types.ts';
 import { Dialog, useDialogInside } from '../components/Dialog.tsx';
 import { bullets, Choices, Line, Paragraphs } from '../components/Line.tsx';
-import type { ScreenModel } from '../frame/screen.ts';
+import type { MenuModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 
 /** Lists all commands or, with a row, those of its service. */
 export function listProjectCommands(
-  { view, projectCommands = [] }: ScreenModel,
+  { view, projectCommands = [] }: MenuModel,
   row?: RowTarget,
 ): readonly MenuCommand[] {
   if (view === null || view.snapshot.engine.lacks?.includes('exec')) return [];
@@ -34,7 +34,7 @@ export function listProjectCommands(
 }
 
 /** A service that does not run cannot take its commands, but can have a shell in a one-off container. */
-export function listOneOffShell({ view }: ScreenModel, row: RowTarget): readonly MenuCommand[] {
+export function listOneOffShell({ view }: MenuModel, row: RowTarget): readonly MenuCommand[] {
   if (!view?.snapshot.project || view.snapshot.project.isShipped) return [];
   const container = view.report.containers.find(({ name }) => name === row.container);
   if (!container?.service || ['running', 'paused'].includes(container.state)) return [];

@@ -1,3 +1,4 @@
+import { use } from 'react';
 import { formatDuration } from '../../base/format.ts';
 import { type Reading, readingAgeMs } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
@@ -10,10 +11,9 @@ import { systems } from '../../systems/systems.ts';
 import { createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf, wrapText } from '../../text/text.ts';
-import { useArea } from '../components/Area.tsx';
+import { ThemeContext, useArea } from '../components/Area.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
-import type { LayerProps, ScreenModel } from '../frame/screen.ts';
-import type { LayerOfKind } from '../layers.ts';
+import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 import { paneById } from '../overview/panes.ts';
 import { evidenceBlocks } from './detail-evidence.ts';
@@ -21,17 +21,15 @@ import { drawMetricGraphs, formatMetricValue, type GraphTarget } from './detail-
 import { findRowTarget } from './targets.ts';
 import { type DetailBlock, type DetailEntry, type DetailTable, toDetailBlocks } from './values.ts';
 
-type Detail = LayerOfKind<'detail'>;
-
 /** Draws the details of one member or container: its readings and their ages, metric history and peer reports. */
-export function DetailPage({ layer, model }: LayerProps<Detail>) {
-  const { view, now } = model;
+export function DetailPage({ layer, ...model }: LayerProps<'detail'> & ModelPart<'now' | 'description'>) {
+  const { view, state, now, description } = model;
   const body = useArea();
   const subject = layer.pane === 'containers' ? { system: null, name: layer.key } : parseMemberRowKey(layer.key);
   const filter = createTextFilter(layer.filter);
-  const graphArea = { columns: body.columns - 4, lines: body.lines, braille: model.theme.braille };
+  const graphArea = { columns: body.columns - 4, lines: body.lines, braille: use(ThemeContext).braille };
   const drawGraphs = (owners: readonly GraphTarget[]): readonly Spans[] =>
-    view === null ? [] : drawMetricGraphs(view, owners, model.state.graphSpan, filter, graphArea);
+    view === null ? [] : drawMetricGraphs(view, owners, state.graphSpan, filter, graphArea);
 
   let sections: readonly DetailSection[] = [];
   if (view !== null) {
@@ -46,7 +44,10 @@ export function DetailPage({ layer, model }: LayerProps<Detail>) {
     body.lines >= minLinesForGroupedGraphs
       ? [{ graphs: sections.flatMap(({ graphs }) => graphs), blocks: [] }, ...sections.map(withoutGraphs)]
       : sections;
-  const described = { graphs: [], blocks: findDescription(layer, model) };
+  // A container's configuration is known only for the present.
+  const target = view !== null && state.past === null ? findRowTarget(view, layer.pane, layer.key) : null;
+  const isDescribed = description !== undefined && description.container === target?.container;
+  const described = { graphs: [], blocks: isDescribed ? description.blocks : [] };
   const shown = subject.system === null && !layer.leadsWithGraphs ? [described, ...measured] : [...measured, described];
   const width = nameWidth(shown, body.columns);
   const lines = shown.flatMap(({ graphs, blocks }) => [
@@ -57,12 +58,6 @@ export function DetailPage({ layer, model }: LayerProps<Detail>) {
   const title = titleSpans(subject.name, owner.title);
   const none = [[span('no details to show', 'faint')]];
   return <ScrollView title={title} lines={lines.length === 0 ? none : lines} position={layer} />;
-}
-
-/** A container's configuration is known only for the present. */
-function findDescription({ pane, key }: Detail, { view, state, description }: ScreenModel): readonly DetailBlock[] {
-  if (view === null || state.past !== null || description === undefined) return [];
-  return findRowTarget(view, pane, key)?.container === description.container ? description.blocks : [];
 }
 
 const minLinesForGroupedGraphs = 28;

@@ -7,15 +7,10 @@ import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spa
 import { padToWidth } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
-import type { ScreenModel } from '../frame/screen.ts';
-import type { LayerOfKind } from '../layers.ts';
+import type { LayerProps, ScreenModel } from '../frame/screen.ts';
 
 /** Draws the doctor's findings, worst first, with impact and fix. The previous findings stay visible during a rerun. */
-export function DoctorPage({
-  layer,
-  doctor,
-  now,
-}: Pick<ScreenModel, 'doctor' | 'now'> & { layer: LayerOfKind<'doctor'> }) {
+export function DoctorPage({ layer, doctor, now }: LayerProps<'doctor'> & Pick<ScreenModel, 'doctor' | 'now'>) {
   const { isRunning, error } = doctor?.status() ?? { isRunning: false, error: null };
   const diagnosis = doctor?.latest.get() ?? null;
 

@@ -13,8 +13,7 @@ import type { AreaSize } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import { toLayerTarget } from '../components/MouseArea.tsx';
 import { useScroll } from '../components/ScrollView.tsx';
-import type { LayerProps } from '../frame/screen.ts';
-import type { LayerOfKind } from '../layers.ts';
+import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { drawLiveLanes, drawResultLanes } from './drill-lanes.ts';
 import { drawDrillPhaseTable, drillRowsFromProgress, slowRecoveryWarnings } from './drill-phases.ts';
 import { drawDrillResults, drawDrillVerdict } from './drill-result.ts';
@@ -22,25 +21,23 @@ import { drillStageLabels, formatTimer, summarizeFaults } from './drill-text.ts'
 
 /** The lines of one part of the screen. */
 type Section = readonly Spans[];
+/** A replay has no `progress`, only a recorded report. A live drill has no report until it has finished. */
+type DrillProps = ModelPart<'now'> & Readonly<{ progress: DrillProgress | null; report: DrillReport | null }>;
 
 /**
  * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
  * first. If not everything fits, the newest timeline entries are shown until the user scrolls.
  */
-export function DrillPage({ layer, model }: LayerProps<LayerOfKind<'drill'>>) {
-  // A replay has no `progress`, only a recorded report. A live drill has no report until it has finished.
-  const progress = model.drills?.progress ?? null;
-  const report = progress === null ? (model.recordedDrillReport?.() ?? null) : progress.report;
+export function DrillPage({ layer, view, now, progress, report }: LayerProps<'drill'> & DrillProps) {
   const inside = useFrameInside();
 
   let mainSections: readonly Section[];
   if (report !== null) mainSections = reportSections(report, inside.columns, progress);
-  else if (progress !== null) mainSections = progressSections(progress, model.now, inside);
+  else if (progress !== null) mainSections = progressSections(progress, now, inside);
   else mainSections = [[[span('no drill is running', 'faint')]]];
 
   const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
-  const topology =
-    progress && model.view ? selectDrillTopology(progress.plan, model.view) : (report?.topology?.after ?? []);
+  const topology = progress && view ? selectDrillTopology(progress.plan, view) : (report?.topology?.after ?? []);
   // The diagram follows the status line of a running drill, and comes last in a result.
   const topologyIndex = report === null ? 1 : mainSections.length;
   const sections = withTopology(mainSections, topology, inside, topologyIndex);

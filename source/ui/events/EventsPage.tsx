@@ -10,13 +10,13 @@ import { useKeyLayout } from '../components/key-layout.ts';
 import { type LazyLines, type LineRange, ScrollView } from '../components/ScrollView.tsx';
 import { listVerdictReasons, reasonMarkSpans } from '../frame/Header.tsx';
 import { linkToIncidentGraphs, linkToReasonGraphs } from '../frame/links.ts';
-import type { LayerProps, ScreenModel } from '../frame/screen.ts';
-import { incidentRowKey, type LayerOfKind, selectedEventKey } from '../layers.ts';
+import type { LayerProps, ModelPart } from '../frame/screen.ts';
+import { incidentRowKey, selectedEventKey } from '../layers.ts';
 import { eventLines, eventSearchText, eventSpans, explainEventMarks, formatTimeOfDay } from '../overview/timeline.ts';
 import { incidentLines, incidentSpans } from './incident-lines.ts';
 
 /** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
-export function EventsPage({ layer, model }: LayerProps<LayerOfKind<'help' | 'events'>>) {
+export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & ModelPart<'now' | 'doctor'>) {
   const { view, state } = model;
   const filter = createTextFilter(layer.filter);
   const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventSearchText);
@@ -63,7 +63,7 @@ export function EventsPage({ layer, model }: LayerProps<LayerOfKind<'help' | 'ev
 }
 
 /** Lists the reasons for the verdict at the displayed time, with hints for fixing them. */
-function reasonLines(filter: TextFilter, model: ScreenModel, columns: number): readonly Spans[] {
+function reasonLines(filter: TextFilter, model: ModelPart<'now' | 'doctor'>, columns: number): readonly Spans[] {
   const { view, now, state } = model;
   const isLive = state.past === null && !state.replay;
   const when = isLive ? 'Now' : `At ${formatTimeOfDay(now)}`;
@@ -82,7 +82,7 @@ function reasonLines(filter: TextFilter, model: ScreenModel, columns: number): r
   ];
 }
 
-function hintLines(reason: Finding, { view, state, doctor }: ScreenModel, columns: number): Spans[] {
+function hintLines(reason: Finding, { view, state, doctor }: ModelPart<'doctor'>, columns: number): Spans[] {
   if (view === null) return [];
 
   const findings = doctor?.latest.get()?.findings ?? [];

@@ -8,7 +8,7 @@ import type { Style } from '../../text/theme.ts';
 import { useArea } from '../components/Area.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
 import { listVerdictReasons } from '../frame/Header.tsx';
-import type { LayerProps, ScreenModel } from '../frame/screen.ts';
+import type { LayerProps, ModelPart, ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { type FixOffer, findFixOffer } from './fix-offer.ts';
 
@@ -17,7 +17,7 @@ type RootCause = { readonly finding: Finding; readonly consequences: readonly Fi
 /** Returns the root causes of the verdict, and the one that the layer shows. */
 function selectRootCause(
   { step }: LayerOfKind<'finding'>,
-  { view, now }: ScreenModel,
+  { view, now }: ModelPart<'now'>,
 ): { readonly causes: readonly RootCause[]; readonly shown: RootCause | undefined } {
   const problems = view === null ? [] : problemsOf({ reasons: listVerdictReasons(view, now) });
   const causes = groupByCause(problems)
@@ -31,7 +31,7 @@ const noProblems = 'The verdict lists no problems. D runs further checks.';
 const stillChecking = 'The clients and their errors are still being checked.';
 
 /** Draws one root cause with its evidence, its fix and its consequences. */
-export function FindingPage({ layer, model }: LayerProps<LayerOfKind<'finding'>>) {
+export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPart<'now' | 'actions' | 'drills'>) {
   const { causes, shown } = selectRootCause(layer, model);
   const body = useArea();
   const empty = [[span(model.view?.awaitsInspection ? stillChecking : noProblems)]];

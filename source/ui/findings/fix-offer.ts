@@ -8,7 +8,7 @@ import type { ActionTarget } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { toActionMenuItem } from '../actions/action-menu-items.ts';
 import { findTargetByName } from '../detail/targets.ts';
-import type { ScreenModel } from '../frame/screen.ts';
+import type { ModelPart } from '../frame/screen.ts';
 import { blockedIntentReason } from '../history/state-history.ts';
 
 export type FixOffer = { readonly label: string; readonly intent: KeyIntent };
@@ -34,13 +34,13 @@ const actionsByCode: Readonly<Record<string, readonly string[]>> = {
   'pgbouncer.database-paused': ['pgbouncer.resume'],
 };
 
-export function findFixOffer(finding: Finding, model: ScreenModel): FixOffer | null {
+export function findFixOffer(finding: Finding, model: ModelPart<'actions' | 'drills'>): FixOffer | null {
   const offer = findRelease(finding, model) ?? findCommand(finding, model) ?? findAction(finding, model);
   return offer !== null && blockedIntentReason(model.state, offer.intent) === null ? offer : null;
 }
 
 /** No action can run while a fault is held, and its release brings the member back. */
-function findRelease(finding: Finding, { view, drills }: ScreenModel): FixOffer | null {
+function findRelease(finding: Finding, { view, drills }: ModelPart<'drills'>): FixOffer | null {
   const progress = drills?.progress;
   if (view === null || !progress?.plan.drill.isHeldByUser || progress.stage !== 'recovering') return null;
 
@@ -49,13 +49,13 @@ function findRelease(finding: Finding, { view, drills }: ScreenModel): FixOffer 
   return isHeld ? { label: 'Release the held fault', intent: { ui: 'heal' } } : null;
 }
 
-function findCommand({ code }: Finding, { state }: ScreenModel): FixOffer | null {
+function findCommand({ code }: Finding, { state }: ModelPart): FixOffer | null {
   if (code === 'containers.unhealed' && state.drills) return { label: 'Heal the stack', intent: { ui: 'heal' } };
   const needsPassword = conditionOf(code) === 'member-unauthorized' && state.canTypePasswords;
   return needsPassword ? { label: 'Type the password', intent: { ui: 'password' } } : null;
 }
 
-function findAction(finding: Finding, { view, actions }: ScreenModel): FixOffer | null {
+function findAction(finding: Finding, { view, actions }: ModelPart<'actions'>): FixOffer | null {
   if (view === null || actions === null) return null;
 
   const session = systemByName(finding.system)?.sessionToEnd?.(finding, view.snapshot) ?? '';

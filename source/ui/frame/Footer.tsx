@@ -1,5 +1,4 @@
-import { useMemo } from 'react';
-import { formatCount } from '../../base/format.ts';
+import { use, useMemo } from 'react';
 import { isApplication } from '../../base/topology.ts';
 import { formatChord } from '../../keys/chord.ts';
 import { bindingsInScope } from '../../keys/resolve.ts';
@@ -9,6 +8,7 @@ import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { sanitizeText, truncateStart, widthOf } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
 import { actionRunStatus } from '../actions/state-actions.ts';
+import { ThemeContext, useArea } from '../components/Area.tsx';
 import { StatusLines } from '../components/Rows.tsx';
 import { selectedTarget } from '../detail/targets.ts';
 import { blockedIntentReason } from '../history/state-history.ts';
@@ -16,7 +16,7 @@ import { activeFilterText, emptyLayout, type Layer, topologyPane } from '../laye
 import { isBindingUnsupported, panesInStack } from '../overview/panes.ts';
 import { type Suggestion, suggestActions } from '../overview/suggestions.ts';
 import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
-import type { ScreenModel } from './screen.ts';
+import type { ModelPart } from './screen.ts';
 
 /** Bindings with a `rank` come first, the lowest in front. */
 type FooterBinding = KeyBinding & { readonly rank?: number };
@@ -27,10 +27,12 @@ type DisplayBinding = (binding: KeyBinding) => FooterBinding | null;
 const gap = '  ';
 
 /** The keys that help now and, while a filter is being typed, its text. `rowKeys` are those of the focused pane. */
-export function Footer({ model, rowKeys }: { readonly model: ScreenModel; readonly rowKeys: readonly string[] }) {
-  const { state, view, columns, theme, actions } = model;
+export function Footer({ rowKeys, ...model }: ModelPart<'actions'> & { readonly rowKeys: readonly string[] }) {
+  const { state, view, actions } = model;
+  const { columns } = useArea();
+  const theme = use(ThemeContext);
   const row = describeSelectedRow(model, rowKeys);
-  const input = state.typing ? describeFilterInput(model) : [];
+  const input = state.typing ? describeFilterInput(model, columns) : [];
   const { lacks, faults } = view?.snapshot.engine ?? {};
   const panes = Object.values(panesInStack(view, state.pane)).map((page) => page.map(({ id }) => id));
   const facts = JSON.stringify([row, input, panes, lacks, faults, view?.report.verdict.level, view?.report.profile]);
@@ -92,7 +94,7 @@ type SelectedRow = {
   readonly exists: boolean;
 };
 
-function describeSelectedRow({ state, view }: ScreenModel, keys: readonly string[]): SelectedRow {
+function describeSelectedRow({ state, view }: ModelPart, keys: readonly string[]): SelectedRow {
   if (view === null || state.layers.length > 0) return { suggestions: [], isClient: false, exists: true };
 
   const target = selectedTarget(state, { ...emptyLayout, keys }, view);
@@ -125,7 +127,7 @@ function adaptToRow(binding: KeyBinding, { suggestions, exists }: SelectedRow): 
   return hint === undefined || priority === undefined ? binding : { ...binding, hint: { ...hint, priority } };
 }
 
-function listUsefulKeys(model: ScreenModel, row: SelectedRow): readonly KeyBinding[] {
+function listUsefulKeys(model: ModelPart<'actions'>, row: SelectedRow): readonly KeyBinding[] {
   const { view, state } = model;
   const isActionRunning = actionRunStatus(model.actions?.progress ?? null) === 'running';
   const canChoose = hasChoices(state.layers.at(-1));
@@ -155,10 +157,10 @@ function listUsefulKeys(model: ScreenModel, row: SelectedRow): readonly KeyBindi
   return hintsFor(activeKeyScopes(state), toDisplayed);
 }
 
-function describeFilterInput(model: ScreenModel): Spans {
-  const { state, columns } = model;
+function describeFilterInput({ state }: ModelPart, columns: number): Spans {
   const typed = activeFilterText(state);
-  const problem = state.layers.at(-1)?.kind === 'log' ? searchNote(model, typed) : createTextFilter(typed).error;
+  // The log has its own line for the result of a search.
+  const problem = state.layers.at(-1)?.kind === 'log' ? null : createTextFilter(typed).error;
   // Keep the end of the typed text visible, along with the message about it.
   const room = columns - 5 - (problem === null ? 0 : widthOf(problem) + 1);
   const visibleText = truncateStart(sanitizeText(typed, 4_000), Math.max(8, room));
@@ -179,13 +181,4 @@ const tablesHint = { priority: 93, label: 'tables' };
 function hasChoices(top: Layer | undefined): boolean {
   if (top?.kind === 'action') return (top.preview?.choices.length ?? 0) > 1;
   return !['action-progress', 'attach', 'project-command', 'dialog', 'confirm', 'heal'].includes(top?.kind ?? '');
-}
-
-/** Returns the number of matches so far, or the search error. Null if there is no result for this pattern yet. */
-function searchNote({ logs }: ScreenModel, typed: string): string | null {
-  const search = logs?.logs.finder.state ?? null;
-  if (search === null || search.pattern !== typed) return null;
-  if (search.error !== null) return search.error;
-  const matchCount = search.hits === 1 ? '1 match' : `${formatCount(search.hits)} matches`;
-  return search.caughtUp ? matchCount : `${matchCount} so far`;
 }

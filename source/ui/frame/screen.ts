@@ -12,8 +12,8 @@ import type { DrillPlan, DrillProgress, JournalEntry, LeaseReading } from '../..
 import type { Pane, PaneId } from '../../systems/contract/pane.ts';
 import type { SessionsState } from '../../systems/contract/sessions.ts';
 import type { Theme } from '../../text/theme.ts';
-import type { DialogLayer, PageLayer, UiState } from '../layers.ts';
-import type { LogDialogLayer, LogLayer } from '../logs/log-types.ts';
+import type { DialogLayer, Layer, LayerOfKind, PageLayer, UiState } from '../layers.ts';
+import type { LogDialogLayer } from '../logs/log-types.ts';
 import type { LogPaneProps } from '../overview/LogPane.tsx';
 import type { AttachDialog, TraceLayer } from '../trace/types.ts';
 
@@ -25,7 +25,7 @@ export type LazyUiParts = {
   readonly logFeed?: LogFeed | undefined;
   /** The configuration and the processes of the container whose details are open. */
   readonly description?: { readonly container: string; readonly blocks: readonly DescriptionBlock[] } | undefined;
-  readonly trace?: TraceModel;
+  readonly trace?: TraceModel | undefined;
   readonly activityContents?: Readonly<Record<PaneId, Pane['content']>>;
 };
 
@@ -81,15 +81,19 @@ export type ActionsModel = {
   readonly progress: ActionProgress | null;
 };
 
-export type LayerProps<Shown> = { readonly layer: Shown; readonly model: ScreenModel };
+/** The view, the UI state, and the named fields of the model. */
+export type ModelPart<Field extends keyof ScreenModel = never> = Pick<ScreenModel, 'view' | 'state' | Field>;
+export type MenuModel = ModelPart<'actions' | 'drills' | 'trace' | 'projectCommands'>;
+export type LayerProps<Kind extends Layer['kind']> = { readonly layer: LayerOfKind<Kind> };
+export type OpenLayerProps<Shown> = { readonly layer: Shown; readonly model: ScreenModel };
 
 export type LayerViews = {
-  readonly OpenPage: ComponentType<LayerProps<PageLayer | undefined>>;
-  readonly OpenDialog: ComponentType<LayerProps<DialogLayer>>;
+  readonly OpenPage: ComponentType<OpenLayerProps<PageLayer | undefined>>;
+  readonly OpenDialog: ComponentType<OpenLayerProps<DialogLayer>>;
   readonly listNodeKeys: (view: StackView | null) => readonly string[];
 };
 
-export type LogPageProps = LayerProps<LogLayer> & { readonly logs: LogPipeline };
+export type LogPageProps = LayerProps<'log'> & ModelPart<'now' | 'logFeed'> & { readonly logs: LogPipeline };
 export type LogDialogProps = Readonly<{ layer: LogDialogLayer; logs: LogPipeline; state: UiState }>;
 
 /** The log data and its components. It is loaded when the first log is opened. */

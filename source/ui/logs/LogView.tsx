@@ -1,10 +1,10 @@
-import { useMemo } from 'react';
+import { use, useMemo } from 'react';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { useArea } from '../components/Area.tsx';
+import { ThemeContext, useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { toLayerTarget } from '../components/MouseArea.tsx';
@@ -21,9 +21,9 @@ import type { LogLayer } from './log-types.ts';
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogView, Dialog: LogDialog });
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
-function LogView({ layer, logs, model }: LogPageProps) {
-  const { theme, logFeed } = model;
-  const display = model.state.logDisplay;
+function LogView({ layer, logs, view: stack, state, now, logFeed }: LogPageProps) {
+  const theme = use(ThemeContext);
+  const display = state.logDisplay;
   const body = useArea();
   const inside = useFrameInside();
   const { buffer, finder, follower } = logs;
@@ -37,14 +37,14 @@ function LogView({ layer, logs, model }: LogPageProps) {
   const cursorMs = layer.cursor !== null && buffer.contains(layer.cursor) ? buffer.ms(layer.cursor.slot) : null;
   const stamps = createTimestampFormatter(display.timestamps, buffer, {
     narrow: body.columns < 76,
-    from: cursorMs ?? model.clock ?? model.now, // the real time, even if the log was opened at a past moment
+    from: cursorMs ?? now, // the real time, even if the log was opened at a past moment
     exact: cursorMs !== null,
   });
   const shownSources = follower.sources
     .map(({ source }) => source)
     .filter((source) => isLogSourceSelected(source, layer.services));
 
-  const gutter = createLogGutter(shownSources, stamps, body.columns, model.view);
+  const gutter = createLogGutter(shownSources, stamps, body.columns, stack);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const shift = display.wrap ? 0 : layer.scrollX;
   const pattern = finder.state?.error === null ? finder.state.pattern : null;

@@ -1,75 +1,90 @@
 import { memo, use } from 'react';
-import { levelMark, type PaneContent } from '../../systems/contract/pane.ts';
-import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { levelMark, type PaneId } from '../../systems/contract/pane.ts';
+import { type FrameStyle, frameInnerSize } from '../../text/box.ts';
+import { joinSpans, type Spans, span, spansWidth, areSpansEqual } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { markedRowSymbol } from '../actions/state-marks.ts';
-import { ThemeContext, useArea } from '../components/Area.tsx';
-import { Frame, useFrameInside } from '../components/Frame.tsx';
-import { useKeyLayout } from '../components/key-layout.ts';
+import { type AreaSize, ThemeContext } from '../components/Area.tsx';
+import { Frame } from '../components/Frame.tsx';
 import { MouseArea } from '../components/MouseArea.tsx';
 import { StatusLines } from '../components/Rows.tsx';
 import { layOutTableRows, visibleTableRows } from '../frame/rows.ts';
-import type { OverviewPane } from './panes.ts';
+import type { PagePane } from './page.ts';
 
-export type TablePaneProps = Pick<OverviewPane, 'id' | 'label' | 'title'> & {
-  /** The pane's part of the report, as tables. Null until the first report. */
-  readonly content: PaneContent | null;
+/** Exactly what a pane shows. It is plain data, so that the results of two polls can be compared. */
+export type TablePaneProps = {
+  readonly id: PaneId;
+  readonly title: Spans;
+  readonly corner: Spans;
+  readonly rows: readonly PaneRow[];
+  readonly form: 'collapsed' | 'open' | 'focused';
+};
+type PaneRow = Readonly<{ key: string | null; cells: Spans; isSelected?: boolean; isMarked?: boolean }>;
+
+export const TablePane = memo(function TablePane({ id, title, corner, rows, form }: TablePaneProps) {
+  const sign = use(ThemeContext).paint.strong(markedRowSymbol);
+  return form === 'collapsed' ? (
+    <MouseArea targetAt={() => ({ pane: id, key: null, summary: true })}>
+      <StatusLines lines={[title]} />
+    </MouseArea>
+  ) : (
+    <Frame
+      title={title}
+      corner={corner}
+      edge={form === 'focused' ? 'cyan' : 'faint'}
+      rows={rows.map(({ cells }) => cells)}
+      gutter={rows.map(({ isMarked }) => (isMarked ? sign : ' '))}
+      isSelected={(row) => rows[row]?.isSelected === true}
+      targetAt={(row) => ({ pane: id, key: rows[row]?.key ?? null, summary: false })}
+    />
+  );
+}, isSamePane);
+
+function isSamePane(a: TablePaneProps, b: TablePaneProps): boolean {
+  if (a.id !== b.id || a.form !== b.form || a.rows.length !== b.rows.length) return false;
+  if (!areSpansEqual(a.title, b.title) || !areSpansEqual(a.corner, b.corner)) return false;
+  return a.rows.every(({ key, cells, isSelected, isMarked }, index) => {
+    const row = b.rows[index];
+    return (
+      row?.key === key && row.isSelected === isSelected && row.isMarked === isMarked && areSpansEqual(row.cells, cells)
+    );
+  });
+}
+
+type PaneState = PagePane & {
   readonly isFocused?: boolean;
-  readonly isCollapsed?: boolean;
   readonly selectedKey?: string | undefined;
   readonly marks?: readonly string[] | undefined;
   readonly filter?: string | undefined;
-  /** Without a selection, the last rows are shown. */
-  readonly showsEnd?: boolean;
-  /** In a very large stack, only the visible containers are sampled. */
-  readonly listsContainers?: boolean;
 };
 
-export const TablePane = memo(function TablePane(props: TablePaneProps) {
-  return props.isCollapsed ? <Summary {...props} /> : <Tables {...props} />;
-});
-
-function Summary(props: TablePaneProps) {
-  const { columns } = useArea();
-  const content = props.content && { ...props.content, facts: props.content.summaryFacts ?? props.content.facts };
+export function selectSummary(state: PaneState, columns: number): TablePaneProps {
+  const content = state.content && { ...state.content, facts: state.content.summaryFacts ?? state.content.facts };
   // A single fact is cut rather than dropped.
-  const available = content?.facts.length === 1 ? Infinity : columns - 2;
-  return (
-    <MouseArea targetAt={() => ({ pane: props.id, key: null, summary: true })}>
-      <StatusLines lines={[paneTitle({ ...props, content }, available)]} />
-    </MouseArea>
-  );
+  const title = paneTitle({ ...state, content }, content?.facts.length === 1 ? Infinity : columns - 2);
+  return { id: state.pane.id, title, corner: [], rows: [], form: 'collapsed' };
 }
 
-function Tables(props: TablePaneProps) {
-  const { id, content, isFocused, selectedKey, marks = [], filter = '', showsEnd = false } = props;
-  const { columns, lines } = useFrameInside();
+export function selectVisibleRows(state: PaneState, area: AreaSize, frame: FrameStyle): TablePaneProps {
+  const { pane, content, isFocused, selectedKey, marks = [], filter = '' } = state;
+  const { columns, lines } = frameInnerSize(frame, area.columns, area.lines);
   const table = layOutTableRows(content?.sections ?? [], columns, lines);
-  const { rows, position } = visibleTableRows(table, selectedKey, lines, showsEnd);
-  const keys = rows.map(({ key }) => key);
-  useKeyLayout(props.listsContainers ? { containers: keys.filter((key) => key !== null) } : {});
+  const visible = visibleTableRows(table, selectedKey, lines, pane.id === 'timeline');
+  const rows = visible.rows.map(({ key, draw }): PaneRow => {
+    return { key, cells: draw(), isSelected: key === selectedKey, isMarked: key !== null && marks.includes(key) };
+  });
+  if (content?.sections.every(({ keys }) => keys.length === 0))
+    rows[0] = { key: null, cells: [span(content.emptyMessage, 'faint')] };
 
-  const shown = rows.map(({ draw }) => draw());
-  if (content?.sections.every(({ keys }) => keys.length === 0)) shown[0] = [span(content.emptyMessage, 'faint')];
-  const sign = use(ThemeContext).paint.strong(markedRowSymbol);
   const marked = marks.length === 0 ? [] : [span(`${marks.length} marked`, 'strong')];
   const filtered = filter === '' ? [] : [span('filter ', 'faint'), span(sanitizeText(filter), 'strong')];
-  const corner = joinSpans([marked, filtered, position], ' ');
-  return (
-    <Frame
-      title={paneTitle(props, useArea().columns - 4 - (corner.length === 0 ? 0 : spansWidth(corner) + 2))}
-      corner={corner}
-      edge={isFocused ? 'cyan' : 'faint'}
-      rows={shown}
-      gutter={keys.map((key) => (key !== null && marks.includes(key) ? sign : ' '))}
-      isSelected={(row) => selectedKey !== undefined && keys[row] === selectedKey}
-      targetAt={(row) => ({ pane: id, key: keys[row] ?? null, summary: false })}
-    />
-  );
+  const corner = joinSpans([marked, filtered, visible.position], ' ');
+  const title = paneTitle(state, area.columns - 4 - (corner.length === 0 ? 0 : spansWidth(corner) + 2));
+  return { id: pane.id, title, corner, rows, form: isFocused ? 'focused' : 'open' };
 }
 
 /** Builds a pane's title from its key, a status mark if it is not ok, its name, and as many facts as fit. */
-function paneTitle({ label, title, content, isFocused }: TablePaneProps, available: number): Spans {
+function paneTitle({ pane: { label, title }, content, isFocused }: PaneState, available: number): Spans {
   const level = content?.level ?? 'ok';
   const name = [
     span(`${label} `, 'faint'),

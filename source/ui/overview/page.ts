@@ -9,7 +9,7 @@ import { span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { isRecentError, readLiveActivity } from '../activity/error-list.ts';
 import { countTableLines } from '../frame/rows.ts';
-import type { ScreenModel } from '../frame/screen.ts';
+import type { ModelPart, ScreenModel } from '../frame/screen.ts';
 import type { LayoutOptions, PaneNeed } from './layout.ts';
 import { type OverviewPane, paneById, panesInStack } from './panes.ts';
 
@@ -94,7 +94,7 @@ function classifyPane(pane: PaneId, rowCount: number): PaneNeed['kind'] {
 /** Returns a pane's content with its filter and sort order applied. */
 export function buildPaneContent(
   pane: OverviewPane,
-  model: ScreenModel,
+  model: ModelPart<'now' | 'sessions' | 'services' | 'activityContents'>,
   view: StackView,
   errors: PaneOptions['errors'] = [],
 ): PaneContent {

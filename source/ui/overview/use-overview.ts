@@ -1,5 +1,5 @@
 import { useMemo } from 'react';
-import type { PaneContent, PaneId } from '../../systems/contract/pane.ts';
+import type { PaneId } from '../../systems/contract/pane.ts';
 import { frameInnerSize } from '../../text/box.ts';
 import type { TableSection } from '../../text/table.ts';
 import { listErrors } from '../activity/error-list.ts';
@@ -7,16 +7,16 @@ import type { AreaSize } from '../components/Area.tsx';
 import { findRowTarget } from '../detail/targets.ts';
 import { countTableLines } from '../frame/rows.ts';
 import type { ScreenModel } from '../frame/screen.ts';
-import { type ScreenLayout, selectedRowKey } from '../layers.ts';
+import { type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 import type { LogPaneProps } from './LogPane.tsx';
 import { type LayoutBand, layOutPanes, type PaneLayout } from './layout.ts';
 import { buildPage, type Page } from './page.ts';
-import { isActivityPane, paneById } from './panes.ts';
-import type { TablePaneProps } from './TablePane.tsx';
+import { isActivityPane } from './panes.ts';
+import { selectSummary, selectVisibleRows, type TablePaneProps } from './TablePane.tsx';
 
 export type OverviewProps = {
   readonly bands: readonly LayoutBand[];
-  readonly pane: (id: PaneId) => TablePaneProps;
+  readonly panes: Readonly<Record<PaneId, TablePaneProps>>;
   readonly log: LogPaneProps;
   readonly keyLayout: Partial<ScreenLayout>;
 };
@@ -29,28 +29,22 @@ export function useOverview(model: ScreenModel, body: AreaSize, isShown: boolean
   const options = page && { ...body, ...page.claims, rows, zoomed: state.zoomed };
   // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings new contents, but rarely other needs
   const layout = useMemo(() => options && layOutPanes(options), [JSON.stringify(options)]);
-  const placed = useMemo(() => page && layout && placePanes(page, layout), [page, layout]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the selection and the filters are inputs of the page
+  const placed = useMemo(() => page && layout && placePanes(page, layout, state), [page, layout, state.marks]);
   if (page === null || layout === null || placed === null) return null;
 
-  const { focused } = page.claims;
-  const { content, lines = 0 } = placed.get(focused) ?? {};
-  const keys = content?.sections.flatMap((section) => section.keys) ?? [];
-  const container = chooseLogContainer(model, keys);
+  const { panes, focus, hasLog } = placed;
+  const container = chooseLogContainer(model, focus.keys);
+  const containerRows = panes.containers?.form === 'collapsed' ? undefined : panes.containers?.rows;
   return {
     bands: layout.bands,
-    pane(id) {
-      const { label, title } = page.panes.get(id)?.pane ?? paneById(id);
-      const { content = null, isCollapsed = false } = placed.get(id) ?? {};
-      const focus = id === focused && { isFocused: true, selectedKey: selectedRowKey(state, keys) };
-      return { id, label, title, content, isCollapsed, marks: state.marks[id], filter: state.filters[id], ...focus };
-    },
+    panes,
     log: { container, view, state, logFeed: model.logFeed },
     keyLayout: {
-      keys,
-      sortable: listSortableColumns(content),
-      page: Math.max(1, lines - 1),
-      showsActivity: isActivityPane(focused) || layout.open.includes('statements'),
-      logContainer: placed.has('log') ? container : undefined,
+      ...focus,
+      containers: containerRows?.map(({ key }) => key).filter((key) => key !== null) ?? null,
+      showsActivity: isActivityPane(page.claims.focused) || layout.open.includes('statements'),
+      logContainer: hasLog ? container : undefined,
     },
   };
 }
@@ -79,23 +73,40 @@ function chooseLogContainer(model: ScreenModel, keys: readonly string[]): string
   return findRowTarget(view, state.pane, key)?.container || null;
 }
 
-type PlacedPane = Readonly<{ content: PaneContent | null; lines: number; isCollapsed: boolean }>;
+/** Returns what each pane shows in its slot, and what the keys need to know about the focused one. */
+function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
+  const panes: Record<PaneId, TablePaneProps> = {};
+  let focus: Pick<ScreenLayout, 'keys' | 'sortable' | 'page'> = { keys: [], sortable: [], page: 1 };
+  const columns = bands.flatMap((band) => band.columns);
+  const slots = columns.flatMap(({ width, slots }) => slots.map((slot) => ({ ...slot, columns: width })));
+  for (const slot of slots) {
+    const entry = page.panes.get(slot.pane);
+    if (entry === undefined) continue; // the log is no table
 
-/** A pane that did not get enough lines switches to its compact form. */
-function placePanes({ panes }: Page, { bands, frame }: PaneLayout): ReadonlyMap<PaneId, PlacedPane> {
-  const placed = new Map<PaneId, PlacedPane>();
-  for (const slot of bands.flatMap(({ columns }) => columns.flatMap(({ slots }) => slots))) {
     const { lines } = frameInnerSize(frame, 0, slot.lines);
-    let content = panes.get(slot.pane)?.content ?? null;
+    let { pane, content } = entry;
     if (content?.compactSections && countTableLines(content.sections) > lines)
       content = { ...content, sections: content.compactSections() };
-    placed.set(slot.pane, { content, lines, isCollapsed: slot.form === 'summary' });
+    const isFocused = pane.id === page.claims.focused;
+    if (isFocused) focus = describeFocus(content?.sections ?? [], lines);
+
+    const selectedKey = isFocused ? selectedRowKey(state, focus.keys) : undefined;
+    const shown = {
+      pane,
+      content,
+      isFocused,
+      selectedKey,
+      marks: state.marks[pane.id],
+      filter: state.filters[pane.id],
+    };
+    panes[pane.id] =
+      slot.form === 'summary' ? selectSummary(shown, slot.columns) : selectVisibleRows(shown, slot, frame);
   }
-  return placed;
+  return { panes, focus, hasLog: slots.some(({ pane }) => pane === 'log') };
 }
 
-/** Returns the distinct columns that the pane can be sorted by. */
-function listSortableColumns(content: PaneContent | null | undefined): TableSection['sortable'] {
-  const all = content?.sections.flatMap((section) => section.sortable) ?? [];
-  return all.filter((sortable, index) => all.findIndex(({ column }) => column === sortable.column) === index);
+function describeFocus(sections: readonly TableSection[], lines: number) {
+  const all = sections.flatMap((section) => section.sortable);
+  const sortable = all.filter((entry, index) => all.findIndex(({ column }) => column === entry.column) === index);
+  return { keys: sections.flatMap(({ keys }) => keys), sortable, page: Math.max(1, lines - 1) };
 }

@@ -1,3 +1,4 @@
+import { use } from 'react';
 import { listMenuDrills } from '../../drills/plan/choose.ts';
 import { keyBindings } from '../../keys/bindings.ts';
 import { formatBindingKeys } from '../../keys/key-reference.ts';
@@ -12,11 +13,12 @@ import { span } from '../../text/spans.ts';
 import { nextSortOrder } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { listActionTargetPairs } from '../actions/action-menu-items.ts';
+import { ThemeContext } from '../components/Area.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { Menu, type MenuItem } from '../components/Menu.tsx';
 import { listProjectCommands } from '../connections/project-commands.tsx';
 import { allContainerTargets, listedMemberTargets } from '../detail/targets.ts';
-import type { LayerProps, ScreenModel } from '../frame/screen.ts';
+import type { LayerProps, MenuModel } from '../frame/screen.ts';
 import { activeTableId, closeTopLayer, type LayerOfKind, type UiState } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
 import { isBindingUnsupported, paneById } from '../overview/panes.ts';
@@ -31,8 +33,8 @@ type Command = { readonly name: string; readonly help: string; readonly keys: st
  * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
  * appear only above a log. Drills, members and actions appear only once something is typed, because there are so many.
  */
-function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
-  const { state, theme } = model;
+function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): readonly Command[] {
+  const { state } = model;
   const below = closeTopLayer(state);
   const scopes: readonly KeyScope[] =
     findLogLayer(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
@@ -47,7 +49,7 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
   const commands = keyBindings.filter(isListed).map((binding) => ({
     name: binding.label,
     help: binding.help,
-    keys: formatBindingKeys(binding, theme.ascii),
+    keys: formatBindingKeys(binding, isAscii),
     intent: binding.intent,
   }));
   const projectCommands = listProjectCommands(model).map(({ name, description, intent }) => ({
@@ -72,7 +74,7 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
 const unlisted: ReadonlySet<KeyIntent['ui']> = new Set(['move', 'node-step', 'page', 'palette', 'back', 'quit-now']);
 
-function drillCommands({ drills, view }: ScreenModel): readonly Command[] {
+function drillCommands({ drills, view }: MenuModel): readonly Command[] {
   if (drills === null || view === null) return [];
   return listMenuDrills(view).map(({ id, label, does }) => ({
     name: sanitizeText(id),
@@ -82,7 +84,7 @@ function drillCommands({ drills, view }: ScreenModel): readonly Command[] {
   }));
 }
 
-function memberCommands({ view }: ScreenModel): readonly Command[] {
+function memberCommands({ view }: MenuModel): readonly Command[] {
   if (view === null) return [];
   const members = systemNames.flatMap((system) =>
     membersIn(view.report, system).map(({ name }) => ({ name, pane: system, key: memberKey(system, name, undefined) })),
@@ -101,7 +103,7 @@ function memberCommands({ view }: ScreenModel): readonly Command[] {
   }));
 }
 
-function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
+function actionCommands({ actions, view }: MenuModel): readonly Command[] {
   if (actions === null || view === null) return [];
   const subjects = [...allContainerTargets(view), ...listedMemberTargets(view)];
   return listActionTargetPairs(actions.list(), subjects, view).map(({ action, target }) => ({
@@ -112,7 +114,7 @@ function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
   }));
 }
 
-function clientCommands({ state, view, trace }: ScreenModel): readonly Command[] {
+function clientCommands({ state, view, trace }: MenuModel): readonly Command[] {
   if (!state.canAttach || view === null) return [];
   return listApplications(view).flatMap((client) =>
     listClientCommands(client, trace?.attachedClient === client).map(({ name, description, intent }) => ({
@@ -131,9 +133,10 @@ function stackChoices(typed: string, stacks: readonly StackChoice[] | string): r
   return typed === '' ? all : searchByWords(typed, all, ({ name }) => ({ name }));
 }
 
-export function CommandPalette({ layer, model }: LayerProps<LayerOfKind<'palette'>>) {
+export function CommandPalette({ layer, ...model }: LayerProps<'palette'> & MenuModel) {
   const { filter, stacks } = layer;
-  const choices = stacks === undefined ? paletteChoices(filter, model) : stackChoices(filter, stacks);
+  const choices =
+    stacks === undefined ? paletteChoices(filter, model, use(ThemeContext).ascii) : stackChoices(filter, stacks);
   const nameWidths = choices.slice(0, 40).map(({ name }) => name.length + 2);
   const maxWidth = stacks === undefined ? 32 : 72;
   const width = Math.min(maxWidth, Math.max(20, ...nameWidths));

@@ -11,15 +11,14 @@ import { TextFrame, useFrameInside } from '../components/Frame.tsx';
 import { Line } from '../components/Line.tsx';
 import { useScroll } from '../components/ScrollView.tsx';
 import { findRowTarget } from '../detail/targets.ts';
-import type { ScreenModel } from '../frame/screen.ts';
-import type { LayerOfKind } from '../layers.ts';
+import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { closeTopLayer } from '../layers.ts';
 import { isBindingUnsupported } from '../overview/panes.ts';
 import { suggestActions } from '../overview/suggestions.ts';
 import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
 import { symbols } from './LegendDialog.tsx';
 
-type HelpProps = Pick<ScreenModel, 'view' | 'state'> & { readonly layer: LayerOfKind<'help' | 'events'> };
+type HelpProps = LayerProps<'help' | 'events'> & ModelPart;
 type HelpGroup = { readonly title: string; readonly entries: readonly Readonly<{ keys: string; help: string }>[] };
 
 /** All key bindings, grouped by scope, and a legend of the symbols. Only the visible lines become components. */
@@ -66,7 +65,7 @@ function listKeyGroups({ view, state, layer }: HelpProps, isAscii: boolean): rea
 }
 
 /** Returns the keys that help on the selected row, or no group if it is no service or member. */
-function listRowGroup(offered: readonly KeyBinding[], view: StackView, { pane, selected }: ScreenModel['state']) {
+function listRowGroup(offered: readonly KeyBinding[], view: StackView, { pane, selected }: ModelPart['state']) {
   const target = findRowTarget(view, pane, selected[pane] ?? '');
   if (target === null) return [];
 

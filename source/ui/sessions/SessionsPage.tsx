@@ -12,8 +12,8 @@ import { useKeyLayout } from '../components/key-layout.ts';
 import { ListWithDetails } from '../components/ListWithDetails.tsx';
 import { Rows } from '../components/Rows.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
-import type { LayerProps } from '../frame/screen.ts';
-import type { LayerOfKind, UiState } from '../layers.ts';
+import type { LayerProps, ModelPart } from '../frame/screen.ts';
+import type { UiState } from '../layers.ts';
 import { sessionViews } from './feature.ts';
 import type { SessionDetailLayer, SessionListLayer } from './session-types.ts';
 import type { RowDetails } from './tab.ts';
@@ -81,7 +81,7 @@ export function SessionDetails({ layer }: { readonly layer: SessionDetailLayer }
 }
 
 /** Draws the details of a row in the pane of clients or errors. */
-export function ActivityDetails({ layer, model }: LayerProps<LayerOfKind<'detail'>>) {
+export function ActivityDetails({ layer, ...model }: LayerProps<'detail'> & ModelPart<'sessions' | 'logFeed'>) {
   const details =
     layer.pane === 'clients'
       ? model.view && describeClient(model.view, readLiveActivity(model), layer.key)

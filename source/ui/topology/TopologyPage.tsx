@@ -1,4 +1,4 @@
-import { useMemo } from 'react';
+import { use, useMemo } from 'react';
 import { plural } from '../../base/format.ts';
 import type { StackView } from '../../model/view.ts';
 import type { DiagramLine } from '../../stack/topology/cells.ts';
@@ -6,22 +6,22 @@ import { drawTopology } from '../../stack/topology/draw.ts';
 import { topologyOf } from '../../stack/topology/topology.ts';
 import { type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { markedRowSymbol } from '../actions/state-marks.ts';
-import { Area, useArea } from '../components/Area.tsx';
+import { Area, FrameStyleContext, useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import type { TargetLookup } from '../components/MouseArea.tsx';
 import { listVerdictReasons, reasonSpans } from '../frame/Header.tsx';
-import type { ScreenModel } from '../frame/screen.ts';
+import type { ModelPart } from '../frame/screen.ts';
 import { selectedRowKey, topologyPane } from '../layers.ts';
 import { buildPaneContent } from '../overview/page.ts';
 import { paneById } from '../overview/panes.ts';
-import { TablePane } from '../overview/TablePane.tsx';
+import { selectVisibleRows, TablePane } from '../overview/TablePane.tsx';
 
 const maxReasons = 4;
 const minTimelineLines = 4;
 
 /** Draws the topology. Space that it leaves goes to the verdict's other reasons and the timeline. */
-export function TopologyPage({ model }: { readonly model: ScreenModel }) {
+export function TopologyPage(model: ModelPart<'now'>) {
   const { view, state, now } = model;
   const body = useArea();
   const inside = useFrameInside();
@@ -57,8 +57,10 @@ export function TopologyPage({ model }: { readonly model: ScreenModel }) {
 
   const corner = drawCorner(marks.length, diagram.length - inside.lines);
   const title = drawTitle(legend, body.columns - spansWidth(corner) - 6);
-  const timeline = paneById('timeline');
-  const events = view === null || timelineLines === 0 ? null : buildPaneContent(timeline, model, view);
+  const pane = paneById('timeline');
+  const content = view === null || timelineLines === 0 ? null : buildPaneContent(pane, model, view);
+  const below = { columns: body.columns, lines: timelineLines };
+  const timeline = selectVisibleRows({ pane, content, filter: state.filters.timeline }, below, use(FrameStyleContext));
 
   const targetAt: TargetLookup = (row, column) => {
     const cell = shown[row]?.find((_, index, cells) => column < spansWidth(cells.slice(0, index + 1)));
@@ -69,9 +71,7 @@ export function TopologyPage({ model }: { readonly model: ScreenModel }) {
       <Area columns={body.columns} lines={body.lines - timelineLines}>
         <Frame title={title} corner={corner} rows={rows} gutter={gutter} targetAt={targetAt} />
       </Area>
-      <Area columns={body.columns} lines={timelineLines}>
-        {timelineLines > 0 && <TablePane {...timeline} content={events} filter={state.filters.timeline} showsEnd />}
-      </Area>
+      <Area {...below}>{timelineLines > 0 && <TablePane {...timeline} />}</Area>
     </>
   );
 }

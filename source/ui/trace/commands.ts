@@ -4,7 +4,7 @@ import { type RelayFault, relayFaults } from '../../model/drills/rehearsal.ts';
 import type { StackView } from '../../model/view.ts';
 import type { MenuCommand, RowTarget } from '../actions/action-types.ts';
 import { allContainerTargets } from '../detail/targets.ts';
-import type { ScreenModel } from '../frame/screen.ts';
+import type { MenuModel } from '../frame/screen.ts';
 
 export const clientFaults: Readonly<Record<RelayFault, { readonly name: string; readonly effect: string }>> = {
   outage: { name: 'outage', effect: 'Closes its connections, and refuses new ones.' },
@@ -48,7 +48,7 @@ export function listClientCommands(client: string, isAttached: boolean): readonl
 /** Returns no entries unless exactly one row is selected, and it is known to be a client. */
 export function listSelectionCommands(
   [target, ...others]: readonly RowTarget[],
-  { state, view, trace }: ScreenModel,
+  { state, view, trace }: MenuModel,
 ): readonly MenuCommand[] {
   if (!state.canAttach || view === null || target === undefined || others.length > 0 || !isApplication(target))
     return [];

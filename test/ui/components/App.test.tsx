@@ -2,9 +2,11 @@ import { stripVTControlCharacters } from 'node:util';
 import { render } from 'ink-testing-library';
 import type { ReactElement } from 'react';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { keyBindings } from '../../../source/keys/bindings.ts';
 import { createTheme } from '../../../source/text/theme.ts';
 import { App } from '../../../source/ui/App.tsx';
 import { noUiDependencies } from '../../../source/ui/dependencies.ts';
+import { namedDialogs } from '../../../source/ui/OpenLayer.tsx';
 import { createFramePacer } from '../../../source/ui/terminal/frame-pacer.ts';
 import { fakeActions } from '../screens/fake-actions.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
@@ -79,4 +81,9 @@ test('a key opens a named dialog, and Esc closes it', async () => {
   await expect.poll(text).toMatch(/Symbols\n.*ok, degraded/);
   stdin.write('\x1b');
   await expect.poll(text).not.toContain('Symbols');
+});
+
+test('the keys name exactly the dialogs that exist', () => {
+  const intents = keyBindings.map(({ intent }) => intent).filter((intent) => intent.ui === 'dialog');
+  expect(new Set(intents.map(({ name }) => name))).toEqual(new Set(Object.keys(namedDialogs)));
 });

@@ -1,6 +1,5 @@
 import { expect, test, vi } from 'vitest';
 import { resolveChord } from '../../../source/keys/resolve.ts';
-import type { DialogName } from '../../../source/keys/types.ts';
 import { span } from '../../../source/text/spans.ts';
 import { ConfirmActionDialog } from '../../../source/ui/actions/ActionDialogs.tsx';
 import { Canvas, WriterContext } from '../../../source/ui/components/Canvas.tsx';
@@ -123,7 +122,7 @@ test('rows scroll within a dialog', () => {
 
 test("a dialog's key closes only the dialog of that name", () => {
   const legend = { kind: 'dialog', name: 'legend', top: 0 } as const;
-  const other = { ...legend, name: 'other' as DialogName };
+  const other = { ...legend, name: 'other' };
   const both = toggleLayer(toggleLayer(initialUiState, legend), other);
   expect(both.layers).toEqual([legend, other]);
   expect(toggleLayer(both, other).layers).toEqual([legend]);

@@ -1,38 +1,47 @@
 import { Box, Text } from 'ink';
 import { expect, test, vi } from 'vitest';
 import { createTableSection, leftAlignedColumn } from '../../../source/text/table.ts';
+import { createTheme } from '../../../source/text/theme.ts';
 import { Area } from '../../../source/ui/components/Area.tsx';
 import { Canvas, WriterContext } from '../../../source/ui/components/Canvas.tsx';
 import { Rows } from '../../../source/ui/components/Rows.tsx';
-import { TablePane } from '../../../source/ui/overview/TablePane.tsx';
+import { initialUiState } from '../../../source/ui/layers.ts';
+import { paneById } from '../../../source/ui/overview/panes.ts';
+import { selectSummary, selectVisibleRows, TablePane } from '../../../source/ui/overview/TablePane.tsx';
+import { eventOf } from '../../helpers/events.ts';
+import { healthySnapshot, now } from '../../helpers/snapshots.ts';
+import { drawScreen } from '../screens/draw-screen.tsx';
+import { viewOf } from '../screens/screen.ts';
 import { show } from './show.tsx';
 
-function createPane() {
-  const cell = vi.fn((name: string) => name);
-  const columns = [leftAlignedColumn<string>('name', 'NAME', 10, 1, { cell })];
-  const sections = [createTableSection({ columns, rows: ['api', 'db', 'web'], key: (name) => name })];
-  const content = { level: 'ok', facts: [], sections, emptyMessage: '' } as const;
-  return { cell, props: { id: 'containers', label: '1', title: 'Services', content } };
+function createPane(rows = ['api', 'db', 'web']) {
+  const columns = [leftAlignedColumn<string>('name', 'NAME', 10, 1, { cell: (name) => name })];
+  const sections = [createTableSection({ columns, rows, key: (name) => name })];
+  return { pane: paneById('containers'), content: { level: 'ok', facts: [], sections, emptyMessage: '' } } as const;
 }
 
-test('a pane scrolls to its selected row, and reports the visible ones', () => {
-  const { props } = createPane();
-  const { lines, selected, layout, update } = show(
-    <TablePane {...props} selectedKey="web" marks={['db']} listsContainers />,
-    5,
-  );
-  expect(lines()[0]).toMatch(/^╭1 Services ─+ 1 marked 2–3 of 3 ╮$/);
-  expect([selected(), layout().containers]).toEqual(['web', ['db', 'web']]);
-  update(<TablePane {...props} isCollapsed />);
-  expect([lines(), layout().containers]).toEqual([[' 1 Services'], null]);
+test('a pane scrolls to its selected row, or collapses to its title', () => {
+  const pane = { ...createPane(), selectedKey: 'web', marks: ['db'] };
+  const props = selectVisibleRows(pane, { columns: 60, lines: 5 }, 'boxed');
+  const { lines, selected, update } = show(<TablePane {...props} />, 5);
+  expect(lines()[0]).toMatch(/^╭1 Containers ─+ 1 marked 2–3 of 3 ╮$/);
+  expect([selected(), props.rows.map(({ key }) => key)]).toEqual(['web', [null, 'db', 'web']]);
+  update(<TablePane {...selectSummary(pane, 60)} />);
+  expect(lines()).toEqual([' 1 Containers']);
 });
 
-test('an unchanged pane does not render', () => {
-  const { cell, props } = createPane();
-  const { update } = show(<TablePane {...props} />);
-  cell.mockClear();
-  update(<TablePane {...props} />);
-  expect(cell).not.toHaveBeenCalled();
+test('a poll renders only the panes that it changes', () => {
+  const theme = createTheme({ LANG: 'C.UTF-8' });
+  const edges = [vi.spyOn(theme.paint, 'faint'), vi.spyOn(theme.paint, 'cyan')];
+  const features = { layerViews: null, logs: null, drills: null, actions: null, connections: null, doctor: null };
+  const flags = { refreshing: false, readOnly: false, isExitPending: false };
+  function countRenderedPanes(text: string): number {
+    for (const edge of edges) edge.mockClear();
+    const view = viewOf(healthySnapshot(), [eventOf({ id: 1, at: now, text })]);
+    drawScreen({ ...features, ...flags, view, state: initialUiState, columns: 120, rows: 40, now, theme });
+    return edges.flatMap(({ mock }) => mock.calls).filter(([painted]) => painted === '╭').length;
+  }
+  expect(['an event', 'an event', 'another event'].map(countRenderedPanes)).toEqual([5, 0, 1]);
 });
 
 test("with a writer, Ink only places the rows, and the canvas puts them beside Ink's text", () => {

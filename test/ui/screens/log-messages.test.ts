@@ -73,7 +73,7 @@ test('the match count is marked "so far" until the search has covered the whole 
 test('a pattern wider than the terminal shows its end while it is typed, and then its match count', async () => {
   const screen = await openScreen({ size: [60, 15], logs: fakeLogs(failover) });
   screen.type(`l/${'long '.repeat(14)}end`);
-  expect(await screen.until(/end▏/)).toMatch(/\n \/….*long end▏ 0 matches *\n?$/);
+  expect(await screen.until(/end▏/)).toMatch(/ 0 matches.*\n(╰.*\n)? \/….*long end▏ *\n?$/);
   screen.type('\r');
   expect(await screen.until(/f follow/)).toMatch(/\/long long .*… 0 matches/);
 });
