@@ -419,13 +419,18 @@ class StackMonitor {
       incidents: this.#log.incidents,
       history: this.#history,
       isIdle,
-      awaitsInspection: this.#options.inspector?.isContinuous === true && current.evidence === undefined,
+      awaitsInspection: this.#awaitsInspection(current),
     });
+  }
+
+  #awaitsInspection({ evidence }: Snapshot): boolean {
+    return this.#options.inspector?.isContinuous === true && evidence === undefined;
   }
 
   /** Logs what changed since the previous report, and passes the new one to the parts that depend on it. */
   #followChanges(current: Snapshot, report: Report, events: readonly ContainerEvent[], at: number): void {
-    const changes = eventsBetween(this.#diffBaseline, report, at);
+    const awaitsInspection = this.#awaitsInspection(current);
+    const changes = eventsBetween(this.#diffBaseline, report, at, { awaitsInspection });
     const judged = this.#startAndStop?.follow(report, changes.events, at) ?? changes.events;
     const attributed = judged.map((event) => this.#attributor.attributeContainerEvent({ ...event, at }, events));
     this.#log.add(attributed, at, createRequestTimeLookup(current));

@@ -29,8 +29,9 @@ export function eventsBetween(
   before: DiffBaseline | null,
   next: Report,
   at: number,
+  { awaitsInspection = false }: Readonly<{ awaitsInspection?: boolean }> = {},
 ): { readonly events: readonly EventInput[]; readonly known: DiffBaseline } {
-  const differences = before === null ? [watchingEvent(next)] : differencesBetween(before, next);
+  const differences = before === null ? [watchingEvent(next, awaitsInspection)] : differencesBetween(before, next);
   const systems = updateLastKnownReports(next, before?.systems);
   const levels = updateKnownLevels(next, before?.levels);
   return { events: differences.map((difference) => ({ ...difference, at })), known: { report: next, systems, levels } };
@@ -57,9 +58,11 @@ function differencesBetween({ report: previous, systems, levels }: DiffBaseline,
   ];
 }
 
-function watchingEvent(report: Report): ChangeEvent {
+function watchingEvent(report: Report, awaitsInspection: boolean): ChangeEvent {
   const { stack, verdict } = report;
-  const text = `watching ${sanitizeLine(stack) || 'nothing yet'}: ${verdict.level}, ${describeStackSize(report)}`;
+  // Polling alone can show a problem, but not that the services work.
+  const state = awaitsInspection && verdict.level === 'ok' ? '' : `${verdict.level}, `;
+  const text = `watching ${sanitizeLine(stack) || 'nothing yet'}: ${state}${describeStackSize(report)}`;
   const level = verdict.level === 'ok' ? 'info' : eventLevelByVerdict[verdict.level];
   return { source: 'paws-top', subject: null, level, code: 'monitor.started', text };
 }

@@ -45,6 +45,12 @@ test('the first report produces only a "watching" event', () => {
   ]);
 });
 
+test('before the first inspection, the "watching" event names a problem, but does not say ok', () => {
+  const readText = (report: Report) => eventsBetween(null, report, 7, { awaitsInspection: true }).events[0]?.text;
+  expect(readText(reportWith())).toBe('watching paws: 13 containers');
+  expect(readText(reportWith(h.stopped('redis2')))).toContain('degraded');
+});
+
 test('no events are produced when nothing changed', () => {
   expect(between(reportWith(), reportWith())).toEqual([]);
   const later = assessSnapshot({ ...healthy, at: healthy.at + 400 });
