@@ -7,7 +7,9 @@ import { openTerminal } from '../../helpers/pty.ts';
 import { openTestRecording } from '../../monitor/recordings.ts';
 
 const project = 'screen-overview';
+/** Redis only keeps the published port open. The note on an unused one would take a line of the screen. */
 const script = `
+redis-server --port 3000 --save '' >/dev/null &
 for id in 1 2 3; do printf 'TypeError: no cart %s\\n    at checkout (cart.js:7)\\n' $id; sleep 0.1; done
 while sleep 0.3; do echo "serving with $API_KEY"; [ -e /tmp/flood ] && seq 3000; done`;
 const application = { image: 'paws-top/redis', healthcheck: { disable: true }, labels: { 'paws-top.system': 'none' } };
