@@ -87,13 +87,15 @@ export class OutcomeWatch {
     const findings = running.map((log) => {
       const period = this.#findPeriod(log);
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
-      return (
-        judgeRefusals(log, period, changedAt) ??
-        judgeRequests(log, period, changedAt) ??
-        (isClosed ? judgeWait(log, running, period) : null)
-      );
+      const symptoms = [
+        judgeRefusals(log, period, changedAt),
+        judgeRequests(log, period, changedAt),
+        isClosed ? judgeWait(log, running, period) : null,
+      ].filter((symptom) => symptom !== null);
+      // A note must not hide a problem.
+      return symptoms.find(({ level }) => level !== 'ok') ?? symptoms[0];
     });
-    return findings.filter((finding) => finding !== null);
+    return findings.filter((finding) => finding !== undefined);
   }
 
   listUnchecked(): readonly string[] {

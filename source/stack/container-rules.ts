@@ -77,9 +77,9 @@ export const formatContainerLabel = (
 
 type Remark = ServiceRemark & { readonly container: SnapshotContainer };
 
-/** More than three containers with the same problem share one reason. */
+/** More than three containers with the same problem and fix share one reason. */
 function toReasons(remarks: readonly Remark[], upCommand: string): readonly Finding[] {
-  return [...Map.groupBy(remarks, ({ text }) => text).values()].flatMap((group) => {
+  return [...Map.groupBy(remarks, ({ text, fix }) => `${text}\n${fix}`).values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined || group.length <= 3) return group.map((remark) => toReason(remark, upCommand));
 

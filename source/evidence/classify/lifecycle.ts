@@ -1,9 +1,11 @@
 /** Reads from a log whether its program starts, is ready, or has crashed. Most signs only qualify what its sockets show. */
 import { clip, sanitizeLine } from '../../base/format.ts';
+import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { findLastError } from '../../logs/last-error.ts';
 import type { LogSigns } from '../../model/service.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { withoutValues } from './error-list.ts';
+import { isOverdue, measureRun } from './recurrence.ts';
 import { parseResponseStatus } from './responses.ts';
 
 /** What nodemon, `node --watch`, Django, Puma's master, PM2, Deno and `dotnet watch` log when they outlive the program. */
@@ -54,11 +56,13 @@ function classifyLine(text: string, hasReloader: boolean): Phase {
   return bootPattern.test(text) ? 'booting' : 'unknown';
 }
 
+const isAnswer = (text: string): boolean => parseResponseStatus(text) !== null && !outgoingPattern.test(text);
 const isContinuation = (text: string): boolean => /^(?:\s\s|\s(?:at|from) |[}\])^]|npm |$)/.test(text);
 const toText = ({ text }: TimedLine): string => {
   const start = text.slice(0, maxLineLength);
   const indent = /^(?:\t|\s\s)/.test(start) ? '  ' : '';
-  return indent + sanitizeLine(start).trim();
+  // With a terminal, `node --watch` clears it with ESC c before "Restarting" (lib/internal/main/watch_mode.js).
+  return indent + sanitizeLine(stripEscapeSequences(start)).trim();
 };
 
 const changePattern = /start|load|listen|ready|crash|fail|error|exception|panic|fatal|kill|exit|fault/i;
@@ -91,11 +95,13 @@ export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv
   const error =
     phase === 'error' || phase === 'crashed' || isRetrying ? findError(lines.slice(attemptStart), attempt) : null;
   const lastNewLine = lines[attemptStart + findLastNewIndex(attempt)];
+  const answerTimes = lines.filter((_, index) => isAnswer(texts[index] ?? '')).map(({ at }) => at);
+  const isStillAnswering = phase === 'ready' && !isOverdue(measureRun(answerTimes), now);
 
   return {
     phase,
     announcedPorts: [...new Set(ports)],
-    hasAnswered: readyLines.some((text) => parseResponseStatus(text) !== null && !outgoingPattern.test(text)),
+    hasAnswered: answerTimes.length > 0 && !isStillAnswering,
     quietMs: Math.max(0, Math.round(now - (lastNewLine?.at ?? startedAt))),
     error: error && clip(withoutValues({ kind: 'unknown', text: redact(error), statement: null }), 300),
     server: serverPattern.exec([...argv, ...texts].join('\n'))?.[0].toLowerCase() ?? null,

@@ -1,3 +1,5 @@
+/** Quotes why a member's container has stopped by itself. */
+
 import { idOf } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { chooseQuotes, type QuoteInput, type Quotes, toQuotedText } from './quotes.ts';

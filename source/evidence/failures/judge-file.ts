@@ -5,7 +5,7 @@ import { isOpaquePath } from '../../platform/host-paths.ts';
 import { isAnonymousVolume, isWithinFolder } from '../../platform/storage.ts';
 import { containersRiskyFixes } from '../../systems/advice/risky-fixes/containers.ts';
 import { type FileFacts, type FoundFile, findMount, type Mount, type UserIds } from './observe-file.ts';
-import { formatRecreate, formatRestart, thenApply, thenBuild } from './steps.ts';
+import { formatRecreate, formatRestart, isFromCompose, thenApply, thenBuild } from './steps.ts';
 import type { Diagnosis, ErrorLine, FailingService, FileSubject } from './types.ts';
 
 export type FileCase = FileSubject & FileFacts & Pick<ErrorLine, 'origin'> & { readonly service: FailingService };
@@ -53,10 +53,11 @@ function judgeCreatedFolder({ file, kind, complaint, service }: FileCase): Diagn
   const source = findHostPath(file.path, service);
   if (source === null || findMount(service.details, file.path)?.destination !== file.path) return null;
 
+  const step = `Put the file in place of the directory ${source}, or correct the mount`;
   // The container keeps a folder as the mount point, on which no file can be mounted.
   return {
     text: `${file.path} is an empty directory, which the engine creates if the file to mount is missing`,
-    fix: `Put the file in place of the directory ${source}, or correct the mount. Then run:\n${formatRecreate(service)}`,
+    fix: isFromCompose(service) ? `${step}. Then run:\n${formatRecreate(service)}` : thenApply(step, service),
   };
 }
 
@@ -191,7 +192,7 @@ function judgeHidden({ hidden, service }: FileCase): Diagnosis | null {
   }
 
   const stale = `${text}; a volume is filled only when it is new`;
-  if (packages === undefined) return { text: stale };
+  if (packages === undefined || !isFromCompose(service)) return { text: stale };
   if (!isAnonymousVolume(name))
     return { text: stale, fix: thenApply('Give that volume a new name in the Compose file', service) };
 

@@ -2,7 +2,7 @@
 import { quoteForShell } from '../../base/shell.ts';
 import type { FailingService } from './types.ts';
 
-const isFromCompose = ({ details }: FailingService): boolean => details.origin.folder !== undefined;
+export const isFromCompose = ({ details }: FailingService): boolean => details.origin.folder !== undefined;
 
 export const thenApply = (step: string, service: FailingService): string =>
   isFromCompose(service) ? `${step}, then run: ${service.upCommand}` : `${step}, then create the container again.`;

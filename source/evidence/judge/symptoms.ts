@@ -39,7 +39,7 @@ const quote = ({ name, redact }: ClassifiedLog, text: string): string =>
  * Failed requests are over when one succeeds. If they have only stopped, they remain the last known result, which is
  * a note once a service has restarted or reloaded (at `changedAt`), because that may have been the repair.
  */
-export function judgeRequests(log: ClassifiedLog, { since, now }: Period, changedAt = 0): Finding | null {
+export function judgeRequests(log: ClassifiedLog, { since, now }: Period, changedAt: number): Finding | null {
   const startedAt = findStartedAt(log);
   const responses = log.responses.filter(({ at }) => at > Math.max(since, startedAt));
   const failures = responses.filter(

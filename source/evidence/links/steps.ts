@@ -6,7 +6,8 @@ import { pairServers } from '../../config/clients/strings.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { LinkProblem } from '../../model/link.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { parseListeningPorts, readTcpSocketTables } from '../../platform/processes.ts';
+import { readTcpSocketTables } from '../../platform/processes.ts';
+import { parseListeners } from '../../platform/sockets.ts';
 import {
   adviseSetting,
   findSourceAddress,
@@ -153,11 +154,10 @@ async function checkListener(
 
   const read = () => readTcpSocketTables({ id: details.container.id, pid: details.pid }, command);
   const table = (await unchecked.attempt(`the listeners of ${name}`, read)) ?? '';
-  const open = parseListeningPorts(table);
+  const { open, loopback } = parseListeners(table);
   if (open.includes(port)) return null;
 
-  const isOnLoopback = parseListeningPorts(table, { includesLoopback: true }).includes(port);
-  if (isOnLoopback) {
+  if (loopback.includes(port)) {
     if (sharesLoopback(client, server)) return null;
     const postgresSetting = server.access.postgres === null ? 'listen_addr to *' : "listen_addresses to '*'";
     const setting = server.protocol === 'postgres' ? postgresSetting : 'bind to 0.0.0.0';

@@ -72,7 +72,8 @@ export class ServiceRun {
       return ageMs >= (isRemote ? pauseMs.remote : pauseMs.changing);
     if (this.observed?.state !== 'running') return false;
     if (this.#hasSignal) return ageMs >= pauseMs.working;
-    return ageMs >= (this.#isFailing ? pauseMs.failing : maxAgeMs);
+    const hasTimedOut = this.failures.get('ports')?.kind === 'timeout';
+    return ageMs >= (this.#isFailing || hasTimedOut ? pauseMs.failing : maxAgeMs);
   }
 
   /** Connections come and go, so a port that is served has closed only if there are fewer sockets than ever before. */

@@ -161,7 +161,13 @@ function findEndedServer(input: Input, { open }: Listeners, subject: string): Se
   const wasServed = closedMs !== null || isAnnounced || (expected.length > 0 && log?.hasAnswered === true);
   const hasError = log?.error != null && container.health !== 'healthy';
   const loggedError = log?.error;
-  if (wasServed && (isWanted || hasError)) return toFailure(`no longer listens on ${subject}`, { loggedError });
+  if (wasServed && (isWanted || hasError)) {
+    const text =
+      closedMs === null
+        ? `does not listen on ${subject}, although its log suggests that it did`
+        : `no longer listens on ${subject}`;
+    return toFailure(text, { loggedError });
+  }
   if (hasError && (isPublished || input.hasFailingDependent))
     return toFailure(`has logged an error, and does not listen on ${subject}`, { loggedError });
   return null;

@@ -186,3 +186,16 @@ test('a health check uses another port, and a published port is taken', () => {
   expect(judge('localhost', 8080, { origin: 'health-check' })?.text).toMatch(/8080.* 80$/);
   expect(judge('0.0.0.0', 8080, { kind: 'published-port' })?.text).toContain('paws-api-1');
 });
+
+test.each([
+  [noPackage, volume('/app/node_modules')],
+  ["EISDIR: read '/app/a.json'", bind('/shop/a.json', '/app/a.json')],
+])(
+  "after %s, a container that Compose did not create gets no command for the folder's project",
+  async (error, mount) => {
+    const entries = { '/app/a.json': file('', { kind: 'folder', isEmpty: true }) };
+    const diagnosis = await setUp({ origin: {}, mounts: [mount] }, entries).diagnose(error);
+    expect(diagnosis?.text).toContain(mount.destination);
+    expect(diagnosis?.fix ?? '').not.toContain('paws-top');
+  },
+);

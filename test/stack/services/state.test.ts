@@ -108,6 +108,11 @@ test.for<[string, string, Situation]>([
   ['PHP-FPM with a spare port', 'serving', { open: [9000] }],
   ['an error of a request', 'serving', { open: [3000], log: [ready, ...crash] }],
   ['a repaired crash', 'serving', { open: [3000], log: [...nodemonCrash, restart] }],
+  [
+    'a repaired crash under node --watch',
+    'serving',
+    { open: [3000], log: [...crash, "\x1b[31mFailed running 'app.js'", "\x1bc\x1b[32mRestarting 'app.js'"] },
+  ],
   ['a dev container', 'running', { uptimeMs: 0, observed: { isIdle: true } }],
   ['a dev container whose server was ended', 'running', { observed: { isIdle: true, closedMs: 9_000 } }],
   ['a worker with a debugger and a failed job', 'running', { ports: [9229], loopback: [9229], log: crash }],
@@ -182,6 +187,21 @@ test.for<[string, string]>([
   ['Watching for file changes with StatReloader', 'runserver 0.0.0.0:3000'],
 ])('after %j, the fix names the option', ([line, option]) => {
   expect(judge({ loopback: [3000], log: [line] }).remarks[0]?.fix).toContain(option);
+});
+
+test.for<[string, string, number]>([
+  ['go on', 'running', 60_000],
+  ['have ended', 'failing', 70_000],
+])('with a closed port and logged requests that %s, a service is %s', ([, state, now]) => {
+  const lines = Array.from({ length: 60 }, (_, id) => ({ at: id * 1_000, text: `GET /orders/${id} 200` }));
+  const log = readLogSigns(lines, { startedAt: 0, now, argv: [], redact: String });
+  expect(judge({ uptimeMs: now, observed: { log } }).state).toBe(state);
+});
+
+test('only a service that was seen to listen is said to listen no longer', () => {
+  const log = ['GET /orders/1 200'];
+  expect(judge({ log }).remarks[0]?.text).not.toContain('no longer');
+  expect(judge({ log, observed: { closedMs: 3_000 } }).remarks[0]?.text).toContain('no longer');
 });
 
 test("Docker's resolver is no listener, and a port that is also open is not hidden", () => {
