@@ -2,9 +2,9 @@ import type { EventInput, StackEvent } from '../base/events.ts';
 import type { Container } from '../base/topology.ts';
 import { containerEventSourceOf, type PlatformConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerEvent, ContainerEventType } from '../platform/container.ts';
-import { runningActionOn } from '../stack/announced-actions.ts';
 import { engineEventToChangeEvent } from '../stack/container-differences.ts';
 import { formatContainerLabel } from '../stack/container-rules.ts';
+import { runningActionOn } from '../stack/incident-signals.ts';
 import type { createShutdownTracker } from './engine-times.ts';
 
 /**

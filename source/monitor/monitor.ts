@@ -16,11 +16,17 @@ import { assessSnapshot } from '../stack/assess.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import type { StartAndStopTracker } from '../stack/start-and-stop.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
-import { type PollTrigger, reportFingerprint, triggerOfContainerEvents, triggerOfEvents } from './adaptive-polling.ts';
+import {
+  createPollScheduler,
+  type PollTrigger,
+  reportFingerprint,
+  triggerOfContainerEvents,
+  triggerOfEvents,
+} from './adaptive-polling.ts';
 import { createMonitorEventAttributor } from './attribution.ts';
 import { createDeferredCall } from './deferred-call.ts';
 import { createShutdownTracker } from './engine-times.ts';
-import { createEventLog, type PastIncidentLookup } from './event-log.ts';
+import { createEventLog, createRequestTimeLookup, type PastIncidentLookup } from './event-log.ts';
 import { restrictAccessToCluster, selectClusterInSnapshot } from './focus.ts';
 import { createHeartbeatController } from './heartbeat.ts';
 import { createMetricHistory } from './history.ts';
@@ -35,10 +41,8 @@ import {
   updateContainerStates,
 } from './merge-discovery.ts';
 import { type PlatformWatcher, watchPlatform } from './platform-watch.ts';
-import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';
 import { createSnapshotHistory } from './recording/snapshot-history.ts';
-import { createRequestTimeLookup } from './request-times.ts';
 import { createResourceUsageTracker, type SamplePurpose } from './resource-usage.ts';
 import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';

@@ -1,8 +1,7 @@
 import type { StackComponent, StackEvent } from '../base/events.ts';
 import type { Incident } from '../model/incident.ts';
-import { isAnnouncedActionOver } from './announced-actions.ts';
 import { isWriteTarget, listComponentDependencies, systemSupportedBy, writerRoleOf } from './components.ts';
-import { componentOf, toIncidentSignal } from './incident-signals.ts';
+import { componentOf, isAnnouncedActionOver, toIncidentSignal } from './incident-signals.ts';
 import {
   addIncidentEvent,
   closeIncident,

@@ -2,11 +2,11 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Topology } from '../../source/base/topology.ts';
 import {
   createAdaptivePolling,
+  createPollScheduler,
   reportFingerprint,
   triggerOfContainerEvents,
   triggerOfEvents,
 } from '../../source/monitor/adaptive-polling.ts';
-import { createPollScheduler } from '../../source/monitor/poll-scheduler.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { systemNames } from '../../source/systems/by-system.ts';
 import * as h from '../helpers/snapshots.ts';

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EventInput } from '../../source/base/events.ts';
-import { createEventLog } from '../../source/monitor/event-log.ts';
-import { createRequestTimeLookup } from '../../source/monitor/request-times.ts';
+import { createEventLog, createRequestTimeLookup } from '../../source/monitor/event-log.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 const leader = (value: string | null): EventInput => ({

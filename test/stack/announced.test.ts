@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runningActionOn } from '../../source/stack/announced-actions.ts';
+import { runningActionOn } from '../../source/stack/incident-signals.ts';
 import { eventOf } from '../helpers/events.ts';
 
 const started = eventOf({

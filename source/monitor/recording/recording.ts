@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { EventCode, StackEvent } from '../../base/events.ts';
 import type { Incident } from '../../model/incident.ts';
-import { isActionAnnouncement } from '../../stack/announced-actions.ts';
+import { isActionAnnouncement } from '../../stack/incident-signals.ts';
 import { deriveIncidents } from '../../stack/incidents.ts';
 import type { SnapshotHistory } from '../types.ts';
 import { decompressJson } from './recording-compression.ts';

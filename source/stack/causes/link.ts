@@ -1,17 +1,128 @@
-/** Links each finding to the one that explains it. */
+/** Links each finding to the one that explains it, along the dependencies between containers, members and systems. */
 
 import { conditionOf, type Finding, idOf, withoutFix } from '../../model/finding.ts';
 import type { LinkStep } from '../../model/link.ts';
 import { isSameFinding } from '../../model/member-reasons.ts';
 import type { Report } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { findExplanation, withExplanation } from './explanations.ts';
+import { hasFailed } from '../project-rules.ts';
+import { findExplanation, isLoggedAbout, withExplanation } from './explanations.ts';
+import type { Kind } from './kinds.ts';
+import type { Member } from './place.ts';
 import { type PlacedFinding, placeFinding } from './place.ts';
-import { type Explains, possibleCauses, rulesDespiteQuote } from './rules.ts';
 
 // Each finding gets a kind from its code, and a place in the stack. `possibleCauses` lists rules for each kind, and the
 // first other finding that satisfies one becomes the cause. For example, a stopped primary explains a replica that does
 // not stream, which in turn explains that replica's lag.
+
+/** A rule that tells whether one finding is the cause of another. Each is named from the effect's point of view. */
+type Explains = (cause: PlacedFinding, effect: PlacedFinding) => boolean;
+
+const overlap = (a: readonly Member[], b: readonly Member[]): boolean => a.some((member) => b.includes(member));
+const isOut = ({ kind }: PlacedFinding): boolean => kind === 'stopped' || kind === 'silent';
+const isDown = ({ finding }: PlacedFinding): boolean => finding.level === 'down';
+const isSameContainer: Explains = (cause, effect) =>
+  cause.container !== undefined && cause.container === effect.container;
+const isSameMember: Explains = (cause, effect) => cause.member !== undefined && cause.member === effect.member;
+const isSameCluster: Explains = (cause, effect) => overlap(cause.cluster, effect.cluster);
+const hasNoLeader = (placed: PlacedFinding): boolean =>
+  placed.kind === 'leaderless' || (isOut(placed) && placed.isLeader);
+
+const hostIsLost: Explains = (cause, effect) => cause.kind === 'host' && effect.isOnLostHost;
+const platformStopsMember: Explains = (cause, effect) => cause.kind === 'platform' && isSameContainer(cause, effect);
+const memberIsExhausted: Explains = (cause, effect) => cause.kind === 'exhausted' && isSameMember(cause, effect);
+const memberIsOut: Explains = (cause, effect) => isOut(cause) && isSameContainer(cause, effect);
+const memberIsDetached: Explains = (cause, effect) => cause.kind === 'detached' && isSameMember(cause, effect);
+const memberIsHeld: Explains = (cause, effect) => cause.kind === 'held' && isSameMember(cause, effect);
+const memberIsDown: Explains = (cause, effect) =>
+  isDown(cause) && cause.kind !== 'clients' && isSameMember(cause, effect);
+const addressIsStale: Explains = (cause, effect) => cause.kind === 'stale' && isSameMember(cause, effect);
+const peerIsOut: Explains = (cause, effect) => isOut(cause) && isSameCluster(cause, effect);
+const peerIsObstructed: Explains = (cause, effect) => cause.kind === 'obstructed' && isSameCluster(cause, effect);
+const peerIsMisidentified: Explains = (cause, effect) => cause.kind === 'misidentified' && isSameCluster(cause, effect);
+const peerIsDetached: Explains = (cause, effect) => cause.kind === 'detached' && isSameCluster(cause, effect);
+const leaderIsLost: Explains = (cause, effect) => hasNoLeader(cause) && isSameCluster(cause, effect);
+const databaseLostLeader: Explains = (cause, effect) =>
+  (hasNoLeader(cause) || cause.kind === 'misdirected') && overlap(cause.coordinators, effect.cluster);
+const coordinatorIsDown: Explains = (cause, effect) => isDown(cause) && overlap(cause.cluster, effect.coordinators);
+const serverIsDown: Explains = (cause, effect) => isDown(cause) && overlap(cause.cluster, effect.servers);
+const serversHaveNoLeader: Explains = (cause, effect) => hasNoLeader(cause) && overlap(cause.cluster, effect.servers);
+const serverIsOut: Explains = (cause, effect) => isOut(cause) && overlap(cause.cluster, effect.servers);
+/** The loss of a replica or of one of several proxies explains no more than a degraded route. */
+const replicaIsOut: Explains = (cause, effect) => !isDown(effect) && serverIsOut(cause, effect);
+const proxyIsDown: Explains = (cause, effect) => cause.servers.length > 0 && serverIsDown(cause, effect);
+const proxyIsOut: Explains = (cause, effect) => cause.servers.length > 0 && serverIsOut(cause, effect);
+
+const clientIsFailing: Explains = (cause, effect) => cause.kind === 'failing' && isSameContainer(cause, effect);
+
+const serviceIsClosed: Explains = (cause, effect) => cause.kind === 'closed' && isSameContainer(cause, effect);
+/** A gateway passes on the failures of the services that it depends on, or that its error names. */
+const upstreamIsOut: Explains = (cause, effect) => {
+  const service = cause.container?.service;
+  if (!/requests-failing|client-waiting/.test(effect.finding.code) || service == null) return false;
+  if (!['closed', 'absent', 'failing'].includes(cause.kind ?? '') || isSameContainer(cause, effect)) return false;
+  const isNamed = effect.finding.evidence?.some((line) => line.includes(`//${service}:`));
+  return isNamed === true || effect.container?.dependencies?.includes(service) === true;
+};
+const hasOwnDiagnosis: Explains = (cause, effect) =>
+  clientIsFailing(cause, effect) && cause.finding.code !== 'containers.requests-failing';
+const answersAreOld: Explains = (cause, effect) =>
+  effect.finding.code === 'containers.requests-failing' && serviceIsClosed(cause, effect);
+
+/** What makes clients fail or wait, although their server is only degraded. A risk, such as a skewed clock, does not. */
+const hindersClients = (placed: PlacedFinding): boolean =>
+  isOut(placed) ||
+  /\.(?:entry-point-failed|limit-reached|connections-\w+|lock-wait|pool-exhausted|clients-waiting|no-server|writes-[\w-]+|stale-\w+|database-disabled|all-servers-disabled|no-leader-connection|certificate-expired|member-error|link-down)$/.test(
+    placed.finding.code,
+  );
+const dependencyIsDown: Explains = ({ finding: cause }, { finding: { dependsOn } }) =>
+  cause.level === 'down' &&
+  dependsOn !== undefined &&
+  (cause.code === 'containers.proxy-failed' || dependsOn.systems.some((system) => system === cause.system));
+const dependencyHinders: Explains = (cause, { finding: { dependsOn } }) =>
+  dependsOn?.systems.some((system) => system === cause.finding.system) === true &&
+  hindersClients(cause) &&
+  (dependsOn.member === null ||
+    (cause.finding.member ?? dependsOn.member) === dependsOn.member ||
+    (cause.servers.length > 0 && !isOut(cause)));
+const linkIsCut: Explains = (cause, effect) =>
+  cause.finding.code === 'containers.link-idle-timeout' &&
+  effect.finding.dependsOn !== undefined &&
+  isSameContainer(cause, effect);
+/** The server's log has the error that a client's finding quotes and repairs. */
+const clientHasSameError: Explains = ({ kind, finding }, effect) =>
+  kind === 'failing' && finding.fix !== undefined && isLoggedAbout(effect.finding, finding);
+const isAwaited: Explains = ({ container }, { awaitedServices }) =>
+  container !== undefined && container.waitsFor === undefined && awaitedServices.has(container.service);
+const awaitedHasFailed: Explains = (cause, effect) =>
+  cause.container !== undefined && hasFailed(cause.container) && isAwaited(cause, effect);
+/** Compose starts no container that depends on one that has failed. Without the files, any failure may be that one. */
+const dependencyHasFailed: Explains = ({ container }, effect) =>
+  effect.container?.state === 'created' &&
+  effect.awaitedServices.size === 0 &&
+  container !== undefined &&
+  (container.health === 'unhealthy' || container.state === 'restarting' || Boolean(container.exitCode));
+
+/** What can explain each kind of finding, the most direct first. */
+const possibleCauses: Readonly<Partial<Record<Kind, readonly Explains[]>>> = {
+  stopped: [hostIsLost, platformStopsMember, memberIsExhausted, awaitedHasFailed, isAwaited],
+  silent: [hostIsLost, platformStopsMember, memberIsExhausted, coordinatorIsDown],
+  leaderless: [coordinatorIsDown, peerIsOut, peerIsObstructed, peerIsMisidentified],
+  uncoordinated: [coordinatorIsDown],
+  detached: [memberIsExhausted, memberIsOut, leaderIsLost, coordinatorIsDown, peerIsMisidentified],
+  lagging: [memberIsHeld, memberIsDetached],
+  short: [peerIsOut, peerIsDetached],
+  reacting: [databaseLostLeader],
+  unrouted: [addressIsStale, serverIsDown, serversHaveNoLeader, replicaIsOut],
+  clients: [memberIsExhausted, memberIsDown, proxyIsDown, serverIsDown, proxyIsOut, clientIsFailing, serviceIsClosed],
+  failing: [dependencyIsDown, dependencyHinders, linkIsCut, answersAreOld, upstreamIsOut],
+  closed: [hasOwnDiagnosis],
+  absent: [clientIsFailing, awaitedHasFailed, isAwaited, dependencyHasFailed],
+  repeated: [memberIsOut, memberIsDetached, leaderIsLost, coordinatorIsDown, clientIsFailing, clientHasSameError],
+};
+
+/** A client's exit is still an effect of its failing link, which says more than the quote. */
+const rulesDespiteQuote: readonly Explains[] = [clientIsFailing, hasOwnDiagnosis, serviceIsClosed, upstreamIsOut];
 
 /** Adds to each finding what an inspection has quoted for it, and its cause. A finding with a quote explains itself. */
 export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, report: Report): readonly Finding[] {
