@@ -52,6 +52,20 @@ function completeUrl(name: string, variables: Env): string {
   return url.replace(/(?<=:\/\/)([^:/?@]+):?@/, `$1:${encodeURIComponent(settings.password ?? '')}@`);
 }
 
+/** A standard address hides all other forms, also those of the other system, which the verdict then does not cover. */
+function warnOfUnusedSystem(path: string, variables: Env): void {
+  const names = findUrlVariables(variables);
+  const hasPostgres = names.includes('DATABASE_URL') || serverVariables.some((name) => variables[name]);
+  const hasRedis = names.includes('REDIS_URL');
+  const unused = readClientSettings(variables).find(({ protocol }) =>
+    protocol === 'postgres' ? !hasPostgres : !hasRedis,
+  );
+  if (unused === undefined) return;
+
+  const missing = hasPostgres ? 'REDIS_URL' : 'DATABASE_URL';
+  warnOnce(sanitizeLine(`${path}: no address is taken from ${unused.variable}; to add its server, set ${missing}`));
+}
+
 /** Returns the addresses in the file of `--env-file`, and copies its PG variables into `env`. @throws StackError `usage` */
 export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv, content?: Env): Promise<readonly string[]> {
   // The file may be a pipe, which can be read only once.
@@ -65,6 +79,7 @@ export async function loadEnvFile(path: string, env: NodeJS.ProcessEnv, content?
     if (variables[name] && !names.includes(name))
       warnOnce(sanitizeLine(`${path}: ${name} is ignored: it is not an address of PostgreSQL or Redis`));
   }
+  if (hasStandardAddress(variables)) warnOfUnusedSystem(path, variables);
 
   const addresses = names.map((name) => completeUrl(name, variables));
   const hasServerVariable = serverVariables.some((name) => variables[name]);
