@@ -1,5 +1,6 @@
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import { assertNameIsFree } from '../../actions/project/included/checks.ts';
+import { meansIncludedStack, selectProjectName, suggestFolder } from '../../actions/project/intended-project.ts';
 import { createLeadershipMover, type LeadershipMover } from '../../actions/project/leadership-mover.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { formatCommands, planTakeDown, type TakeDownPlan, takeDown } from '../../actions/project/take-down.ts';
@@ -17,7 +18,6 @@ import { runStackCommand } from '../until-aborted.ts';
 import { printPlan, requireConsent } from './confirm.ts';
 import type { StackCommandOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
-import { meansIncludedStack, selectProjectName, suggestFolder } from './select-project.ts';
 
 export type DownOptions = StackCommandOptions & {
   readonly volumes: boolean;

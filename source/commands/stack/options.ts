@@ -1,9 +1,9 @@
+import type { ProjectSelection } from '../../actions/project/intended-project.ts';
 import type { ActionDependenciesOpener } from '../../actions/project/leadership-mover.ts';
 import type { ProgressOutput } from '../../actions/project/progress.ts';
 import type { ReadinessCheck } from '../../actions/project/up/wait.ts';
 import type { RunSubprocess } from '../../base/process/run.ts';
 import type { connectPlatform } from '../../platform/connect.ts';
-import type { ProjectSelection } from './select-project.ts';
 
 export type StackCommandOptions = ProjectSelection & {
   readonly host: string | null;

@@ -4,6 +4,7 @@ import { openSync } from 'node:fs';
 import process from 'node:process';
 import { WriteStream } from 'node:tty';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
+import { createLocalImageBuilder } from '../../actions/project/included/local-images.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { logIgnoredError } from '../../base/debug.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
@@ -16,7 +17,6 @@ import type { Platform } from '../../platform/platform.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { invalidValueError } from '../flags.ts';
 import type { DownOptions } from './down.ts';
-import { createLocalImageBuilder } from './local-images.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
 

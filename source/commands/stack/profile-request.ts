@@ -1,4 +1,6 @@
 /** Interprets the arguments of `profile`. */
+
+import { selectProjectName } from '../../actions/project/intended-project.ts';
 import type { ProfileRequest } from '../../actions/project/profile/selection.ts';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { requireProfile } from '../../platform/compose/active-profile.ts';
@@ -10,7 +12,6 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { listEngine } from '../target/engine-stacks.ts';
 import { includedProfiles } from './arguments.ts';
-import { selectProjectName } from './select-project.ts';
 
 /** @throws StackError `usage` */
 export function parseProfileRequest(

@@ -1,4 +1,10 @@
 import { defaultIncludedProfile } from '../../actions/project/included/checks.ts';
+import {
+  loadGivenProject,
+  meansIncludedStack,
+  selectProjectName,
+  suggestFolder,
+} from '../../actions/project/intended-project.ts';
 import { createLeadershipMover } from '../../actions/project/leadership-mover.ts';
 import { StackError } from '../../base/errors.ts';
 import { retryOnce } from '../../base/wait.ts';
@@ -14,7 +20,6 @@ import { runStackCommand } from '../until-aborted.ts';
 import { findOwnProjectFlag } from './arguments.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
-import { loadGivenProject, meansIncludedStack, selectProjectName, suggestFolder } from './select-project.ts';
 import { startProfile, startProject } from './up-change.ts';
 
 /**

@@ -1,4 +1,5 @@
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
+import { loadGivenProject } from '../../actions/project/intended-project.ts';
 import { errorCodeOf, StackError, shellExitCodes } from '../../base/errors.ts';
 import { startAddressPrefix } from '../../config/startup.ts';
 import { assertValidProjectFiles } from '../../model/snapshot.ts';
@@ -10,7 +11,6 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { announceProject } from '../target/announce.ts';
 import { warnIfOtherProject } from '../target/other-project.ts';
 import { runUntilAborted } from '../until-aborted.ts';
-import { loadGivenProject } from './select-project.ts';
 
 /**
  * Opens the selected stack's action dependencies for a backup or restore, runs `use`, then closes them. Returns the

@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { selectProjectName } from '../../../source/commands/stack/select-project.ts';
+import { selectProjectName } from '../../../source/actions/project/intended-project.ts';
 import { setComposeFlags } from '../../../source/config/startup.ts';
 import { listComposePaths, listNamedEnvFiles } from '../../../source/platform/compose/compose-files.ts';
 import { listNotices, listOfferedFiles } from '../../../source/platform/compose/project/advice.ts';

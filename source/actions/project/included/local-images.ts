@@ -1,8 +1,8 @@
-import { createComposeRunner, loadComposeProject } from '../../platform/compose/compose.ts';
-import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
-import { connectPlatform } from '../../platform/connect.ts';
-import type { DeployOptions, WithBuiltImages } from '../../platform/deployment.ts';
-import { openEngineInstaller } from '../../platform/providers.ts';
+import { createComposeRunner, loadComposeProject } from '../../../platform/compose/compose.ts';
+import { listComposeProfiles } from '../../../platform/compose/compose-file.ts';
+import { connectPlatform } from '../../../platform/connect.ts';
+import type { DeployOptions, WithBuiltImages } from '../../../platform/deployment.ts';
+import { openEngineInstaller } from '../../../platform/providers.ts';
 
 type Options = DeployOptions & { readonly env: NodeJS.ProcessEnv; readonly project: string | null };
 
