@@ -6,7 +6,7 @@
 import { StackError } from '../base/errors.ts';
 import type { ContainerChange, StackChange } from '../model/guard.ts';
 import type { StackState } from '../model/view.ts';
-import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/contract/actions/health.ts';
+import { healthyTimeoutMs, waitUntilSystemStable } from '../systems/contract/actions/health.ts';
 import type { LeadershipOperations, MemberOutage } from '../systems/contract/actions/operations.ts';
 import {
   cancelChoice,
@@ -24,6 +24,7 @@ import type {
 } from '../systems/contract/actions/types.ts';
 import { describeOutageEffects } from './container-effects.ts';
 import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
+import { waitUntilServing } from './service-wait.ts';
 
 /** An operation that takes containers down, or restarts them, one at a time. */
 export type ContainerOperation = MemberOutage & {
@@ -190,7 +191,7 @@ async function runOnTarget(
     (other) => other !== target && memberOfTarget(other, before)?.system === member?.system,
   );
   if (operation.isTemporary && (member !== null || !operation.waitsForContainer))
-    await waitUntilHealthy(running, target, since);
+    await waitUntilServing(running, target, since);
 
   // Let the system recover after a restart, and before it loses another member, unless the user accepted downtime.
   const needsStableSystem = choice !== 'anyway' && (operation.isTemporary || hasMoreInSystem);

@@ -64,7 +64,8 @@ export async function changeContainers(
   let after = before;
   try {
     for (const call of calls.filter((other) => !isImageCall(other))) {
-      if (call.awaits.length > 0) await waitForContainers(engine.platform, findAwaited(call, await list()), running);
+      if (call.awaits.length > 0)
+        await waitForContainers(engine.platform, findAwaited(call, await list()), running, acceptClosedPorts);
       await runCall(change, call, running);
     }
   } catch (error) {
@@ -106,6 +107,9 @@ function delayAbort(signal: AbortSignal | undefined): AbortSignal {
   signal?.addEventListener('abort', abortLater, { once: true });
   return delayed.signal;
 }
+
+/** A condition of `depends_on` says nothing about ports. The wait after the change judges those. */
+const acceptClosedPorts = async (): Promise<boolean> => true;
 
 const findAwaited = ({ awaits }: ComposeCall, containers: readonly ContainerDetails[]): readonly AwaitedContainer[] =>
   containers

@@ -1,7 +1,8 @@
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { createProject, server } from '../../actions/project/own-project.ts';
+import { after, createProject, job, server } from '../../actions/project/own-project.ts';
 import { database } from '../../actions/project/shop.ts';
+import { withActions } from '../../helpers/action-driver.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
@@ -48,7 +49,34 @@ test("up fails with the verdict's diagnosis, unless it is accepted or its fix is
   expect((await project.status()).containers).toMatchObject([{ serviceState: 'serving' }]);
 });
 
+test('a restart waits for the port, and fails if clients cannot reach it', async () => {
+  const code = `console.log('compiling');
+    setTimeout(() => { if (require('fs').existsSync('/tmp/local')) { ${listen('localhost')} } else { ${listen('::')} } }, 4000)`;
+  const project = create({ web: node(code, published) });
+  expect((await project.paws('up .')).code).toBe(0);
+
+  await withActions(async ({ act }) => {
+    expect((await act('container.restart', { on: 'web' })).progress).toMatchObject({ stage: 'done' });
+    expect((await project.compose('logs')).stdout.match(/listening/g)).toHaveLength(2);
+    await project.exec('web', 'touch', '/tmp/local');
+    expect((await act('container.restart', { on: 'web' })).progress).toMatchObject({ stage: 'failed' });
+  }, project.name);
+});
+
 if (runsLongScenarios()) {
+  test("a healthy dependency's accepted port does not hold up a start", async () => {
+    const project = create({
+      api: node(listen('localhost'), { ...published, healthcheck: { test: 'true', interval: '1s' } }),
+      migrate: { ...job, depends_on: { api: { condition: 'service_healthy' } } },
+      web: { ...server, ...after('migrate') },
+    });
+    project.write('.paws-top.yaml', { accept: ['containers.not-serving'] });
+    await project.compose('up -d');
+    await project.compose('stop web');
+    const { code, stderr } = await project.paws('up . --service web --yes');
+    expect(code, stderr).toBe(0);
+  });
+
   test.each(['up .', 'up --compose-file compose.yaml'])('%s fails for a server that exits with 0', async (command) => {
     const project = create({ web: mixedServices.daemon, other: server });
     expect((await project.paws(command)).code).toBe(1);
