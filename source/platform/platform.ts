@@ -231,7 +231,7 @@ export type Capabilities = {
   readFile(id: string, path: string): Promise<string>;
   /** Lists a folder of a running or stopped container. @throws StackError `rejected` if it is missing or too large */
   listFolder(id: string, path: string): Promise<readonly string[]>;
-  /** Whether a folder of a running or stopped container is missing or has no entries. @throws StackError */
+  /** Whether a folder of a running or stopped container is missing or has no file at any depth. @throws StackError */
   isFolderEmpty?(id: string, path: string): Promise<boolean>;
   processes(container: ContainerRef): Promise<readonly ContainerProcess[]>;
   /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */

@@ -98,6 +98,7 @@ test('a removal names the data that it leaves behind, and asks about a cache onl
   await project.exec('solr', 'touch', '/var/solr/marker');
   await project.exec('mysql', 'touch', '/var/lib/mysql/marker');
   await project.exec('queue', 'mkdir', '-p', '/var/lib/rabbitmq/mnesia/node');
+  await project.exec('queue', 'touch', '/var/lib/rabbitmq/mnesia/node/marker');
 
   const { code, stdout, stderr } = await project.paws('profile --remove sql --yes');
   expect([code, stdout + stderr]).toEqual([0, expect.stringContaining(String(mysql))]);
@@ -171,4 +172,17 @@ test("a drill's lock stops a reviewed removal, but not a script that cleans up",
   expect(await project.running()).toEqual(['web-1']);
   expect(await project.paws(`down --project ${project.name}`, env)).toMatchObject({ code: 0 });
   expect(await project.running()).toEqual([]);
+});
+
+test("a job that only runs psql has no data in its image's volumes, unlike one that leaves a file", async () => {
+  const { image } = await database();
+  const deepFile = 'cd $$PGDATA; mkdir $$(seq 40); touch last';
+  const project = projectWith({
+    seed: { image, command: 'psql --version' },
+    dump: { image, command: ['sh', '-c', deepFile] },
+  });
+  await project.compose('up');
+  const output = await expectExit(project, 'down . --dry-run');
+  expect(output).toMatch(/dump .*anonymous volume/);
+  expect(output).not.toMatch(/seed .*anonymous volume/);
 });

@@ -1,6 +1,12 @@
 /** What Docker and Podman keep of a container's files (docs.docker.com/engine/storage). */
 import type { ContainerDetails } from '../container.ts';
-import { allDisruptions, type ContainerStorage, type Disruption, type StorageArea } from '../storage.ts';
+import {
+  allDisruptions,
+  type ContainerStorage,
+  type Disruption,
+  isAnonymousVolume,
+  type StorageArea,
+} from '../storage.ts';
 
 type Mount = NonNullable<ContainerDetails['mounts']>[number];
 
@@ -22,7 +28,7 @@ export async function describeEngineStorage(
     if (type !== 'volume' || name === null) return { path, description: 'a folder of the host', lostOn: [] };
     if (await isInMemory(name)) return { path, description: 'a volume that is a tmpfs', lostOn: allDisruptions };
     // Compose attaches an anonymous volume to the container that it recreates, but to none that it creates later.
-    if (/^[0-9a-f]{64}$/.test(name))
+    if (isAnonymousVolume(name))
       return { path, description: `an anonymous volume (${name})`, lostOn: anonymousVolumeLostOn };
     // The included stack pins its tasks to their nodes.
     if (!origin.isReplaceable || origin.isShipped) return { path, description: 'a volume', lostOn: [] };

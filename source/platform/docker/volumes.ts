@@ -36,9 +36,14 @@ async function readFirstEntries(docker: Docker, id: string, path: string): Promi
   return archive === null ? [] : readTarHeaders(archive);
 }
 
+/** An image's volume may come with empty folders, a link, or the mount point of another volume. */
 export async function isFolderEmpty(docker: Docker, id: string, path: string): Promise<boolean> {
-  const entries = await readFirstEntries(docker, id, path);
-  return entries.length <= 1 && entries.every(({ kind }) => kind === 'folder');
+  const archive = await readArchiveHead(docker, id, path);
+  if (archive === null) return true;
+
+  const [root, ...contents] = readTarHeaders(archive);
+  const isWholeArchive = archive.length < headBytes;
+  return isWholeArchive && root?.kind === 'folder' && contents.every(({ kind }) => kind !== 'file');
 }
 
 /**
