@@ -22,8 +22,9 @@ export async function rememberLaunch(
   if (!traitsOf(project).hasUserFiles || (isDown && choice === undefined)) return;
 
   // A service that was added to the file stays unknown until it is started, so that it counts as a change.
+  const wereAllDeclared = lastStart === null && (isDown || !isEditedSinceStart(launch));
   const known = services.filter(
-    ({ containers, remembered }) => lastStart === null || containers.length > 0 || remembered !== undefined,
+    ({ containers, remembered }) => wereAllDeclared || containers.length > 0 || remembered !== undefined,
   );
   const hasServer = (profile: string): boolean =>
     services.some(
@@ -42,6 +43,12 @@ export async function rememberLaunch(
       files: findUnlabelledFiles(service, choice),
     })),
   });
+}
+
+/** Whether a Compose file, included ones too, is newer than every container. An env file adds no service. */
+function isEditedSinceStart({ services, fileTimes }: ProjectLaunch): boolean {
+  const startedAt = Math.max(...services.map(({ containers }) => containers[0]?.createdAt ?? 0));
+  return [...fileTimes].some(([path, changedAt]) => /\.ya?ml$/.test(path) && changedAt > startedAt);
 }
 
 const toPaths = ({ path, overrides, folder, envFiles }: ComposeFilePaths): ComposeFilePaths => ({
