@@ -88,7 +88,15 @@ export function fakeActionDependencies(
   const findCompose = async () => ({ command: ['compose'], version: '2.26.1' });
   const dependencies: ActionDependencies = {
     platform,
-    engine: { platform, env: {}, run, cli, compose: findCompose, mayFetch: false },
+    // The developer's own state may know a project of this name.
+    engine: {
+      platform,
+      env: { XDG_STATE_HOME: '/nonexistent' },
+      run,
+      cli,
+      compose: findCompose,
+      mayFetch: false,
+    },
     env: {},
     project: 'paws',
     access: async () => access,

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
+import { quoteForShell } from '../../source/base/shell.ts';
+import { shippedComposeDir } from '../../source/platform/compose/shipped.ts';
 import {
   diagnoses,
   drillBlockersIn,
@@ -40,7 +42,10 @@ test('the menus for members, profiles and drills match the golden file', { timeo
 });
 
 test('the action previews match the golden file', async () => {
-  await expect(await previewsOn([healthy, ...problemRecording.snapshots])).toMatchFileSnapshot('previews.txt');
+  const previews = await previewsOn([healthy, ...problemRecording.snapshots]);
+  await expect(
+    previews.replaceAll(quoteForShell(`${shippedComposeDir()}/compose.yaml`), '/paws-top/compose/compose.yaml'),
+  ).toMatchFileSnapshot('previews.txt');
 });
 
 test("the doctor's findings match the golden file", async () => {

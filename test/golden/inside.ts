@@ -34,6 +34,7 @@ import { fakePatroni } from '../actions/fake-patroni.ts';
 import { planProfile } from '../actions/profile/plan-profile.ts';
 import { healthyMachine, machineProblemCases } from '../doctor/machine-cases.ts';
 import { stackCases } from '../doctor/stack-cases.ts';
+import { includedProjectWith } from '../helpers/fake-compose.ts';
 import { fullStack } from '../platform/containers.ts';
 import { openScreen, viewOf } from '../ui/screens/screen.ts';
 
@@ -132,7 +133,7 @@ export const profilePlansOn = (snapshot: Snapshot): string =>
       const plan = planProfile(
         {
           systems,
-          project: { name: 'paws', file: composeFile, isShipped: true },
+          project: includedProjectWith(composeFile),
           stackState: { snapshot, report: assessSnapshot(snapshot) },
           containers: snapshot.containers.map((one) => ({ ...one, service: one.service ?? one.name })),
           settings: {},

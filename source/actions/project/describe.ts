@@ -89,14 +89,6 @@ function explainChange({ kind, service, differences }: PlannedChange, names: str
 const formatNames = (services: readonly ServiceFacts[]): string => formatFullList(services.map(({ name }) => name));
 const formatUnique = (names: readonly string[]): string => formatFullList([...new Set(names)].sort());
 
-/** The files are left out, because the plan's last sentence names them. */
-export function formatCalls({ project, calls }: ProjectPlan): readonly string[] {
-  return calls.map(({ profiles, args, services }) => {
-    const profileArgs = profiles.flatMap((profile) => ['--profile', profile]);
-    return sanitizeLine(['docker compose -p', project, ...profileArgs, ...args, ...services].join(' '));
-  });
-}
-
 /** An unset variable matters only where it is about to be used. */
 function describeWarnings(draft: Draft): readonly string[] {
   const { facts, previews, created, concerned } = draft;

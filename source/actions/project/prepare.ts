@@ -15,6 +15,7 @@ import {
   type ComposeInput,
   createInputRedactor,
   createInputRunner,
+  formatComposeCommand,
   type ProjectEngine,
 } from '../../platform/compose/project/config.ts';
 import type { Difference } from '../../platform/compose/project/differences.ts';
@@ -27,11 +28,11 @@ import { toServiceFacts } from './facts.ts';
 import { planProjectChange } from './plan.ts';
 import type { DryRun, DryRunAnswer } from './preview.ts';
 import { findDataInUse } from './shared-data.ts';
-import type { Blocker, ProjectFacts, ProjectPlan, ProjectRequest } from './types.ts';
+import type { Blocker, PrintablePlan, ProjectFacts, ProjectPlan, ProjectRequest } from './types.ts';
 
 /** A plan with what it takes to apply it. Unlike the plan, it holds secrets. */
 export type PreparedChange = {
-  readonly plan: ProjectPlan;
+  readonly plan: PrintablePlan;
   readonly request: ProjectRequest;
   readonly facts: ProjectFacts;
   readonly engine: ProjectEngine;
@@ -112,7 +113,20 @@ export async function prepareChange(
     ...findDataInUse(starting, all, launch.orphans),
     ...(await findTakenPorts(engine, plan, services, all)),
   ];
-  return { plan: { ...plan, blockers }, request, facts, engine, launch, services, inputs, plannedAt, readings };
+  const commands = plan.calls.map((call) =>
+    formatComposeCommand((inputs[call.input] as ComposeInput).project, call.profiles, [...call.args, ...call.services]),
+  );
+  return {
+    plan: { ...plan, blockers, commands },
+    request,
+    facts,
+    engine,
+    launch,
+    services,
+    inputs,
+    plannedAt,
+    readings,
+  };
 }
 
 function describeProject(

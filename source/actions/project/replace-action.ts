@@ -15,7 +15,7 @@ import {
   previewContainerOperation,
   runContainerOperation,
 } from '../container-operation.ts';
-import { formatCalls, summariseChanges } from './describe.ts';
+import { summariseChanges } from './describe.ts';
 import { createAcceptanceCheck } from './diagnosis.ts';
 import { executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';
@@ -43,7 +43,7 @@ const toOperation = (replacements: Replacements, builds: boolean, apply = async 
   isTemporary: true,
   isGraceful: true,
   waitsForContainer: true,
-  commands: (target) => formatCalls((replacements.get(target) as PreparedChange).plan),
+  commands: (target) => (replacements.get(target) as PreparedChange).plan.commands,
   apply,
   pastParticiple: builds ? 'rebuilt' : 'recreated',
 });

@@ -3,7 +3,7 @@ import type { StackChange } from '../../model/guard.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
 import { containerRowOfTarget } from '../../systems/contract/actions/targets.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
-import { formatCalls, summariseChanges } from './describe.ts';
+import { summariseChanges } from './describe.ts';
 import { type Execution, executeChanges } from './execute.ts';
 import { describeToGuard } from './guard.ts';
 import { findUnpreparedStack } from './included/checks.ts';
@@ -76,7 +76,7 @@ export async function previewChange(context: ActionContext, request: Request, la
     effects: [...(await describeInterruptions(change)), ...effects],
     losses,
     table,
-    commands: formatCalls(change.plan),
+    commands: change.plan.commands,
     choices: [{ id: 'go', label }, ...variants],
   });
 }

@@ -9,6 +9,7 @@ import {
   type ComposeInput,
   createInputRedactor,
   createInputRunner,
+  formatComposeCommand,
   type ProjectEngine,
   type ResolvedConfig,
   readResolvedConfig,
@@ -257,11 +258,17 @@ async function findSuccessors(
 
 export function formatCommands({ model, args, containers, volumes }: TakeDownPlan): readonly string[] {
   const format = (...words: readonly string[]): string => sanitizeLine(['docker', ...words].join(' '));
-  if (model !== null) return [format('compose', ...model.profiles.map((profile) => `--profile ${profile}`), ...args)];
+  if (model !== null) return [formatComposeCommand(model.input.project, model.profiles, args)];
 
   const names = listNames(containers);
   const commands = names.length === 0 ? [] : [format('stop', ...names), format('rm', ...names)];
   return volumes.length === 0 ? commands : [...commands, format('volume rm', ...volumes)];
+}
+
+/** Whether both plans say the same to the user. */
+export function isSameTakeDown(confirmed: TakeDownPlan, current: TakeDownPlan): boolean {
+  const identify = (plan: TakeDownPlan): string => JSON.stringify([plan.effects, plan.warnings, formatCommands(plan)]);
+  return identify(confirmed) === identify(current);
 }
 
 type TakeDownOptions = RemovalOptions & { readonly mover: LeadershipMover };

@@ -149,3 +149,6 @@ export type ProjectPlan = {
   readonly table: PlanTable;
   readonly blockers: readonly Blocker[];
 };
+
+/** A plan with its calls as a user would type them. */
+export type PrintablePlan = ProjectPlan & { readonly commands: readonly string[] };

@@ -1,10 +1,16 @@
+import { createOutdatedError } from '../../actions/project/execute.ts';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import { assertNameIsFree } from '../../actions/project/included/checks.ts';
 import { meansIncludedStack, selectProjectName, suggestFolder } from '../../actions/project/intended-project.ts';
 import { createLeadershipMover, type LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import type { ProgressReporter } from '../../actions/project/progress.ts';
-import { formatCommands, planTakeDown, type TakeDownPlan, takeDown } from '../../actions/project/take-down.ts';
-import { StackError } from '../../base/errors.ts';
+import type { ProgressOutput, ProgressReporter } from '../../actions/project/progress.ts';
+import {
+  formatCommands,
+  isSameTakeDown,
+  planTakeDown,
+  type TakeDownPlan,
+  takeDown,
+} from '../../actions/project/take-down.ts';
 import { plural } from '../../base/format.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
@@ -67,14 +73,14 @@ async function remove(context: Context, platform: Platform): Promise<void> {
 
   // Scripts clean up with the other forms of the command, so those never ask, and do not give way to a drill.
   const isReviewed = (Boolean(context.folder) || services.length > 0) && plan.effects.length > 0;
-  if (context.dryRun) printPlan(context.stdout, describePlan(plan));
-  else if (isReviewed) printPlan(stderr, describePlan(plan));
+  if (context.dryRun) printTakeDown(context.stdout, plan);
+  else if (isReviewed) printTakeDown(stderr, plan);
   else for (const warning of plan.warnings) progress.note(warning);
   if (!volumes) await assertRemovalIsSafe(removal, context);
   if (context.dryRun) return;
   if (isReviewed && !context.yes && !context.yesRemote) {
     await requireConsent('Apply this plan?', context.signal);
-    assertSamePlan(describePlan(plan), describePlan(await makePlan()));
+    if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();
     // A cache that was empty may have been filled meanwhile.
     if (!volumes) await assertRemovalIsSafe(removal, { ...context, progress: { note: () => {} } });
   }
@@ -83,10 +89,10 @@ async function remove(context: Context, platform: Platform): Promise<void> {
   await applyPlan(plan, context).finally(() => lock?.release());
 }
 
-function describePlan(plan: TakeDownPlan): readonly string[] {
+function printTakeDown(output: ProgressOutput, plan: TakeDownPlan): void {
   const { effects, warnings } = plan;
-  if (effects.length === 0) return ['Changes nothing: the project has no containers.', ...warnings];
-  return [...effects, ...warnings, ...formatCommands(plan).map((command) => `Runs \`${command}\`.`)];
+  if (effects.length === 0) printPlan(output, ['Changes nothing: the project has no containers.', ...warnings]);
+  else printPlan(output, [...effects, ...warnings], formatCommands(plan));
 }
 
 async function applyPlan(plan: TakeDownPlan, context: Context): Promise<void> {
@@ -97,12 +103,4 @@ async function applyPlan(plan: TakeDownPlan, context: Context): Promise<void> {
   const { volumes } = await plan.remover.list(plan.name);
   const kept = volumes.length === 0 ? '' : `; kept ${plural(volumes.length, 'volume')}`;
   context.stderr.write(`nothing to remove for "${plan.name}"${kept}\n`);
-}
-
-function assertSamePlan(confirmed: readonly string[], current: readonly string[]): void {
-  if (confirmed.join() === current.join()) return;
-  throw new StackError(
-    'precondition.plan-changed',
-    'the plan is out of date and was not applied; run the command again to get a new plan',
-  );
 }

@@ -1,20 +1,25 @@
 /** Plans, confirms and applies the change that `up` asks for, once its project is known. */
 
 import { assertUnblocked } from '../../actions/project/apply.ts';
-import { describeUnclearValue, formatCalls, summariseChanges } from '../../actions/project/describe.ts';
+import { describeUnclearValue, summariseChanges } from '../../actions/project/describe.ts';
 import { type AppliedChange, executeChanges, waitForChange } from '../../actions/project/execute.ts';
 import { assertChangeIsSafe } from '../../actions/project/guard.ts';
-import { prepareIncludedStack } from '../../actions/project/included/preparation.ts';
 import type { LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import { describeInterruptions } from '../../actions/project/members.ts';
 import { type PreparedChange, prepareChange } from '../../actions/project/prepare.ts';
-import { type AwaitedContainer, waitForContainers } from '../../actions/project/readiness.ts';
+import { waitForContainers } from '../../actions/project/readiness.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
-import { bringUp, countContainers, requestProfile } from '../../actions/project/up/bring-up.ts';
-import { checkStart } from '../../actions/project/up/check.ts';
-import type { Preparation, UpContext } from '../../actions/project/up/context.ts';
+import { bringUp, countContainers, planProfileStart } from '../../actions/project/up/bring-up.ts';
+import type { UpContext } from '../../actions/project/up/context.ts';
 import { toProjectEngine } from '../../actions/project/up/context.ts';
-import { findContainersOutsideProfile } from '../../actions/project/up/remove.ts';
+import {
+  checkAddedServices,
+  choosePreparation,
+  describeStart,
+  isHarmlessStart,
+  listFailedJobs,
+  listUnchangedTargets,
+  requestServices,
+} from '../../actions/project/up/plan-start.ts';
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList } from '../../base/format.ts';
@@ -83,13 +88,9 @@ async function review(
 ): Promise<PreparedChange> {
   const canAsk = mayAsk(context) && hasTerminal();
   const change = canAsk ? await askAboutValues(proposed, context) : proposed;
-  const { plan, facts, request } = change;
-  const effects = [...plan.effects, ...(await describeInterruptions(change))];
-  if (removed.length > 0)
-    effects.push(`Stops and removes ${formatFullList(removed)}, which the profile does not have.`);
-  else if (plan.changes.length + plan.possibleChanges.length === 0) effects.unshift('Changes no container.');
-
-  if (context.dryRun) printPlan(context.stdout, effects, formatCalls(plan));
+  const { plan, facts } = change;
+  const effects = await describeStart(change, removed);
+  if (context.dryRun) printPlan(context.stdout, effects, plan.commands);
   else printPlan(context.stderr, effects);
   assertUnblocked(plan);
   await assertChangeIsSafe(change, context);
@@ -99,15 +100,9 @@ async function review(
     await requireConsent('Apply this plan?', context.signal);
   if (!mayAsk(context)) return change;
 
-  // A pull that the file asks for seldom brings a new image, so its question can wait until it has.
-  const expected =
-    request.builds || request.pull === 'always' ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
-  const onlyStarts = expected.every(
-    ({ kind, outcome }) => kind === 'create' || (kind === 'start' && outcome === 'runs'),
-  );
   const isDown = facts.services.every(({ containers }) => containers.length === 0);
   const hasDoubtfulFiles = canAsk && isDown && facts.notices.length > 0;
-  if (onlyStarts && plan.losses.length === 0 && removed.length === 0 && !hasDoubtfulFiles)
+  if (isHarmlessStart(change) && removed.length === 0 && !hasDoubtfulFiles)
     return { ...change, plan: { ...plan, possibleChanges: [] } };
 
   await requireConsent('Apply this plan?', context.signal);
@@ -123,38 +118,16 @@ async function reviewAgain(context: Context, change: PreparedChange): Promise<Pr
   return confirmed;
 }
 
-const prepareOwnProject: Preparation = async (context, services) => ({
-  project: await checkStart(context, services, false),
-});
-
 export async function startProfile(context: Context, profile: string): Promise<boolean> {
-  const { project, containers } = context;
-  const flags = readRequestFlags(context);
-  // The included stack's settings are those of this shell and of `./.env`.
-  const { prepare, request } = project.isShipped
-    ? { prepare: prepareIncludedStack, request: { ...flags, values: 'reset' as const } }
-    : { prepare: prepareOwnProject, request: flags };
+  const start = { ...context, profile, ...choosePreparation(context.project, readRequestFlags(context)) };
   if (context.dryRun) {
-    const start = requestProfile({ project, profile, request });
-    const leaving = findContainersOutsideProfile(
-      project,
-      servicesInAnyProfile(project.file, start.profiles),
-      containers,
-    );
-    const change = await prepareChange(toProjectEngine(context), project, start, containers);
-    await review(
-      context,
-      change,
-      leaving.map(({ name }) => name),
-    );
+    const { change, leaving } = await planProfileStart(start);
+    await review(context, change, leaving);
     return true;
   }
 
   const started = await bringUp({
-    ...context,
-    profile,
-    request,
-    prepare,
+    ...start,
     lock: () => lock(context),
     review: mayAsk(context) ? (change, leaving) => review(context, change, leaving) : undefined,
     confirmAgain: mayAsk(context) ? (change) => reviewAgain(context, change) : undefined,
@@ -166,25 +139,15 @@ export async function startProfile(context: Context, profile: string): Promise<b
 
 export async function startProject(context: Context): Promise<boolean> {
   const { project, progress, services = [], signal } = context;
-  const named = services.length > 0 ? services : null;
-  const request = {
-    ...readRequestFlags(context),
-    services: named,
-    starts: 'all',
-    replaces: 'changed',
-    repeatsJobs: named !== null,
-  } as const;
+  const request = requestServices(services, readRequestFlags(context));
   const proposed = await prepareChange(toProjectEngine(context), project, request, context.containers);
   const change = await review(context, proposed);
   if (context.dryRun) return true;
 
-  const added = project.file.services.filter(({ name }) =>
-    change.plan.changes.some(({ kind, service }) => kind === 'create' && service === name),
-  );
-  if (added.length > 0) await checkStart(context, added, false);
+  await checkAddedServices(context, change);
 
   progress.step('start');
-  const promisesVerdict = context.composeFile !== null && named === null;
+  const promisesVerdict = context.composeFile !== null && request.services === null;
   const waitOptions = { ...context, progress: { note: progress.note, detail: progress.detail, signal } };
   function wait(applied: AppliedChange): Promise<void> {
     const jobs = applied.started.filter(({ mustComplete }) => mustComplete);
@@ -206,23 +169,6 @@ export async function startProject(context: Context): Promise<boolean> {
   return true;
 }
 
-/** "Is up" also speaks for the containers that were running already. */
-function listUnchangedTargets({ launch, plan, request }: PreparedChange): readonly AwaitedContainer[] {
-  const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
-  const all = targets.flatMap(({ containers, isJob }) =>
-    containers.map(({ container }) => ({
-      ...container,
-      mustComplete: isJob,
-      // One that waits for its restart has not yet met what the user has just repaired.
-      mayRecover: plan.changes.length > 0 || container.state === 'restarting',
-    })),
-  );
-  return all.filter(
-    ({ name, state }) =>
-      ['running', 'restarting'].includes(state) && !plan.changes.some(({ container }) => container === name),
-  );
-}
-
 /** With `--compose-file`, `up` promises a healthy verdict and an acknowledged test write. */
 async function waitForVerdict(context: Context, change: PreparedChange): Promise<boolean> {
   const { project, progress } = context;
@@ -233,17 +179,14 @@ async function waitForVerdict(context: Context, change: PreparedChange): Promise
   return isHealthy;
 }
 
-async function printResult(context: Context, { facts, request, plan }: PreparedChange): Promise<void> {
+async function printResult(context: Context, change: PreparedChange): Promise<void> {
+  const { facts, request } = change;
   if (request.services !== null) return;
   const amount = await countContainers(
     context,
     facts.services.map(({ name }) => name),
   );
-  const unchanged = facts.services.filter(({ name }) => !plan.changes.some(({ service }) => service === name));
-  const failed = unchanged.filter(
-    ({ isJob, containers }) => isJob && containers.some(({ exitCode }) => Boolean(exitCode)),
-  );
-  const caveat =
-    failed.length === 0 ? '' : `, but the last run of ${formatFullList(failed.map(({ name }) => name))} failed`;
+  const failed = listFailedJobs(change);
+  const caveat = failed.length === 0 ? '' : `, but the last run of ${formatFullList(failed)} failed`;
   context.stderr.write(`${context.project.name} is up: ${amount}${caveat}\n`);
 }

@@ -4,6 +4,7 @@ import { type ProfilePlanInput, servicesToStart } from '../../../source/actions/
 import { selectServices } from '../../../source/actions/project/select.ts';
 import { inferActiveProfile } from '../../../source/platform/compose/active-profile.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
+import { formatComposeCommand } from '../../../source/platform/compose/project/config.ts';
 import { projectWith, serviceWith } from '../project/facts.ts';
 
 export type StackFacts = Omit<ProfilePlanInput, 'activeProfiles' | 'selection' | 'start'>;
@@ -37,6 +38,9 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
         offeredJobs: [],
         unclearVariables: [],
         calls,
+        commands: calls.map(({ profiles, args, services }) =>
+          formatComposeCommand(project, profiles, [...args, ...services]),
+        ),
         effects: [],
         losses: [],
         table: { rows: [], sentences: [] },

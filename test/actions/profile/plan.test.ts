@@ -7,6 +7,7 @@ import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { ComposeFile } from '../../../source/platform/compose/compose-file.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { stackStateOf } from '../../drills/stack-state.ts';
+import { includedProjectWith } from '../../helpers/fake-compose.ts';
 import * as h from '../../helpers/snapshots.ts';
 import { planProfile, type StackFacts } from './plan-profile.ts';
 
@@ -23,7 +24,7 @@ const systems = await loadSystemOperations();
 function factsOf(snapshot: Snapshot, more: Partial<StackFacts> = {}): StackFacts {
   return {
     systems,
-    project: { name: 'paws', file: shipped, isShipped: true },
+    project: includedProjectWith(shipped),
     stackState: stackStateOf(snapshot),
     containers: snapshot.containers
       .filter(({ state }) => state !== 'missing')
@@ -241,7 +242,7 @@ test('with a third-party compose file, the Compose steps are planned and unknown
     role: null,
     state: 'running' as const,
   }));
-  const project = { name: 'x', file: foreign, isShipped: false };
+  const project = { ...includedProjectWith(foreign), name: 'x', isShipped: false };
   const plan = planProfile(factsOf(full(), { project, containers, stackState: null }), 'debug');
   expect(plan.steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim())).toEqual([
     'start shell',
@@ -270,7 +271,7 @@ test('a plan that would cost etcd its quorum is refused, since stopped members s
       '$&\n    profiles: [full]',
     ),
   );
-  const plan = planProfile(factsOf(full(), { project: { name: 'paws', file: smaller, isShipped: true } }), 'minimal');
+  const plan = planProfile(factsOf(full(), { project: includedProjectWith(smaller) }), 'minimal');
   expect(plan.missing).toEqual([expect.stringMatching(/2 of its 3 .*etcd1.*keep more/)]);
 });
 
@@ -281,7 +282,7 @@ test('remaining Sentinels are reset after Redis nodes are removed', () => {
       '$1[minimal, backend, full, proxy]',
     ),
   );
-  const project = { name: 'paws', file: everywhere, isShipped: true };
+  const project = includedProjectWith(everywhere);
   const steps = stepsOf(
     factsOf(full({ patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }), { project }),
     'minimal',

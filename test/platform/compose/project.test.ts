@@ -10,7 +10,7 @@ import { loadComposeProject } from '../../../source/platform/compose/compose.ts'
 import type { ComposeFile, ComposeService } from '../../../source/platform/compose/compose-file.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
-import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
+import { formatComposeCommand, openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import { findComposeProject } from '../../../source/platform/compose/project/find.ts';
 import { isJob } from '../../../source/platform/compose/project/jobs.ts';
 import { readLastStart } from '../../../source/platform/compose/project/last-start.ts';
@@ -20,6 +20,7 @@ import { rememberWatchedLaunch } from '../../../source/platform/compose/project/
 import { selectProject } from '../../../source/platform/compose/project/select.ts';
 import { observeVariables } from '../../../source/platform/compose/project/shell-values.ts';
 import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
+import { includedProjectWith } from '../../helpers/fake-compose.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { containerWith } from '../containers.ts';
 import { errorWith } from '../error-with.ts';
@@ -230,4 +231,36 @@ test.each([
 ])('whether another mount at %s hides data', (path, data, expected) => {
   const change = { container: 'db', disruption: 'recreate', remounts: [{ path, from: 'a', to: 'b' }] } as const;
   expect(findDetachedData(change, data) !== null).toBe(expected);
+});
+
+test.each([
+  ['before', 5, ['web']],
+  ['after', Number.MAX_SAFE_INTEGER, ['web', 'mail']],
+])(
+  'an unseen start %s the last edit tells an added service from one that was left out',
+  async (_, createdAt, known) => {
+    const folder = folderWith({ 'compose.yaml': 'services: { web: {}, mail: {} }' });
+    const env = { XDG_STATE_HOME: join(folder, 'state') };
+    const web = containerWith({ createdAt, container: { project: 'shop', service: 'web' } });
+    const engine = openProjectEngine(await fakeEngine([]).connect(), { env, mayFetch: false });
+    const project = await loadComposeProject({ project: 'shop', composeFile: join(folder, 'compose.yaml'), env });
+    await rememberWatchedLaunch(env, await readLaunch(engine, project, [web]));
+    expect(readLastStart(env, 'shop')?.services.map(({ name }) => name)).toEqual(known);
+  },
+);
+
+test.each([
+  [{ envFiles: ['/shop/.env'] }, '-f /shop/dev.yaml'],
+  [{ overrides: ['/my files/a.yaml'] }, "-f /shop/dev.yaml -f '/my files/a.yaml'"],
+  [{ folder: '/app', envFiles: ['/a.env'] }, '--project-directory /app -f /shop/dev.yaml --env-file /a.env'],
+  [{ variables: { COMPOSE_PROFILES: 'off' } }, '-f /shop/dev.yaml --profile no-profile'],
+])('a printed command selects its project with %j', (parts, flags) => {
+  const project = {
+    ...includedProjectWith(parse('')),
+    name: 'shop',
+    path: '/shop/dev.yaml',
+    folder: '/shop',
+    ...parts,
+  };
+  expect(formatComposeCommand(project, [], ['down'])).toBe(`docker compose -p shop ${flags} down`);
 });

@@ -15,7 +15,7 @@ import { recogniseContainerRole } from '../../../systems/find/recognise.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../../operable-systems.ts';
 import { findUnpreparedStack } from '../included/checks.ts';
 import { type PreparedChange, prepareChange } from '../prepare.ts';
-import type { Blocker, ProjectPlan } from '../types.ts';
+import type { Blocker, PrintablePlan } from '../types.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 import { choosePortsOfNewServices } from './new-ports.ts';
 import { type ProfileRequest, type ProfileSelection, selectProfiles } from './selection.ts';
@@ -34,11 +34,11 @@ export type LiveSystemSettings = Readonly<Partial<Record<SystemName, UnknownReco
 
 export type ProfilePlanInput = {
   readonly systems: readonly SystemWithOperations[];
-  readonly project: Pick<ComposeProject, 'name' | 'file' | 'isShipped'>;
+  readonly project: ComposeProject;
   readonly activeProfiles: readonly string[];
   readonly selection: ProfileSelection;
   /** The plan that starts the wanted services; null if they all run. */
-  readonly start: ProjectPlan | null;
+  readonly start: PrintablePlan | null;
   /** null if the monitor has not polled this project yet. */
   readonly stackState: StackState | null;
   readonly containers: readonly ExistingContainer[];

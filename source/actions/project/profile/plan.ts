@@ -8,8 +8,7 @@ import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { PlannedSwitchover, ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 import { containerRowOfTarget, memberOfTarget } from '../../../systems/contract/actions/targets.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
-import { formatCalls } from '../describe.ts';
-import type { Blocker, PlannedChange, ProjectPlan } from '../types.ts';
+import type { Blocker, PlannedChange, PrintablePlan } from '../types.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
 import { createProfileBlocker, type ProfilePlanInput } from './plan-input.ts';
 import { planLeadershipMoves } from './plan-switchovers.ts';
@@ -107,14 +106,14 @@ function containersToRemove(
   );
 }
 
-function startStep(start: ProjectPlan | null, starting: readonly string[]): readonly ProfileChangeStep[] {
+function startStep(start: PrintablePlan | null, starting: readonly string[]): readonly ProfileChangeStep[] {
   if (start === null || starting.length === 0) return [];
   return [
     {
       kind: 'start',
       names: starting,
       text: `start ${formatList(starting)}`,
-      literal: formatCalls(start).join('; '),
+      literal: start.commands.join('; '),
     },
   ];
 }

@@ -3,7 +3,11 @@ import type { ContainerRole } from '../../../base/topology.ts';
 import { compareByName } from '../../../base/topology.ts';
 import type { ComposeProject, RunCompose } from '../../../platform/compose/compose.ts';
 import { requireZeroExitCode } from '../../../platform/compose/compose.ts';
-import { createInputRunner, type ProjectEngine } from '../../../platform/compose/project/config.ts';
+import {
+  createInputRunner,
+  formatComposeCommand,
+  type ProjectEngine,
+} from '../../../platform/compose/project/config.ts';
 import { readLaunch, toRemovalInput } from '../../../platform/compose/project/launch.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
@@ -27,7 +31,7 @@ export function findDeparting(
   return containers.filter(({ container, origin }) => departing.includes(container.service ?? '') && !origin.isOneOff);
 }
 
-export function sortInRemovalOrder(containers: readonly DepartingContainer[]): readonly DepartingContainer[] {
+export function sortInRemovalOrder<Item extends DepartingContainer>(containers: readonly Item[]): readonly Item[] {
   return containers.toSorted(
     (a, b) =>
       order.indexOf(a.role) - order.indexOf(b.role) ||
@@ -43,12 +47,9 @@ const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toRever
 export const removalArgs = ['rm', '--stop', '--force'];
 
 /** Returns the removal commands as shown in a plan. */
-export const formatRemoveCommands = (
-  project: Pick<ComposeProject, 'name' | 'isShipped'>,
-  { name, service }: DepartingContainer,
-): string =>
+export const formatRemoveCommands = (project: ComposeProject, { name, service }: DepartingContainer): string =>
   traitsOf(project).hasUserFiles
-    ? `docker compose -p ${project.name} ${removalArgs.join(' ')} ${service}`
+    ? formatComposeCommand(project, [], [...removalArgs, service])
     : `docker stop ${name}; docker rm ${name}`;
 
 /** A user's files may have stop hooks, which only Compose runs. */

@@ -37,14 +37,16 @@ export type BringUpContext = UpContext &
     readonly review?: ((change: PreparedChange, leaving: readonly string[]) => Promise<PreparedChange>) | undefined;
   };
 
+type ProfileStart = Pick<BringUpContext, 'setup' | 'env' | 'project' | 'profile' | 'request'>;
+
 /** Returns the request that starts a profile. Those that the project's `.env` enables stay on. */
-export function requestProfile({ project, profile, request }: Pick<BringUpContext, 'project' | 'profile' | 'request'>) {
+function requestProfile({ project, profile, request }: ProfileStart) {
   const profiles = [...new Set([profile, ...listConfiguredProfiles(project)])];
   const services = servicesInAnyProfile(project.file, profiles).map(({ name }) => name);
   return { ...request, services, profiles, starts: 'all', replaces: 'changed' } as const satisfies ProjectRequest;
 }
 
-const listServices = (context: BringUpContext): readonly ComposeService[] =>
+const listServices = (context: ProfileStart): readonly ComposeService[] =>
   servicesInAnyProfile(context.project.file, requestProfile(context).profiles);
 
 /** Returns the project with its final addresses; null, after printing why, if it does not become healthy. @throws StackError */
@@ -77,12 +79,8 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
   if (!(await waitForStack(waitOptions))) return null;
 
   await cleanUp?.();
-  context.stderr.write(
-    `${project.name} (${profile}) is up: ${await countContainers(
-      context,
-      services.map(({ name }) => name),
-    )}\n`,
-  );
+  const amount = await countContainers(context, requestProfile(context).services);
+  context.stderr.write(`${project.name} (${profile}) is up: ${amount}\n`);
   return project;
 }
 
@@ -104,16 +102,21 @@ async function startProfile(context: BringUpContext, services: readonly ComposeS
   if (laterServices.length > 0) await startServices(context, laterServices);
 }
 
+/** Plans the start of the profile's services, or of the given ones. `leaving` names the containers outside the profile. */
+export async function planProfileStart(
+  context: ProfileStart,
+  services: readonly string[] = requestProfile(context).services,
+): Promise<{ readonly change: PreparedChange; readonly leaving: readonly string[] }> {
+  const { project, setup } = context;
+  const containers = await retryOnce(setup.platform.list);
+  const leaving = findContainersOutsideProfile(project, listServices(context), containers).map(({ name }) => name);
+  const request = { ...requestProfile(context), services };
+  return { change: await prepareChange(toProjectEngine(context), project, request, containers), leaving };
+}
+
 async function startServices(context: BringUpContext, services: readonly string[]): Promise<void> {
   const { project, progress, signal, review } = context;
-  const containers = await retryOnce(context.setup.platform.list);
-  const leaving = findContainersOutsideProfile(project, listServices(context), containers).map(({ name }) => name);
-  const planned = await prepareChange(
-    toProjectEngine(context),
-    project,
-    { ...requestProfile(context), services },
-    containers,
-  );
+  const { change: planned, leaving } = await planProfileStart(context, services);
   const change = (await review?.(planned, leaving)) ?? planned;
 
   progress.step('start');

@@ -37,9 +37,7 @@ export function findContainersOutsideProfile(
     leaving.push({ name, service, role, isSynchronous: false, isRunning: state === 'running' });
   }
 
-  // The sorted list has the same objects, but its type lacks `isRunning`, so only its order is used.
-  const order = sortInRemovalOrder(leaving);
-  return leaving.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
+  return sortInRemovalOrder(leaving);
 }
 
 /**

@@ -8,6 +8,7 @@ import { assertValidProjectFiles } from '../../../model/snapshot.ts';
 import type { Monitor } from '../../../monitor/types.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
+import { listServiceContainers } from '../../../platform/compose/project/find.ts';
 import { isAwaitedJob } from '../../../platform/compose/project/jobs.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -99,8 +100,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
 export const filterProjectContainers = (
   all: readonly ContainerDetails[],
   project: string,
-): readonly ContainerDetails[] =>
-  assignReplicaNames(all.filter(({ container, origin }) => container.project === project && !origin.isOneOff));
+): readonly ContainerDetails[] => assignReplicaNames(listServiceContainers(all, project));
 
 /** Returns one row per replica of a scaled service, or one row for any other service. */
 function buildServiceRows(

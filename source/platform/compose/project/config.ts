@@ -1,15 +1,17 @@
 /** Asks Compose what a project's files mean. `config` changes nothing, and runs no program that the project names. */
 
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../../base/process/run.ts';
 import { createLogRedactor } from '../../../base/redact/log-redactor.ts';
+import { quoteForShell } from '../../../base/shell.ts';
 import { isRecord, parseYamlMapping } from '../../../config/yaml.ts';
 import { createEngineCliRunners } from '../../engine-cli.ts';
 import type { Platform } from '../../platform.ts';
 import { type ComposeProject, createComposeRunner, findCompose, offlineEnv, type RunCompose } from '../compose.ts';
-import { readComposeFiles } from '../compose-files.ts';
+import { listComposePaths, listNamedEnvFiles, readComposeFiles } from '../compose-files.ts';
 import type { ComposeVariables } from '../compose-variables.ts';
 import { mergeComposeTexts } from '../parse-compose-file.ts';
 import { parseComposeWarnings } from './dry-run.ts';
@@ -49,13 +51,30 @@ export type ComposeInput = { readonly project: ComposeProject; readonly values: 
 /** The user's own settings of these would remove containers beside the plan. */
 const neutralEnv = { COMPOSE_REMOVE_ORPHANS: 'false', COMPOSE_IGNORE_ORPHANS: 'true' };
 
+/** With a `--profile`, Compose ignores COMPOSE_PROFILES, which the services may read as a variable. */
+const listProfileFlags = ({ variables }: ComposeProject, profiles: readonly string[]): readonly string[] =>
+  profiles.length === 0 && variables.COMPOSE_PROFILES ? ['no-profile'] : profiles;
+
+/** Returns a command that selects this project in any folder. It omits the shell's values, which may be secrets. */
+export function formatComposeCommand(
+  project: ComposeProject,
+  profiles: readonly string[],
+  args: readonly string[],
+): string {
+  const words = ['docker', 'compose', '-p', project.name];
+  if (project.folder !== dirname(project.path)) words.push('--project-directory', project.folder);
+  for (const path of listComposePaths(project)) words.push('-f', path);
+  for (const path of listNamedEnvFiles(project)) words.push('--env-file', path);
+  for (const profile of listProfileFlags(project, profiles)) words.push('--profile', profile);
+  return [...words, ...args].map(sanitizeLine).map(quoteForShell).join(' ');
+}
+
 export function createInputRunner(
   engine: ProjectEngine,
   { project, values }: ComposeInput,
   profiles: readonly string[],
 ): RunCompose {
-  // With a `--profile`, Compose ignores COMPOSE_PROFILES, which the services may read as a variable.
-  const flags = profiles.length === 0 && project.variables.COMPOSE_PROFILES ? ['no-profile'] : profiles;
+  const flags = listProfileFlags(project, profiles);
   const env = { PWD: project.folder, ...values, ...neutralEnv, ...(engine.mayFetch ? {} : offlineEnv) };
   return async (args, options) => {
     const { command } = await engine.compose();

@@ -1,0 +1,85 @@
+/** What `up` asks for, and what follows from its plan. The command adds the questions and the output. */
+import { formatFullList } from '../../../base/format.ts';
+import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import { prepareIncludedStack } from '../included/preparation.ts';
+import { describeInterruptions } from '../members.ts';
+import type { PreparedChange } from '../prepare.ts';
+import type { AwaitedContainer } from '../readiness.ts';
+import type { ProjectRequest } from '../types.ts';
+import type { BringUpContext } from './bring-up.ts';
+import { checkStart } from './check.ts';
+import type { Preparation, UpContext } from './context.ts';
+
+/** Without names, it is about the whole project. */
+export function requestServices(names: readonly string[], flags: Partial<ProjectRequest>): ProjectRequest {
+  const services = names.length > 0 ? names : null;
+  return { ...flags, services, starts: 'all', replaces: 'changed', repeatsJobs: services !== null };
+}
+
+const prepareOwnProject: Preparation = async (context, services) => ({
+  project: await checkStart(context, services, false),
+});
+
+export function choosePreparation(
+  { isShipped }: ComposeProject,
+  request: Partial<ProjectRequest>,
+): Pick<BringUpContext, 'prepare' | 'request'> {
+  // The included stack's settings are those of this shell and of `./.env`.
+  if (isShipped) return { prepare: prepareIncludedStack, request: { ...request, values: 'reset' } };
+  return { prepare: prepareOwnProject, request };
+}
+
+/** `removed` names the containers outside the profile. */
+export async function describeStart(change: PreparedChange, removed: readonly string[]): Promise<readonly string[]> {
+  const { plan } = change;
+  const effects = [...plan.effects, ...(await describeInterruptions(change))];
+  if (removed.length > 0)
+    effects.push(`Stops and removes ${formatFullList(removed)}, which the profile does not have.`);
+  else if (plan.changes.length + plan.possibleChanges.length === 0) effects.unshift('Changes no container.');
+  return effects;
+}
+
+/** Whether it replaces nothing, repeats no job and loses nothing, and so needs no consent. */
+export function isHarmlessStart({ plan, request }: PreparedChange): boolean {
+  // A pull that the file asks for seldom brings a new image, so its question can wait until it has.
+  const expected =
+    request.builds || request.pull === 'always' ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
+  const onlyStarts = expected.every(
+    ({ kind, outcome }) => kind === 'create' || (kind === 'start' && outcome === 'runs'),
+  );
+  return onlyStarts && plan.losses.length === 0;
+}
+
+/** @throws StackError `precondition` if the machine cannot run the services that get a further container */
+export async function checkAddedServices(context: UpContext, change: PreparedChange): Promise<void> {
+  const added = context.project.file.services.filter(({ name }) =>
+    change.plan.changes.some(({ kind, service }) => kind === 'create' && service === name),
+  );
+  if (added.length > 0) await checkStart(context, added, false);
+}
+
+/** "Is up" also speaks for the containers that were running already. */
+export function listUnchangedTargets({ launch, plan, request }: PreparedChange): readonly AwaitedContainer[] {
+  const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
+  const all = targets.flatMap(({ containers, isJob }) =>
+    containers.map(({ container }) => ({
+      ...container,
+      mustComplete: isJob,
+      // One that waits for its restart has not yet met what the user has just repaired.
+      mayRecover: plan.changes.length > 0 || container.state === 'restarting',
+    })),
+  );
+  return all.filter(
+    ({ name, state }) =>
+      ['running', 'restarting'].includes(state) && !plan.changes.some(({ container }) => container === name),
+  );
+}
+
+/** Lists the jobs whose last run failed, and that the plan does not repeat. */
+export function listFailedJobs({ facts, plan }: PreparedChange): readonly string[] {
+  const unchanged = facts.services.filter(({ name }) => !plan.changes.some(({ service }) => service === name));
+  const failed = unchanged.filter(
+    ({ isJob, containers }) => isJob && containers.some(({ exitCode }) => Boolean(exitCode)),
+  );
+  return failed.map(({ name }) => name);
+}
