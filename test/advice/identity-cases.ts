@@ -184,7 +184,7 @@ function definePostgresTests(shell: Shell): void {
     const { sh, waitForLines, waitForOk } = await startProject(shell, files);
     await waitForOk();
     await sh('docker compose exec -T standby pg_ctl promote </dev/null');
-    await waitForLines(/split brain.* Stop standby,/);
+    await waitForLines(/split brain.* Either standby is unused,/);
     await sh('docker compose stop standby');
     await waitForLines(/was promoted.*standby\.signal/);
     await sh('docker compose up --detach --force-recreate --no-deps standby');

@@ -98,7 +98,7 @@ testRiskyFix('postgres.stopUnusedPrimary', 'the server in use stays, and no row 
   await application.query('insert into orders values (3)');
 
   const { text } = await waitForFix('status', ...select({ promoted, former }));
-  expect(text).toMatch(/^Stop former,/);
+  expect(text).toMatch(/Only if that is promoted, stop former,/);
   await former.control('stop');
   const standby = await startStandby(promoted);
 

@@ -98,3 +98,13 @@ test.each([
   expect(reasons[0]?.code).toBe('postgres.split-brain');
   expect(reasons.find(({ risk }) => risk !== undefined)?.member).toBe(expected);
 });
+
+test.each([
+  ['with a standby on the former primary', [1, 0], [standby('c', 'a')], 'a', 'b'],
+  ['on a standby that was promoted by accident', [0, 1], [], 'b', 'a'],
+] as const)('a client that may be idle %s allows two readings', (_, clients, standbys, kept, spare) => {
+  const former = primary('a', { applicationConnections: clients[0] });
+  const promoted = primary('b', { applicationConnections: clients[1], timeline: 2 });
+  const [finding] = assessSnapshot(snapshotOf(former, promoted, ...standbys)).verdict.reasons;
+  expect(finding?.fix).toMatch(new RegExp(`^Either ${spare} is unused, or .* Only if that is ${kept}, stop ${spare},`));
+});

@@ -94,6 +94,7 @@ export const postgresRiskyFixes = {
   /**
    * Standbys alone prove nothing, because they stay with a former primary until they are told otherwise. Nor do clients
    * alone outweigh a promotion: an exporter stays too, and an application that connects per request is rarely seen.
+   * Even both are only one sample, in which an idle client looks like a working one, so the user must confirm it.
    */
   stopUnusedPrimary: defineRiskyFix<{ spare: PrimaryUse; kept: PrimaryUse }>({
     precondition({ spare, kept }) {
@@ -101,7 +102,8 @@ export const postgresRiskyFixes = {
       const mayBeNewer = spare.timeline === null || kept.timeline === null || spare.timeline > kept.timeline;
       return isUnused && Boolean(kept.clients) && (!mayBeNewer || Boolean(kept.standbys));
     },
-    advice: ({ spare, kept }) => `Stop ${spare.name}, and replace it with a new standby of ${kept.name}.`,
+    advice: ({ spare, kept }) =>
+      `Either ${spare.name} is unused, or its clients connect only briefly. Check which server gets your application's writes. Only if that is ${kept.name}, stop ${spare.name}, and replace it with a new standby.`,
     cost: 'the writes that only it has stay behind, so keep its data directory',
     otherwise: () =>
       'Stop neither until all clients and standbys use the one with the data that you need. To list them, run on each: select client_addr, usename, state from pg_stat_activity',
