@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { isUnknownRecord } from '../../base/fields.ts';
 import { keepIfAbsolutePath, parseYamlConfig, readFirstExisting, stringAtPath } from '../find/config.ts';
 import type { DiscoveryRules, MemberConfig, ReadContainerFile } from '../find/discovery-types.ts';
 
@@ -42,13 +43,11 @@ export const readPatroniConfig: DiscoveryRules['readConfigFile'] = async ({ args
   return parseYamlConfig(await readFirstExisting(fallbackPaths, read));
 };
 
-const isTree = (value: unknown): value is Tree => typeof value === 'object' && value !== null && !Array.isArray(value);
-
 /** Mappings are merged, other values are replaced, and null removes a key (patroni/utils.py, patch_config). */
 function patch(base: Tree, change: Tree): Tree {
   const changed = Object.entries(change).map(([key, value]) => {
     const old = base[key];
-    return [key, isTree(old) && isTree(value) ? patch(old, value) : value] as const;
+    return [key, isUnknownRecord(old) && isUnknownRecord(value) ? patch(old, value) : value] as const;
   });
   const merged = { ...base, ...Object.fromEntries(changed) };
   return Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== null));

@@ -2,9 +2,9 @@
  * Checks whether a standby could log in again, which it has to after a failover. Roles are replicated, so its own catalogs
  * tell. Nothing is tried, because a rejected login is logged and may lock the role.
  */
-import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
+
 import { fallbackOnStackError } from '../../../base/errors.ts';
-import { stringOrEmpty, stringOrNull } from '../../../base/fields.ts';
+import { stringOrEmpty } from '../../../base/fields.ts';
 import { listLibpqServers } from '../../../config/connection-string.ts';
 import type { LibpqSettings } from '../../../config/libpq-options.ts';
 import type { Finding } from '../../../model/finding.ts';
@@ -14,37 +14,12 @@ import type { PostgresClient } from '../client.ts';
 import { parsePasswordFile } from '../libpq.ts';
 import { querySections, toJsonLiteral } from '../probes/sections.ts';
 import { needsReplicationPassword, readHbaRules } from './hba.ts';
+import { matchesVerifier, verifierSql } from './stored-password.ts';
 
 export type Privileges = { readonly mayReadHba: boolean; readonly mayReadVerifiers: boolean };
 
 const roleSql = (role: string): string => `select quote_ident(rolname) as quoted, rolcanlogin as can_log_in,
   rolreplication or rolsuper as can_replicate, rolvaliduntil < now() as has_expired from pg_roles where rolname = ${role}`;
-
-/**
- * A verifier is the stored hash of a password. It is a secret, so only its digest and its `salting` (`ITERATIONS:SALT`,
- * or null for MD5) leave the server. We compute the verifier of the standby's password, and compare the digests.
- */
-const verifierSql = (role: string): string => `select substring(rolpassword from '^SCRAM-SHA-256[$]([^$]+)') as salting,
-  encode(sha256(convert_to(coalesce(rolpassword, ''), 'UTF8')), 'hex') as digest from pg_authid where rolname = ${role}`;
-
-/** More would block the event loop. PostgreSQL's default is 4,096. */
-const maxIterations = 100_000;
-
-/** Returns pg_authid.rolpassword for a password (PostgreSQL manual, "pg_authid"; RFC 5802); null if it cannot be computed. */
-function computeVerifier(role: string, password: string, salting: string | null): string | null {
-  if (salting === null) return `md5${createHash('md5').update(`${password}${role}`).digest('hex')}`;
-
-  const [iterations = '', salt = ''] = salting.split(':');
-  // SCRAM normalises other characters first.
-  const isPrintableAscii = /^[ -~]+$/.test(password);
-  const isQuickToCompute = Number(iterations) <= maxIterations;
-  if (!isPrintableAscii || !isQuickToCompute) return null;
-
-  const salted = pbkdf2Sync(password, Buffer.from(salt, 'base64'), Number(iterations), 32, 'sha256');
-  const deriveKey = (name: string): Buffer => createHmac('sha256', salted).update(name).digest();
-  const storedKey = createHash('sha256').update(deriveKey('Client Key')).digest('base64');
-  return `SCRAM-SHA-256$${salting}$${storedKey}:${deriveKey('Server Key').toString('base64')}`;
-}
 
 /** Patroni keeps the password in a file. It is read only through the engine, so that it never crosses an SQL connection. */
 async function findPassword({ platform, details }: ExaminedMember, conninfo: LibpqSettings): Promise<string | null> {
@@ -110,8 +85,8 @@ export async function findReplicationLoginProblem(
     );
 
   const password = typeof row.digest === 'string' ? await findPassword(target, conninfo) : null;
-  const verifier = password === null ? null : computeVerifier(user, password, stringOrNull(row.salting));
-  if (verifier === null || createHash('sha256').update(verifier).digest('hex') === row.digest) return null;
+  const isMatch = password ? await matchesVerifier(row, user, password) : null;
+  if (isMatch !== false) return null;
 
   return toProblem(
     `its replication password is no longer that of the role ${user}`,

@@ -2,13 +2,21 @@
  * Tests a password without a login. That works where paws-top's own address is trusted, and adds no line to the log.
  * The formats are those of pg_authid.rolpassword; the tests compare them with a real server's.
  */
+
 import { createHash, createHmac, pbkdf2 } from 'node:crypto';
 import { promisify } from 'node:util';
+import { stringOrNull, type UnknownRecord } from '../../../base/fields.ts';
 import type { PostgresClient } from '../client.ts';
 
-/** The stored hash stays on the server. Only its salt and a digest of it are read. */
-const storedSql = `select substring(rolpassword from '^SCRAM-SHA-256[$]([^$]+)') as salting,
-  encode(sha256(convert_to(rolpassword, 'UTF8')), 'hex') as digest from pg_authid where rolname = $1`;
+/**
+ * A verifier is the stored hash of a password. It is a secret, so only its digest and its `salting` (`ITERATIONS:SALT`,
+ * or null for MD5) leave the server. `role` is an SQL expression.
+ */
+export const verifierSql = (
+  role: string,
+): string => `select substring(rolpassword from '^SCRAM-SHA-256[$]([^$]+)') as salting,
+  encode(sha256(convert_to(coalesce(rolpassword, ''), 'UTF8')), 'hex') as digest from pg_authid where rolname = ${role}`;
+/** PostgreSQL's default is 4,096. */
 const maxIterations = 100_000;
 
 /** Returns null if it cannot tell, as without the right to read pg_authid. */
@@ -17,15 +25,17 @@ export async function matchesStoredPassword(
   role: string,
   password: string,
 ): Promise<boolean | null> {
-  // SCRAM normalises other characters first.
-  if (!/^[ -~]*$/.test(password)) return null;
   const [rights] = await client.query<{ may: boolean }>(`select has_table_privilege('pg_authid', 'select') as may`);
   if (!rights?.may) return null;
 
-  const [stored] = await client.query<Record<'salting' | 'digest', string | null>>(storedSql, [role]);
-  if (stored?.digest == null) return false;
+  const [stored] = await client.query<UnknownRecord>(verifierSql('$1'), [role]);
+  return stored !== undefined && matchesVerifier(stored, role, password);
+}
 
-  const hash = stored.salting === null ? hashWithMd5(role, password) : await hashWithScram(stored.salting, password);
+/** `stored` is the row of `verifierSql`. Returns null if the password's verifier cannot be computed (RFC 5802). */
+export async function matchesVerifier(stored: UnknownRecord, role: string, password: string): Promise<boolean | null> {
+  const salting = stringOrNull(stored.salting);
+  const hash = salting === null ? hashWithMd5(role, password) : await hashWithScram(salting, password);
   return hash === null ? null : createHash('sha256').update(hash).digest('hex') === stored.digest;
 }
 
@@ -34,6 +44,9 @@ const hashWithMd5 = (role: string, password: string): string =>
 
 /** `salting` is `ITERATIONS:SALT`. */
 async function hashWithScram(salting: string, password: string): Promise<string | null> {
+  // SCRAM normalises other characters first.
+  if (!/^[ -~]*$/.test(password)) return null;
+
   const [count, salt = ''] = salting.split(':');
   const iterations = Number(count);
   if (!(iterations >= 1 && iterations <= maxIterations)) return null;

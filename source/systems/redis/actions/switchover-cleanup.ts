@@ -2,8 +2,9 @@
  * A switchover changes `replica-priority` to steer the Sentinels, pauses writes, and briefly leaves two masters. The
  * priorities are saved in a journal entry first, so that all of this can be repaired after an interruption.
  */
-import { ignoreError, logIgnoredError } from '../../../base/debug.ts';
-import { StackError } from '../../../base/errors.ts';
+
+import { ignoreError } from '../../../base/debug.ts';
+import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { mostFrequent } from '../../../base/members.ts';
 import { pollUntilTrue, retryOnce } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
@@ -56,7 +57,7 @@ export async function cleanUpRedisSwitchover(undo: RedisSwitchoverUndo, access: 
     const affectedNodes = nodes.redis.filter(({ member }) =>
       undo.priorities.some((entry) => entry.member === member.name),
     );
-    const masterName = await readMonitoredMasterName(nodes.sentinels).catch(ignoreStackError);
+    const masterName = await readMonitoredMasterName(nodes.sentinels).catch(fallbackOnStackError(null));
     const demoted = masterName === null ? [] : await demoteSecondMasters(nodes, masterName);
     // Unpause only after the demotion, so that a second master does not accept the paused writes.
     await Promise.all(
@@ -156,12 +157,8 @@ async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string):
 
 /** Returns the nodes that report the master role. Nodes that do not answer are left out. */
 export async function findRedisMasters(redis: readonly RedisNodeHandle[]): Promise<readonly RedisNodeHandle[]> {
-  const statuses = await Promise.all(redis.map((node) => readReplicationStatus(node).catch(ignoreStackError)));
+  const statuses = await Promise.all(
+    redis.map((node) => readReplicationStatus(node).catch(fallbackOnStackError(null))),
+  );
   return redis.filter((_, index) => statuses[index]?.role === 'master');
-}
-
-function ignoreStackError(error: unknown): null {
-  if (!(error instanceof StackError)) throw error;
-  logIgnoredError('query a node after a switchover', error);
-  return null;
 }
