@@ -13,6 +13,8 @@ export type Finding = {
   readonly members?: readonly string[];
   /** The name of the limit that the finding is about, because a member has several. */
   readonly gauge?: string;
+  /** The replication slot that the finding is about. */
+  readonly slot?: string;
   /** The cluster name, if the system has several clusters. */
   readonly cluster?: string;
   readonly level: Level;

@@ -1,9 +1,11 @@
 import type { Problem, ProblemKind } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
+import type { ProbedMember } from '../model/by-system.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
+import { addMemberAvailability, diagnoseMember } from '../model/presence.ts';
 import { listProbeKeys, systemNames } from '../systems/by-system.ts';
-import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 
 /** Covers members that are known by address. Members that run in containers are covered by the container checks. */
@@ -21,19 +23,30 @@ export const listedMemberCheck: DoctorCheck = {
       : [describeProblem('machine.listed-member', null, facts.addressProblem)],
 };
 
-function findMemberProblems({ stackState }: DoctorFacts): readonly Finding[] {
-  const problems: Finding[] = [];
+function findMemberProblems({ stackState }: DoctorFacts): readonly CheckFinding[] {
+  if (stackState === null) return [];
+  const { snapshot, report } = stackState;
+
+  const problems: CheckFinding[] = [];
   for (const system of systemNames) {
-    for (const member of stackState?.snapshot[system] ?? []) {
+    const outages = report.verdict.reasons.filter((reason) => reason.system === system && restatesFailedPoll(reason));
+    for (const member of addMemberAvailability<ProbedMember<unknown>>(snapshot[system] ?? [], snapshot)) {
       const readings = listProbeKeys(system).map(({ key }): Reading<unknown> => Reflect.get(member, key));
       const problem = readings.find((reading) => reading.status !== 'ok' && reading.problem !== null)?.problem;
       // A member that is known only by its address has no container name.
-      if (member.container === '' && problem)
-        problems.push(describeProblem(`${system}.member-unreachable`, member.name, problem));
+      if (member.container !== '' || !problem) continue;
+
+      const [condition = 'unreachable'] = diagnoseMember(member) ?? [];
+      const explains = outages.filter((reason) => (reason.member ?? member.name) === member.name);
+      problems.push({ ...describeProblem(`${system}.member-${condition}`, member.name, problem), explains });
     }
   }
   return problems;
 }
+
+/** The verdict says more if the poll has failed for a leader, for the database behind a manager, or for all members. */
+const restatesFailedPoll = ({ code }: Finding): boolean =>
+  /\.(?:leader-down|postgres-(?:refused|unavailable)|state-unknown)$/.test(code);
 
 type Advice = Pick<Finding, 'text' | 'fix'>;
 

@@ -7,10 +7,11 @@ import type { ContainerDetails } from '../platform/container.ts';
 import { healthLogCommand, whereToInspect } from '../platform/engine-cli.ts';
 import { findCopySource } from '../systems/advice/copy-source.ts';
 import { findCrashCause, knownCrashCauses } from '../systems/advice/restart-causes.ts';
-import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { systemByName } from '../systems/systems.ts';
+import { explainOutage } from './same-problem.ts';
 
 const driftAdvice =
   'If the compose file changed, recreate the containers; otherwise set the variables that the stack was started with. Recreating discards whatever is not on a volume.';
@@ -25,7 +26,10 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the engine does not restart the container; you must start it manually.',
     fix: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
-    find: (facts) => facts.containers.flatMap((details) => findStopped(details, facts)),
+    find: (facts) =>
+      facts.containers
+        .flatMap((details) => findStopped(details, facts))
+        .map((finding) => explainOutage(finding, facts)),
   },
   {
     id: 'containers.paused',
@@ -34,21 +38,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'A paused member accepts connections but never answers, so its clients hang until they time out.',
     fix: 'docker unpause NAME',
     source: 'moby issue 37809; verified by experiment',
-    find: ({ containers }) =>
-      containers.flatMap(({ container: { name, state } }) => {
-        if (state !== 'paused') return [];
-        const evidence = whereToInspect('paused', name);
-        return [
-          createFinding(
-            'containers.not-running',
-            'bad',
-            name,
-            'the container is paused',
-            evidence,
-            `docker unpause ${name}`,
-          ),
-        ];
-      }),
+    find: (facts) => facts.containers.flatMap(findPaused).map((finding) => explainOutage(finding, facts)),
   },
   {
     id: 'containers.unhealthy',
@@ -67,8 +57,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'When a container reaches its memory limit, the kernel kills its largest process. A database must then run crash recovery, often repeatedly.',
     fix: memoryAdvice,
     source: 'docs.docker.com/engine/containers/resource_constraints',
-    find: ({ containers, engine }) =>
-      containers.flatMap((details) => findOomKills(details, engine?.outOfMemoryKills[details.container.name] ?? 0)),
+    find: (facts) => facts.containers.flatMap((details) => findOomKills(details, facts)),
   },
   {
     id: 'containers.memory',
@@ -103,7 +92,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'A container that is manually disconnected and reconnected loses its DNS alias and static address, so the other containers cannot find it.',
     fix: 'docker network connect --alias SERVICE NETWORK NAME',
     source: 'moby issues 24322 and 43709, docker/compose issue 3498; verified by experiment',
-    find: ({ containers }) => containers.flatMap(findDisconnected),
+    find: (facts) => facts.containers.flatMap((details) => findLostNetwork(details, facts)),
   },
   {
     id: 'containers.open-ports',
@@ -164,14 +153,31 @@ function findConfigDrift({ engine, compose }: DoctorFacts): readonly Finding[] {
   return [createFinding('containers.drift', 'warning', null, text, evidence, fix)];
 }
 
-/** `kills` counts processes that were OOM-killed while the container kept running. */
-function findOomKills({ container, oomKilled }: ContainerDetails, kills: number): readonly Finding[] {
+function findPaused({ container: { name, state } }: ContainerDetails): readonly Finding[] {
+  if (state !== 'paused') return [];
+  const evidence = whereToInspect('paused', name);
+  const fix = `docker unpause ${name}`;
+  return [createFinding('containers.not-running', 'bad', name, 'the container is paused', evidence, fix)];
+}
+
+/** For a member, the verdict has this very finding, and links the outage to it. */
+function findLostNetwork(details: ContainerDetails, facts: DoctorFacts): readonly CheckFinding[] {
+  const findings = findDisconnected(details);
+  const system = systemByName(recogniseContainerRole(details) ?? '');
+  return system ? findings : findings.map((finding) => explainOutage(finding, facts));
+}
+
+function findOomKills({ container, oomKilled }: ContainerDetails, facts: DoctorFacts): readonly CheckFinding[] {
   const { name, memoryLimitBytes } = container;
   const limit = memoryLimitBytes === null ? '' : ` (limit ${formatBytes(memoryLimitBytes)})`;
   if (oomKilled) {
     const text = `the container ran out of memory${limit} and was killed by the kernel`;
-    return [createFinding('containers.oom-killed', 'bad', name, text, whereToInspect('outOfMemory', name))];
+    const finding = createFinding('containers.oom-killed', 'bad', name, text, whereToInspect('outOfMemory', name));
+    return [container.state === 'running' ? finding : explainOutage(finding, facts)];
   }
+
+  // These processes were killed while the container kept running.
+  const kills = facts.engine?.outOfMemoryKills[name] ?? 0;
   if (kills === 0) return [];
 
   const text = `the container has had ${plural(kills, 'out-of-memory kill')} since it started${limit}`;
@@ -230,7 +236,7 @@ function findUnhealthy({ container }: ContainerDetails, now: number | null): rea
   if (age < maxStartingMs) return [];
 
   const text = `the container is still starting after ${formatDuration(age)}`;
-  return [createFinding('containers.unhealthy', 'warning', name, text, evidence, fix)];
+  return [createFinding('containers.starting', 'warning', name, text, evidence, fix)];
 }
 
 function findMissingMemoryLimits({ stackState, machine, containers, engine }: DoctorFacts): readonly Finding[] {
@@ -257,7 +263,9 @@ function findExposedPorts(details: ContainerDetails): readonly Finding[] {
   const system = systemByName(recogniseContainerRole(details) ?? '');
   const level = system?.discovery.allowsUnauthenticated?.(details) ? 'bad' : 'warning';
   const text = `${formatList(portTexts)} ${open.length === 1 ? 'is' : 'are'} reachable from other machines`;
-  return [createFinding('containers.open-ports', level, container.name, text, `docker port ${container.name}`)];
+  const mappings = new Set(open.map(({ hostPort, port }) => `127.0.0.1:${hostPort}:${port}`));
+  const fix = `Publish ${formatList([...mappings])} in the compose file instead.`;
+  return [createFinding('containers.open-ports', level, container.name, text, `docker port ${container.name}`, fix)];
 }
 
 const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH|PRIMARYAUTH)$/;

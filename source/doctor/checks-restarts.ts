@@ -9,6 +9,7 @@ import { isCrashLooping } from '../systems/advice/facts-logs.ts';
 import { findCrashCause, knownCrashCauses } from '../systems/advice/restart-causes.ts';
 import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
+import { explainOutage } from './same-problem.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
 export const crashLoopChecks: readonly DoctorCheck[] = [
@@ -19,7 +20,7 @@ export const crashLoopChecks: readonly DoctorCheck[] = [
     why: 'The engine keeps restarting the container, but it never becomes ready, so its cluster is missing a member.',
     fix: 'Read the container’s log: paws-top logs SERVICE.',
     source: 'docs.docker.com/engine/containers/start-containers-automatically',
-    find: findRestartLoops,
+    find: (facts) => findRestartLoops(facts).map((finding) => explainOutage(finding, facts)),
   },
 ];
 

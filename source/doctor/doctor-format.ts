@@ -33,7 +33,8 @@ export function formatFindings(findings: readonly DoctorEntry[]): readonly (read
     const lines: FindingLine[] = [];
     for (const finding of group) {
       lines.push(labeledLine(null, withSubject(finding), finding));
-      if (finding.effect !== undefined) lines.push(labeledLine('means', finding.effect));
+      if (finding.effect !== undefined && !finding.text.includes(finding.effect))
+        lines.push(labeledLine('means', finding.effect));
       lines.push(labeledLine('found', finding.how));
       for (const { text } of effects.get(finding) ?? []) lines.push(labeledLine('effect', text));
       if (!isFixShared) lines.push(...fixLines(finding));
@@ -69,6 +70,9 @@ const isCommand = (text: string): boolean => /^\s*[a-z./]/.test(text) && !/[.…
 /** Returns text such as `22 checks, 2 findings, in 1.4 s`. It says "no findings" only if everything could be read. */
 export function formatDiagnosisSummary({ checks, findings, unread, tookMs }: Diagnosis): string {
   const withoutFindings = unread.length === 0 ? 'no findings' : `incomplete (${unread.length} not checked)`;
-  const outcome = findings.length === 0 ? withoutFindings : plural(findings.length, 'finding');
+  // A consequence is printed as an effect of its cause, and so is counted as one.
+  const causes = foldConsequences(findings).size;
+  const effects = causes === findings.length ? '' : ` with ${plural(findings.length - causes, 'effect')}`;
+  const outcome = causes === 0 ? withoutFindings : plural(causes, 'finding') + effects;
   return `${plural(checks, 'check')}, ${outcome}, in ${(tookMs / 1_000).toFixed(1)} s`;
 }

@@ -27,13 +27,13 @@ export function findDisconnected({ container, networks, pid, origin }: Container
   const fix = `Connect it under its name, and add --ip if its address is static:\n${command}`;
   const evidence = whereToInspect('networks', name);
   if (networks.length === 0)
-    return [createFinding('containers.networks', 'bad', name, 'the container has no network', evidence, fix)];
+    return [createFinding('containers.network-lost', 'bad', name, 'the container has no network', evidence, fix)];
 
   const isResolvable = networks.some(
     (network) => defaultNetworkName.test(network.name) || network.aliases.includes(service),
   );
   const text = `the container has lost its DNS alias "${service}" on ${formatList(networks.map((network) => network.name))}`;
-  return isResolvable ? [] : [createFinding('containers.networks', 'bad', name, text, `${evidence}: Aliases`, fix)];
+  return isResolvable ? [] : [createFinding('containers.network-lost', 'bad', name, text, `${evidence}: Aliases`, fix)];
 }
 
 /** Returns the fix for a running container that has no network at all; otherwise null. */

@@ -1,8 +1,9 @@
 /** A fix names a setting and the usual way to change it. This adapts the fix to where the stack really sets it. */
+
 import { sanitizeLine } from '../base/format.ts';
 import { type Finding, fixOf } from '../model/finding.ts';
 import type { Snapshot } from '../model/snapshot.ts';
-import type { SettingPlace } from '../systems/advice/setting-places.ts';
+import { fillPlaceholders, type SettingPlace } from '../systems/advice/setting-places.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { systemByName } from '../systems/systems.ts';
 
@@ -24,7 +25,8 @@ export function locateSettingsInFix(
   const places =
     systemByName(subject.system)?.locateSettings?.(snapshot, subject.member) ??
     systemNames.flatMap((system) => systemByName(system)?.locateSettings?.(snapshot, undefined) ?? []);
-  return places.filter(({ name }) => words.has(name) && distinctiveName.test(name)).reduce(applyPlace, fix);
+  const named = places.filter(({ name }) => words.has(name) && distinctiveName.test(name));
+  return fillPlaceholders(named.reduce(applyPlace, fix), subject.member, snapshot);
 }
 
 function applyPlace(fix: string, place: SettingPlace): string {

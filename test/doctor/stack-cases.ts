@@ -73,6 +73,11 @@ const recomputeReport = (facts: DraftFacts) => {
     Object.assign(facts.stackState, { report: assessSnapshot(facts.stackState.snapshot as Snapshot) });
 };
 
+const detachOnTimeline = (name: string, timeline: number) => (facts: DraftFacts) => {
+  Object.assign(recordedStatusOf(facts, 'patroni', name), { timeline, replicationState: 'in archive recovery' });
+  recomputeReport(facts);
+};
+
 export const stackCases: readonly DoctorCase[] = [
   doctorCase('machine.unhealed', 'an undo failed', ['bad', null, /partition: redis1/], (facts) => {
     Object.assign(facts.stackState?.snapshot ?? {}, {
@@ -117,14 +122,25 @@ export const stackCases: readonly DoctorCase[] = [
   doctorCase('etcd.slow-disk', 'one member has a slow disk', ['warning', null, /on etcd2 \(over 8 s\)$/], ({ etcd }) =>
     Object.assign(recordedMember(etcd, 'etcd2'), { fsyncP99Ms: Number.MAX_SAFE_INTEGER, device: '65040' }),
   ),
-  doctorCase('etcd.space', 'over 80 % of the quota is used', ['warning', 'etcd3', /240M, 93 % .*256M/], (facts) => {
-    const limits = [{ member: 'etcd3', name: 'database quota', used: 240 * 2 ** 20, limit: 256 * 2 ** 20 }];
+  doctorCase('etcd.space', 'over 80 % of the quota is used', ['warning', 'etcd3', /210M of 256M/], (facts) => {
+    const limits = [
+      {
+        system: 'etcd',
+        member: 'etcd3',
+        name: 'database quota',
+        unit: 'bytes',
+        fullInMs: null,
+        used: 210 * 2 ** 20,
+        limit: 256 * 2 ** 20,
+      },
+    ];
     Object.assign(facts.stackState?.snapshot ?? {}, { evidence: { limits } });
   }),
-  doctorCase('etcd.space', 'the NOSPACE alarm is raised', ['bad', null, /NOSPACE.* etcd1$/], (facts) => {
+  doctorCase('etcd.space', 'the NOSPACE alarm is raised', ['bad', null, /^etcd1 .*NOSPACE/], (facts) => {
     const { memberId } = recordedStatusOf(facts, 'etcd', 'etcd1');
     for (const name of ['etcd1', 'etcd2'])
       recordedStatusOf(facts, 'etcd', name).alarms = [{ memberId, alarm: 'NOSPACE' }];
+    recomputeReport(facts);
   }),
   doctorCase(
     'etcd.clusters',
@@ -239,10 +255,13 @@ export const stackCases: readonly DoctorCase[] = [
     'patroni.timeline',
     'a replica is ahead of the leader',
     ['bad', replica, new RegExp(`timeline 99 \\(state: \\w+\\).* ${primary} .* \\d+$`)],
-    ({ patroni }) => Object.assign(recordedMember(patroni, replica), { timeline: 99, streaming: false }),
+    detachOnTimeline(replica, 99),
   ),
-  doctorCase('patroni.timeline', 'a replica is behind the leader', ['bad', other, /timeline 0 /], ({ patroni }) =>
-    Object.assign(recordedMember(patroni, other), { timeline: 0, streaming: false }),
+  doctorCase(
+    'patroni.timeline',
+    'a replica is behind the leader',
+    ['bad', other, /timeline 0 /],
+    detachOnTimeline(other, 0),
   ),
   doctorCase(
     'patroni.slots',

@@ -9,9 +9,11 @@ import { createObstacle, createReason } from '../../source/model/member-reasons.
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { mergeDiscovery } from '../../source/monitor/merge-discovery.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
+import { fillPlaceholders } from '../../source/systems/advice/setting-places.ts';
 import { createFinding } from '../../source/systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import * as h from '../helpers/snapshots.ts';
+import { primary, snapshotOf } from '../systems/postgres/servers.ts';
 import { healthyMachine } from './machine-cases.ts';
 
 function diagnose(snapshot: Snapshot, changes: Partial<DoctorFacts> = {}) {
@@ -132,4 +134,59 @@ test("a resync loop is the verdict's finding, also while the link is up", () => 
     verdict: 'degraded',
     findings: [{ check: 'redis.link', level: 'bad', codes: ['redis.starting-over'] }],
   });
+});
+
+test('a resync loop also stands for the link that is down meanwhile', () => {
+  const loop = createReason('redis.starting-over', 'degraded', 'redis2', 'again');
+  const linkDown = h.withMemberStatus('redis', 'redis2', () => ({ link: 'down' as const }));
+  const { findings } = diagnose(h.withChanges(withEvidence([], loop), linkDown));
+  expect(findings.filter(({ subject }) => subject === 'redis2')).toMatchObject([
+    { check: 'redis.link', codes: ['redis.link-down', 'redis.starting-over'] },
+  ]);
+});
+
+test.each([
+  ['NOSPACE', 'etcd.no-space'],
+  ['CORRUPT', 'etcd.corrupt'],
+] as const)('the %s alarm of two members is listed once', (alarm, code) => {
+  const alarms = ['etcd1', 'etcd2'].map((name) => ({ memberId: h.etcdId(name), alarm }));
+  const raise = h.withMemberStatus('etcd', 'etcd1', () => ({ alarms }));
+  const { findings } = diagnose(h.withChanges(h.healthySnapshot(), raise));
+  expect(findings.filter(({ area }) => area === 'etcd')).toMatchObject([
+    { check: 'etcd.space', level: 'bad', subject: null, codes: [code] },
+  ]);
+});
+
+test('a finding about one slot does not hide that about another', () => {
+  const physicalSlots = ['first', 'second'].map((name) => ({ name, isActive: false, wasUsed: true }));
+  const report = assessSnapshot(snapshotOf(primary('a', { physicalSlots })));
+  const lost = { ...createFinding('postgres.slot-lost', 'bad', 'a', 'lost', 'SQL'), slot: 'second' };
+  expect(report.verdict.reasons.filter((reason) => isSameProblem(lost, reason, report))).toMatchObject([
+    { code: 'postgres.slot-inactive', slot: 'second' },
+  ]);
+});
+
+test('the summary counts what is printed as a finding, and what as an effect', () => {
+  const diagnosis = diagnose(h.withChanges(h.healthySnapshot(), h.refusing('etcd2'), h.refusing('etcd3')));
+  const output = formatDoctorOutput(diagnosis, { color: false, width: 200 });
+  const effects = output.match(/^ +effect /gm) ?? [];
+  expect(output.match(/^(?:bad|warning) /gm)).toHaveLength(2);
+  expect(output).toContain(`2 findings with ${effects.length} effect`);
+});
+
+test.each([
+  ['SENTINEL SET NAME quorum 2', 'SENTINEL SET paws-redis-master quorum 2'],
+  ['patronictl restart CLUSTER --pending', 'patronictl restart paws --pending'],
+  ['CLUSTER MEET, or etcdctl member add NAME', 'CLUSTER MEET, or etcdctl member add NAME'],
+])('the fix "%s" gets the names that are known', (fix, mend) => {
+  const snapshot = withEvidence([], createObstacle('redis', 'redis2', 'cannot lead', fix));
+  expect(diagnose(snapshot).findings).toMatchObject([{ mend }]);
+});
+
+test('a placeholder stays if it could stand for several names', () => {
+  const fix = 'SENTINEL MASTER NAME';
+  const addMaster = h.withMemberStatus('sentinel', 'sentinel1', ({ masters }) => ({
+    masters: masters.flatMap((master) => [master, { ...master, name: 'other' }]),
+  }));
+  expect(fillPlaceholders(fix, undefined, addMaster(h.healthySnapshot()))).toBe(fix);
 });

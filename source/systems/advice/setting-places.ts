@@ -1,5 +1,6 @@
 import { formatList } from '../../base/format.ts';
 import type { Member } from '../../base/topology.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
 
 /** Where a setting must be changed for the change to take effect and to last. */
 export type SettingPlace = {
@@ -26,4 +27,29 @@ export function locateCommandLineSettings(
     const owners = selected.filter(({ localSettings }) => localSettings?.names.includes(name));
     return { name, where: `in the command of ${formatList(owners.map((owner) => owner.name))}`, ...advice };
   });
+}
+
+/** A general fix, such as one from the manual, has placeholders. Those that can have only one value are filled in. */
+export function fillPlaceholders(fix: string, member: string | undefined, { patroni, sentinel }: Snapshot): string {
+  const scopes = narrowTo(member, patroni).map(({ reading }) => reading.value?.scope);
+  const masters = narrowTo(member, sentinel).flatMap(({ reading }) => reading.value?.masters ?? []);
+  const masterNames = masters.map(({ name }) => name);
+  return fix
+    .replace(/(?<=patronictl \w+ )CLUSTER\b/g, (placeholder) => findOnlyValue(scopes) ?? placeholder)
+    .replace(/(?<=SENTINEL [A-Z]+ )NAME\b/g, (placeholder) => findOnlyValue(masterNames) ?? placeholder);
+}
+
+/** Returns the member with this name, or else all of them. */
+function narrowTo<Member extends { readonly name: string }>(
+  name: string | undefined,
+  members: readonly Member[] | null | undefined,
+): readonly Member[] {
+  const named = members?.find((member) => member.name === name);
+  return named === undefined ? (members ?? []) : [named];
+}
+
+/** Leaves out a value that would need quotes, which differ between a shell and redis-cli. */
+function findOnlyValue(values: readonly (string | undefined)[]): string | null {
+  const [value, ...others] = new Set(values.filter(Boolean));
+  return value !== undefined && others.length === 0 && /^\w[\w.-]*$/.test(value) ? value : null;
 }

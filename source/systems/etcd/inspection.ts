@@ -1,5 +1,7 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import type { LimitRow } from '../../model/evidence.ts';
+import type { Finding } from '../../model/finding.ts';
 import { judgeLimit } from '../../model/limits.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
 import type { Gauge, InspectionContext, SystemInspection } from '../contract/diagnosis/inspection.ts';
@@ -10,6 +12,10 @@ import { readEtcdClock, readEtcdPrerequisites } from './prerequisites.ts';
 
 export const quotaGaugeName = 'database quota';
 const quotaFix = 'In the UI, press `x` on etcd and choose "Free space", or raise --quota-backend-bytes.';
+
+/** `from` is the size from which there is a finding, if not the verdict's usual one. */
+export const judgeQuota = (row: LimitRow, from?: number): readonly Finding[] =>
+  judgeLimit('has reached its quota, at which etcd rejects writes', quotaFix, from)(row);
 
 /** The last quota read from each member. It changes only with a restart, so most inspections reuse it. */
 const knownQuotas = new WeakMap<MemberAccess, number | null>();
@@ -57,7 +63,6 @@ async function quotaGauges(
   knownQuotas.set(access, limit);
 
   const gauge: Gauge = { member, name: quotaGaugeName, unit: 'bytes', used: status.dbBytes, limit };
-  const judge = judgeLimit('has reached its quota, at which etcd rejects writes', quotaFix);
   // A gauge without a judge is shown, but yields no finding. Once there is an alarm, polling reports the problem.
-  return [status.alarms.length === 0 ? { ...gauge, judge } : gauge];
+  return [status.alarms.length === 0 ? { ...gauge, judge: (row) => judgeQuota(row) } : gauge];
 }

@@ -173,6 +173,8 @@ function raisedAlarms(nodes: readonly EtcdNode[]): readonly EtcdAlarm[] {
   return [...unique.values()];
 }
 
+export const isAlarm = ({ code }: Finding): boolean => ['etcd.no-space', 'etcd.corrupt', 'etcd.alarm'].includes(code);
+
 function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[], peers: MemberList): Finding {
   if (memberId === wholeClusterId && alarm === 'CORRUPT') {
     return createReason('etcd.corrupt', 'down', null, 'etcd members hold different data (CORRUPT alarm)');

@@ -171,8 +171,9 @@ export function noFailoverCandidateReason(
   if (replicas.length === 0) return null;
 
   const names = formatList(replicas.map(({ node }) => node.name));
+  const scope = sanitizeLine(replicas[0]?.node.status?.scope || 'CLUSTER');
   if (replicas.every(({ row }) => hasNofailoverTag(row)))
-    return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
+    return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload ${scope}`;
 
   const remedy = `start the last leader. ${adviseFailover(replicas, nodes).fix}`;
   const exclusions = replicas.map((replica) => findExclusion(replica, maximumLagBytes));

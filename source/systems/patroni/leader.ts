@@ -157,7 +157,12 @@ export type Writability = {
 };
 
 /** A verdict reason about one member. `text` is worded to follow the member's name. */
-export type PatroniMemberProblem = { readonly code: `patroni.${string}`; readonly text: string; readonly fix?: Fix };
+export type PatroniMemberProblem = {
+  readonly code: `patroni.${string}`;
+  readonly text: string;
+  readonly fix?: Fix;
+  readonly slot?: string;
+};
 
 const writable: Writability = { value: true };
 

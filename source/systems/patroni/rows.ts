@@ -192,6 +192,7 @@ function findMissingMembers(
     settings.slots?.includes(name)
       ? {
           code: 'patroni.slot-inactive',
+          slot: name,
           text: `has no standby on its permanent replication slot ${name}`,
           fix: patroniRiskyFixes.dropSlot.advise({
             name,

@@ -51,9 +51,9 @@ const lagWarningBytes = 16 * 2 ** 20;
 const defaultMaximumLag = 2 ** 20;
 
 function problemReason(name: string, role: string | null, level: Level, problem: PatroniMemberProblem): Finding {
-  const { code, text, fix } = problem;
+  const { code, text, fix, slot } = problem;
   const subject = nameWithRole(name, formatRole(role));
-  return createReason(code, level, name, `${subject} ${text}`, fix);
+  return { ...createReason(code, level, name, `${subject} ${text}`, fix), ...(slot && { slot }) };
 }
 
 /** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the quorum state of a monitored etcd. */

@@ -128,9 +128,6 @@ export type PatroniFacts = {
   /** The body of GET /config; null if it could not be read. */
   readonly config: Readonly<Record<string, unknown>> | null;
   readonly pendingRestart: Readonly<Record<string, { readonly old: string; readonly new: string }>> | null;
-  readonly timeline: number | null;
-  /** Whether the member receives WAL by streaming replication; always false on a leader. */
-  readonly streaming: boolean;
   /** From the configuration in etcd, or else from the member's own file; null if neither provides it. */
   readonly usesRewind: boolean | null;
   /** Read with SQL; null if Postgres does not answer. */

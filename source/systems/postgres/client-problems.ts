@@ -14,7 +14,12 @@ import type {
 } from './types.ts';
 
 /** A problem of one server. `code` lacks the system's prefix, and `text` is worded to follow the server's name. */
-export type ServerProblem = { readonly code: string; readonly text: string; readonly fix?: Fix };
+export type ServerProblem = {
+  readonly code: string;
+  readonly text: string;
+  readonly fix?: Fix;
+  readonly slot?: string;
+};
 
 /** A problem makes the server degraded, unless it has the level `ok`, which makes it a mere note. */
 type ClientProblem = ServerProblem & { readonly level?: 'ok' };
@@ -102,12 +107,13 @@ function slotProblem({ name, bytes: retained, limitBytes }: Slot): ServerProblem
   if (retained === null)
     return {
       code: 'slot-lost',
+      slot: name,
       text: `has removed WAL that ${slot} needs: its consumer must be resynchronised`,
     };
 
   const limit = limitBytes === null ? 'until the disk is full' : `up to a limit of ${formatBytes(limitBytes)}`;
   const text = `retains ${formatBytes(retained)} of WAL for the unused ${slot}, ${limit}`;
-  return { code: 'slot-unused', text };
+  return { code: 'slot-unused', slot: name, text };
 }
 
 /** Names a client by its container, its application name or its address. Empty if it has none of them. */

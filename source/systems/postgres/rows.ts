@@ -122,13 +122,15 @@ export function findInactiveSlots(
   const mayBeOfMember = nodes.some(({ reading }) => reading.value === null);
 
   return slots.map(({ name, isActive, wasUsed }): Problem => {
-    const code = 'slot-inactive';
-    if (!wasUsed) return { code, level: 'ok', text: `has a replication slot ${name} that no standby has used yet` };
+    const about = { code: 'slot-inactive', slot: name };
+    if (!wasUsed) return { ...about, level: 'ok', text: `has a replication slot ${name} that no standby has used yet` };
 
     const text = `has no standby on its replication slot ${name}, which retains WAL`;
     const fix =
       adviseOnManagedSlot(node.status, name) ?? postgresRiskyFixes.dropSlot.advise({ name, isActive, mayBeOfMember });
-    return providerOf(node) === undefined ? { code, level: 'degraded', text, fix } : { code, level: 'ok', text };
+    return providerOf(node) === undefined
+      ? { ...about, level: 'degraded', text, fix }
+      : { ...about, level: 'ok', text };
   });
 }
 

@@ -79,9 +79,9 @@ export function assessPostgres(
   const members = nodes.map((node) => buildPostgresRow(node, nodes, primary, snapshot.at));
   const roleOf = (node: PostgresNode) => members[nodes.indexOf(node)]?.role?.replace('_', ' ') ?? null;
 
-  function toReason(node: PostgresNode, { code, level, text, fix }: Problem): Finding {
+  function toReason(node: PostgresNode, { code, level, text, fix, slot }: Problem): Finding {
     const message = sanitizeLine(`${nameWithRole(node.name, roleOf(node))} ${text}`);
-    return createReason(`postgres.${code}`, level, node.name, message, fix);
+    return { ...createReason(`postgres.${code}`, level, node.name, message, fix), ...(slot && { slot }) };
   }
 
   const { blocker, acceptsWrites } = assessWrites(primary, nodes, snapshot);

@@ -700,7 +700,7 @@ describe('no failover candidate after the leader is lost', () => {
       'all running replicas are tagged nofailover',
       async,
       [h.stopped('patroni1'), nofailover],
-      /nofailover.*patroni3.*patronictl reload CLUSTER/,
+      /nofailover.*patroni3.*patronictl reload paws/,
     ],
     [
       'the sync standby is gone too',

@@ -22,8 +22,11 @@ export type DoctorCheck = {
   /** The reference for this check: a documentation page, source file or issue, or "verified by experiment". */
   readonly source: string;
   /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
-  find(facts: DoctorFacts): readonly Finding[];
+  find(facts: DoctorFacts): readonly CheckFinding[];
 };
+
+/** `explains` has the verdict's findings that the check has started from, and which it replaces in the doctor's list. */
+export type CheckFinding = Finding & { readonly explains?: readonly Finding[] };
 
 /** How the doctor grades a finding: `bad` if it causes an outage or loses data, now or in the next failover. */
 export type Severity = 'warning' | 'bad';

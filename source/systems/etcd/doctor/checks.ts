@@ -1,14 +1,14 @@
-import { formatBytes, formatDuration, formatList, plural } from '../../../base/format.ts';
+import { formatDuration, formatList, plural } from '../../../base/format.ts';
 import type { LimitRow } from '../../../model/evidence.ts';
 import type { Finding } from '../../../model/finding.ts';
-import { describeCode } from '../../../model/finding.ts';
-import { listProbeResults } from '../../advice/facts-state.ts';
+import { describeCode, withoutFix } from '../../../model/finding.ts';
 import { compareEtcdMembers } from '../../advice/risky-fixes/etcd.ts';
 import { type CauseSearch, readFactsOf, toCauses } from '../../contract/diagnosis/cause-search.ts';
-import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import { type CheckFinding, createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { SystemDoctor } from '../../system.ts';
-import { quotaGaugeName } from '../inspection.ts';
+import { judgeQuota, quotaGaugeName } from '../inspection.ts';
+import { isAlarm } from '../rules.ts';
 import { type EtcdFacts, readEtcdFacts, readMembership } from './examine.ts';
 
 const docs = 'https://etcd.io/docs/v3.5';
@@ -41,10 +41,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     why: 'At its quota, etcd raises the NOSPACE alarm and rejects writes: Patroni keeps its leader but cannot fail over.',
     fix: 'In the UI, press `x` on etcd and choose "Free space". Or compact, defragment one member at a time (the leader last) and disarm the alarm. As a long-term fix, raise --quota-backend-bytes.',
     source: `${docs}/op-guide/maintenance/#space-quota`,
-    find(facts) {
-      const limits = facts.stackState?.snapshot.evidence?.limits ?? [];
-      return [...findAlarms(facts), ...limits.flatMap(findNearlyFullQuota)];
-    },
+    find: findSpaceProblems,
   },
   {
     id: 'etcd.clusters',
@@ -100,33 +97,28 @@ function findSlowDisks(etcd: readonly EtcdFacts[]): readonly Finding[] {
 /** A huge value stands for the histogram's +Inf bucket, which begins at about 8 s. */
 const formatFsyncTime = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' : `up to ${formatDuration(ms)}`);
 
-function findAlarms(facts: DoctorFacts): readonly Finding[] {
-  const statuses = listProbeResults(facts, 'etcd');
-  const raised = statuses.flatMap(({ status }) => status.alarms);
-  return [...Map.groupBy(raised, ({ alarm }) => alarm)].map(([alarm, group]) => {
-    const ids = new Set(group.map(({ memberId }) => memberId));
-    const names = statuses.filter(({ status }) => ids.has(status.memberId)).map(({ member }) => member);
-    const by = names.length === 0 ? '' : `, raised by ${formatList(names)}`;
-    const text = alarm === 'NOSPACE' ? `etcd rejects writes: NOSPACE alarm${by}` : `${alarm} alarm${by}`;
+function findSpaceProblems({ stackState }: DoctorFacts): readonly CheckFinding[] {
+  const reasons = stackState?.report.verdict.reasons ?? [];
+  const alarms = Map.groupBy(reasons.filter(isAlarm), ({ code }) => code);
+  const findings = [...alarms].map(([code, raised]): CheckFinding => {
+    const text = raised.map((reason) => reason.text).join('; ');
+    const isFull = code === 'etcd.no-space';
     const evidence = 'POST /v3/maintenance/status: errors';
-    const finding = createFinding(
-      'etcd.alarm',
-      'bad',
-      null,
-      text,
-      evidence,
-      alarm === 'CORRUPT' ? describeCode('etcd.corrupt').fix : undefined,
-    );
-    return { ...finding, members: statuses.map(({ member }) => member), gauge: quotaGaugeName };
+    const finding = createFinding(code, 'bad', null, text, evidence, isFull ? undefined : describeCode(code).fix);
+    // An inspection from before the alarm has reported the same quota.
+    const quotas = reasons.filter(({ gauge }) => isFull && gauge === quotaGaugeName);
+    return { ...finding, explains: [...raised, ...quotas] };
   });
+  if (alarms.has('etcd.no-space')) return findings;
+
+  const limits = stackState?.snapshot.evidence?.limits ?? [];
+  return [...findings, ...limits.flatMap(findNearlyFullQuota)];
 }
 
-function findNearlyFullQuota({ member, name, used, limit }: LimitRow): readonly Finding[] {
-  if (name !== quotaGaugeName || limit === null || used < nearlyFullRatio * limit) return [];
-  const percent = Math.floor((100 * used) / limit);
-  const text = `the database uses ${formatBytes(used)}, ${percent} % of its ${formatBytes(limit)} quota`;
-  const evidence = 'GET /metrics: etcd_server_quota_backend_bytes';
-  return [{ ...createFinding('etcd.limit-near', 'warning', member, text, evidence), gauge: name }];
+function findNearlyFullQuota(row: LimitRow): readonly Finding[] {
+  if (row.name !== quotaGaugeName || row.limit === null) return [];
+  const evidence = ['GET /metrics: etcd_server_quota_backend_bytes'];
+  return judgeQuota(row, nearlyFullRatio * row.limit).map((finding) => ({ ...withoutFix(finding), evidence }));
 }
 
 const splitClusterSearch: CauseSearch = {
@@ -194,10 +186,11 @@ function findEvenVoterCounts(etcd: readonly EtcdFacts[]): readonly Finding[] {
 function findLearners(etcd: readonly EtcdFacts[]): readonly Finding[] {
   const learners = etcd.flatMap(({ memberList }) => memberList ?? []).filter(({ learner }) => learner);
   // A member that has never started has no name yet.
-  const names = new Set(learners.map(({ name, memberId }) => name || memberId));
-  return [...names].map((member) => {
+  const ids = new Map(learners.map(({ name, memberId }) => [name || memberId, memberId]));
+  return [...ids].map(([member, id]) => {
+    const fix = `Run etcdctl member promote ${id} when the learner has caught up.`;
     const text = 'this member is a learner and cannot vote';
-    return createFinding('etcd.learner', 'warning', member, text, 'POST /v3/cluster/member/list: isLearner');
+    return createFinding('etcd.learner', 'warning', member, text, 'POST /v3/cluster/member/list: isLearner', fix);
   });
 }
 

@@ -1,6 +1,5 @@
 import { isUnknownRecord, recordOrEmpty } from '../../../base/fields.ts';
 import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
-import { isOlderVersion } from '../../../base/version.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { countSystemMembers, listProbeResults } from '../../advice/facts-state.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
@@ -12,7 +11,7 @@ import { describeSlotLoss, slotsLostByFailover } from '../logical-slots.ts';
 import { parsePatroniSettings } from '../probes/settings.ts';
 import { toSlotName } from '../rows.ts';
 import type { PatroniFacts, PatroniSettings } from '../types.ts';
-import { patroniStreamCheck } from './checks-streams.ts';
+import { nonStreamingReplicas, patroniStreamCheck } from './checks-streams.ts';
 
 const { createArchiveCheck, createSlotCheck } = await loadPostgresDoctor();
 
@@ -106,7 +105,7 @@ export const patroniChecks: readonly DoctorCheck[] = [
     area: 'patroni',
     what: 'all members are on one timeline',
     why: 'A replica that stays on another timeline receives no more writes and cannot take over.',
-    fix: 'A replica follows by itself once it can stream and replay. Its log says why it cannot: paws-top logs SERVICE.',
+    fix: adviseOnTimeline('SERVICE'),
     source:
       'https://patroni.readthedocs.io/en/latest/rest_api.html (timeline); postgresql.org/docs/current/app-pgrewind.html',
     find: findDivergedTimelines,
@@ -241,38 +240,36 @@ function checkPatronictl({ member, patronictl }: PatroniFacts): readonly Finding
   return [createFinding('patroni.patronictl', 'warning', member, text, 'patronictl version, in its container')];
 }
 
+function adviseOnTimeline(member: string): string {
+  return `A replica follows by itself once it can stream and replay. Its log says why it cannot: paws-top logs ${member}`;
+}
+
 function findDivergedTimelines(facts: DoctorFacts): readonly Finding[] {
   const { patroni } = facts;
   const leaders = patroni.filter(({ postgres }) => postgres?.inRecovery === false);
   const [leader] = leaders;
-  if (leader === undefined || leaders.length > 1 || leader.timeline === null) return [];
-
-  const leaderTimeline = leader.timeline;
   const results = listProbeResults(facts, 'patroni');
+  const leaderTimeline = results.find(({ member }) => member === leader?.member)?.status.timeline;
+  if (leader === undefined || leaders.length > 1 || leaderTimeline == null) return [];
 
-  function isStreaming({ member, streaming }: PatroniFacts): boolean {
-    if (streaming) return true;
-
-    // Before 3.0.4, Patroni does not report streaming. The report derives it from the leader's replication connections.
-    const isOldPatroni = results.some(
-      (result) => result.member === member && isOlderVersion(result.status.version, '3.0.4'),
-    );
-    const row = facts.stackState?.report.patroni?.members.find(({ name }) => name === member);
-    return isOldPatroni && row?.state === 'streaming';
-  }
-
-  function hasDiverged(replica: PatroniFacts): boolean {
-    if (replica.timeline === null || replica.timeline === leaderTimeline) return false;
-    const isCatchingUp = isStreaming(replica) && replica.timeline < leaderTimeline;
-    return !isCatchingUp;
-  }
+  const detached = nonStreamingReplicas(facts.stackState).map(({ name }) => name);
+  const diverged = results.filter(({ member, status: { timeline } }) => {
+    if (timeline === null || timeline === leaderTimeline) return false;
+    // A replica that streams on an older timeline is catching up.
+    return timeline > leaderTimeline || detached.includes(member);
+  });
 
   const streamProblems = patroniStreamCheck.find(facts);
-  return patroni.filter(hasDiverged).map(({ member, timeline }) => {
-    const state = results.find((result) => result.member === member)?.status.state;
-    const stateNote = state === undefined ? '' : ` (state: ${state})`;
-    const text = `the replica is on timeline ${timeline}${stateNote}, but the leader ${leader.member} is on ${leaderTimeline}`;
-    const finding = createFinding('patroni.old-timeline', 'bad', member, text, 'GET /patroni: timeline');
+  return diverged.map(({ member, status: { timeline, state } }) => {
+    const text = `the replica is on timeline ${timeline} (state: ${state}), but the leader ${leader.member} is on ${leaderTimeline}`;
+    const finding = createFinding(
+      'patroni.old-timeline',
+      'bad',
+      member,
+      text,
+      'GET /patroni: timeline',
+      adviseOnTimeline(member),
+    );
     const cause = streamProblems.find((problem) => problem.member === member);
     return cause === undefined ? finding : { ...finding, cause: { code: cause.code, member } };
   });

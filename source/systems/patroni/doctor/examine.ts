@@ -51,15 +51,13 @@ export async function examinePatroniMember(
     member: name,
     config: api?.config ?? null,
     pendingRestart: api?.pendingRestart ?? null,
-    timeline: api?.timeline ?? null,
-    streaming: api?.streaming ?? false,
     usesRewind,
     postgres,
     patronictl,
   };
 }
 
-type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | 'streaming'>;
+type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart'>;
 
 async function readRestApi(access: MemberAccess): Promise<RestFacts> {
   const subject = formatMemberWithAddress(access.member.name, access.endpoint);
@@ -74,8 +72,6 @@ async function readRestApi(access: MemberAccess): Promise<RestFacts> {
     return {
       config: config.status === 200 && isUnknownRecord(config.body) ? config.body : null,
       pendingRestart: status.pendingRestart ? parsePendingRestartReasons(recordOrEmpty(statusResponse.body)) : null,
-      timeline: status.timeline,
-      streaming: status.replicationState === 'streaming' || status.state === 'streaming',
     };
   } catch (error) {
     if (signal.aborted) throw createProbeError('timeout', subject, error);

@@ -70,7 +70,7 @@ function findSlotProblems(
   if (walStatus === 'lost' || walStatus === 'unreserved') {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;
     const resyncFix = owner === null ? prefixFix('Its consumer must start over from a new snapshot.', fix) : fix;
-    return [createFinding(`${system}.slot-lost`, 'bad', member, text, query, resyncFix)];
+    return [{ ...createFinding(`${system}.slot-lost`, 'bad', member, text, query, resyncFix), slot: name }];
   }
 
   const activeSlotBytes = (postgres?.slots ?? []).filter(({ active }) => active).map(({ heldBytes }) => heldBytes ?? 0);
@@ -87,5 +87,5 @@ function findSlotProblems(
     owner === null ? `slot ${name}, which has been unused${since}` : `${owner}, which has been disconnected${since}`;
   const limitNote = limit === null ? 'it can grow until the disk is full' : `the limit is ${formatBytes(limit)}`;
   const text = `${formatBytes(bytesHeld)} of WAL is retained for ${consumer}; ${limitNote}`;
-  return [createFinding(`${system}.slot-unused`, 'warning', member, text, query, fix)];
+  return [{ ...createFinding(`${system}.slot-unused`, 'warning', member, text, query, fix), slot: name }];
 }

@@ -2,7 +2,7 @@ import type { Finding } from '../../../model/finding.ts';
 import { diagnoseReplicationFromLog } from '../../advice/facts-state.ts';
 import type { CrashCause } from '../../advice/restart-causes.ts';
 import { type CauseSearch, toCauses } from '../../contract/diagnosis/cause-search.ts';
-import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import { type CheckFinding, createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { RedisRow } from '../types.ts';
 
@@ -105,28 +105,34 @@ export const changedPasswordSearch: CauseSearch = {
 export const linkRestoredPattern =
   /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/;
 
-function findBrokenReplicationLinks({ stackState, lastLogLines }: DoctorFacts): readonly Finding[] {
+function findBrokenReplicationLinks({ stackState, lastLogLines }: DoctorFacts): readonly CheckFinding[] {
+  const reasons = stackState?.report.verdict.reasons ?? [];
+  const broken = nonReplicatingRedisNodes(stackState);
   // Only the verdict decides what is a loop, so that the doctor and `status` agree.
-  const loops = stackState?.report.verdict.reasons.filter(({ code }) => code === 'redis.starting-over') ?? [];
-  const others = nonReplicatingRedisNodes(stackState).filter(
-    ({ name }) => !loops.some(({ member }) => member === name),
-  );
+  const loops = reasons.filter(({ code }) => code === 'redis.starting-over');
+  const others = broken.filter(({ name }) => !loops.some(({ member }) => member === name));
 
   const brokenLinks = others.flatMap((row) => {
     const container = row.container ?? '';
     const lines = lastLogLines[container] ?? [];
     const restoredIndex = lines.findLastIndex((line) => linkRestoredPattern.test(line));
-    return diagnoseReplicationFromLog('redis.link-down', row, 'the replication link is down', {
+    return diagnoseReplicationFromLog(classifyBrokenLink(row), row, 'the replication link is down', {
       lastLogLines: { [container]: lines.slice(restoredIndex + 1) },
       causes: linkCauses,
     });
   });
-  return [...loops.map(describeResyncLoop), ...brokenLinks];
+
+  function describeLoop({ code, member, text, fix }: Finding): CheckFinding {
+    const linkCode = classifyBrokenLink(broken.find(({ name }) => name === member));
+    const explains = reasons.filter((reason) => reason.member === member && reason.code === linkCode);
+    return { ...createFinding(code, 'bad', member ?? null, text, `paws-top status: ${code}`, fix), explains };
+  }
+
+  return [...loops.map(describeLoop), ...brokenLinks];
 }
 
-function describeResyncLoop({ code, member, text, fix }: Finding): Finding {
-  return createFinding(code, 'bad', member ?? null, text, `paws-top status: ${code}`, fix);
-}
+const classifyBrokenLink = (row: RedisRow | undefined): Finding['code'] =>
+  row?.reading === 'failed' ? 'redis.member-unresponsive' : 'redis.link-down';
 
 /** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
 export function nonReplicatingRedisNodes(stackState: DoctorFacts['stackState']): readonly RedisRow[] {

@@ -1,4 +1,4 @@
-import { formatList, plural } from '../../../base/format.ts';
+import { formatList, plural, sanitizeLine } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { type CauseSearch, readFactsOf, toCauses } from '../../contract/diagnosis/cause-search.ts';
@@ -70,7 +70,7 @@ export const quorumSearch: CauseSearch = {
     const sentinel = await readFactsOf(context.running, context, (member) =>
       readSentinelFacts(member, context.unchecked),
     );
-    return toCauses(findBadQuorums(withAgreedVoters({ sentinel, stackState: context })), quorumFix);
+    return toCauses(findBadQuorums(withAgreedVoters({ sentinel, stackState: context })));
   },
 };
 
@@ -150,13 +150,9 @@ function findBadQuorums(sentinel: readonly SentinelFacts[]): readonly Finding[] 
     return groups.map(([quorum, group]): Finding => {
       const where = group.length === views.length ? 'every Sentinel' : formatList(group.map(({ member }) => member));
       const text = `the quorum for ${name} is ${quorum} of ${voters} on ${where}: ${describeQuorumRisk(quorum, voters, majority)}`;
-      return createFinding(
-        'sentinel.quorum',
-        quorum > voters ? 'bad' : 'warning',
-        null,
-        text,
-        'SENTINEL MASTERS: quorum',
-      );
+      const fix = `Run SENTINEL SET ${sanitizeLine(name)} quorum ${majority} on every Sentinel.`;
+      const severity = quorum > voters ? 'bad' : 'warning';
+      return createFinding('sentinel.quorum', severity, null, text, 'SENTINEL MASTERS: quorum', fix);
     });
   });
 }
