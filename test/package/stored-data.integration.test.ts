@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { formatDrillHistory } from '../../source/commands/drill/drill-runs-text.ts';
 import { readDrillHistory } from '../../source/drills/report/history.ts';
 import { openJournal } from '../../source/journal/journal.ts';
+import { readLastStart } from '../../source/platform/compose/project/last-start.ts';
 import { runCli } from '../helpers/cli.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 import { openTestRecording } from '../monitor/recordings.ts';
@@ -72,5 +73,16 @@ describe.each(commits)('written by %s', (commit) => {
       ...drills.map(() => 'clean-ledger'),
       ...drills.map(() => 'unpause'),
     ]);
+  });
+});
+
+test("a project's last start, as 53f9495 stored it, has its files, its scale, its shell's variable and its job's exit", () => {
+  const env = { XDG_STATE_HOME: join(releases, '53f9495', 'state') };
+  expect(readLastStart(env, 'package-books')).toMatchObject({
+    files: { path: '/srv/bookshop/compose.yaml', folder: '/srv/bookshop' },
+    services: [
+      { name: 'web', scale: 2, declaredScale: 1, shellVariables: ['FLAG'], volumes: ['package-books_uploads'] },
+      { name: 'migrate', exit: { cause: 'ended-by-itself' } },
+    ],
   });
 });
