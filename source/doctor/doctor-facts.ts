@@ -6,6 +6,7 @@ import { StackError, toProblem } from '../base/errors.ts';
 import { numberOrNull } from '../base/fields.ts';
 import { platformTraitsAt, readTextOrNull } from '../platform/address.ts';
 import type { ComposeProject } from '../platform/compose/compose.ts';
+import { formatComposeCommand } from '../platform/compose/project/config.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { createEngineCliRunners } from '../platform/engine-cli.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -137,10 +138,9 @@ async function readPlatformFacts(
   };
 }
 
-/** Builds the `up` command with an explicit project name and files, so that it works from any directory. */
-function composeUpCommand({ name, path, overrides }: ComposeProject): string {
-  const fileOptions = [path, ...overrides].map((composeFile) => `--file ${composeFile}`);
-  return `docker compose --project-name ${name} ${fileOptions.join(' ')} up --detach`;
+function composeUpCommand(project: ComposeProject): string {
+  const profiles = project.variables.COMPOSE_PROFILES?.split(',').filter(Boolean) ?? [];
+  return formatComposeCommand(project, profiles, ['up', '--detach']);
 }
 
 const isPlatform = (value: unknown): value is Platform =>

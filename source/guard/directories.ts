@@ -125,12 +125,14 @@ export function needsOwnDirectory(startup: Startup): boolean {
 
 /** Such as /var/lib/mysql and /data/db. */
 const customaryDataPath = /^\/(var\/lib|var\/opt|bitnami)\/|data\b|\/(db|storage|prometheus)(\/|$)/i;
-/** Dependencies, caches and single files. */
+/** Dependencies, caches and the output of builds. */
 const reproduciblePath =
-  /\/(node_modules|vendor|\.?venv|\.?cache|tmp|logs?)(\/|$)|^\/var\/lib\/(apt|nginx|php|gems)\b|\.\w{1,5}$/;
+  /\/(node_modules|vendor|\.?venv|\.?cache|\.(next|nuxt|vite|turbo|npm|yarn|m2|cargo)|tmp|logs?)(\/|$)|^\/var\/lib\/(apt|nginx|php|gems)\b/;
+/** Probably a single file, which a volume never is. */
+const fileExtension = /[^/]\.\w{1,5}$|\/\.env$/;
 
 export const isCustomaryDataPath = (path: string): boolean =>
-  customaryDataPath.test(path) && !reproduciblePath.test(path);
+  customaryDataPath.test(path) && !reproduciblePath.test(path) && !fileExtension.test(path);
 
 /** Lists the directories in which a program that paws-top does not monitor may keep data. */
 export function listStoreDirectories(details: ContainerDetails): readonly string[] {

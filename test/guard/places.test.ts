@@ -118,6 +118,9 @@ test.each<[Server, string, string, string]>([
   [{ command: 'store', mount: ':/var/lib/store' }, 'safe', 'danger', 'warning'],
   [minio, 'warning', 'warning', 'warning'],
   [mysql, 'safe', 'safe', 'safe'],
+  [{ command: 'n8n', mount: ':/home/node/.n8n' }, 'safe', 'warning', 'warning'],
+  [{ command: 'search', mount: ':/data.ms' }, 'safe', 'warning', 'warning'],
+  [{ command: 'next', mount: ':/app/.next' }, 'safe', 'safe', 'safe'],
   [{ ...app, mount: ':/data/app/node_modules' }, 'safe', 'safe', 'safe'],
 ])('%j when replaced: %s; with new anonymous volumes: %s; when removed: %s', async (server, ...expected) => {
   const results = [judgeEdit(server, {}), judgeEdit(server, {}, true), judge(server, { disruption: 'remove' })];
