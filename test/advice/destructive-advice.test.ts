@@ -43,6 +43,7 @@ const notAdvice: Readonly<Record<string, readonly string[]>> = {
     'DROP ROLE',
   ],
   'systems/postgres/backup/dump-statements.ts': ['OWNER TO'],
+  'systems/postgres/backup/restore-search-path.ts': ['UPDATE pg_proc SET'],
   'systems/postgres/backup/restore-sql.ts': [
     'OWNER TO',
     'DROP ROLE',

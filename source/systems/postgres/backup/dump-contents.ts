@@ -1,11 +1,13 @@
 /** What a restore must know about the objects of one database before it loads them. */
-import { identifier, parseOwner, qualifiedName, replaceRoles } from './dump-statements.ts';
+import { identifier, parseOwner, replaceRoles } from './dump-statements.ts';
 
 export type DatabaseContents = {
   /** The schemas in which an unqualified name can be looked up, as SQL text. Empty without functions and extensions. */
   readonly searchSchemas: readonly string[];
   /** The first lines of the definitions that may run a function while they are loaded. */
   readonly callers: ReadonlySet<string>;
+  /** The functions in indexes and exclusion constraints, as `schema.name` without quotes. */
+  readonly indexFunctions: readonly string[];
   /** The schema of each extension, as SQL text. */
   readonly extensions: ReadonlyMap<string, string>;
   readonly owners: readonly string[];
@@ -21,7 +23,9 @@ export const extensionPattern = new RegExp(
 const functionPattern = new RegExp(String.raw`^CREATE FUNCTION (${identifier})\.(${identifier})\(`);
 /** These begin an expression that is planned at once. With CASE, it has several lines. */
 const plannedExpression = /^CREATE (UNIQUE )?INDEX |^PARTITION BY | GENERATED ALWAYS AS \(| ADD CONSTRAINT /;
-const functionCall = new RegExp(String.raw`[ (]${qualifiedName}\(`);
+const functionCall = /(?<=[ ([])(?:\w+|(?:"[^"\n]*")+)\.(?:\w+|(?:"[^"\n]*")+)(?=\()/g;
+/** The first line of a statement that may build an index. A constraint follows on the second line. */
+export const indexStatement = /^CREATE (UNIQUE )?INDEX |^ALTER TABLE .*[^;]$/;
 /** These plan the expressions of a table's indexes and partition key. */
 const validation = /^ALTER .* ATTACH PARTITION |^ +ADD CONSTRAINT .* FOREIGN KEY /;
 
@@ -31,6 +35,7 @@ export class ContentsCollector {
   readonly #owners = new Set<string>();
   readonly #roles = new Set<string>();
   readonly #callers = new Set<string>();
+  readonly #indexFunctions = new Set<string>();
   #firstLine = '';
   #isInPlannedExpression = false;
   #tables = 0;
@@ -57,7 +62,11 @@ export class ContentsCollector {
   #trackCallers(text: string): void {
     if (/^(CREATE|ALTER) /.test(text)) this.#firstLine = text;
     const isPlanned = this.#isInPlannedExpression || plannedExpression.test(text);
-    if (validation.test(text) || (isPlanned && functionCall.test(text))) this.#callers.add(this.#firstLine);
+    const calls = isPlanned ? text.match(functionCall) : null;
+    if (calls !== null || validation.test(text)) this.#callers.add(this.#firstLine);
+    if (calls !== null && indexStatement.test(this.#firstLine)) {
+      for (const name of calls) this.#indexFunctions.add(name.replaceAll('"', ''));
+    }
     this.#isInPlannedExpression = isPlanned && !/(STORED.*,|;)$/.test(text);
   }
 
@@ -70,6 +79,7 @@ export class ContentsCollector {
     return {
       searchSchemas: hasFunctions ? [...new Set(['public', ...this.#extensions.values(), ...unambiguous])] : [],
       callers: this.#callers,
+      indexFunctions: [...this.#indexFunctions],
       extensions: this.#extensions,
       owners: [...this.#owners],
       roles: [...this.#roles],

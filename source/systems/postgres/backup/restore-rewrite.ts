@@ -32,7 +32,7 @@ export class DumpRewriter {
   readonly #plan: RestorePlan;
   readonly #splitter = createDumpSplitter();
   readonly #confine = createConfiner();
-  readonly #switchPath = createPathSwitch();
+  readonly #switchPath: ReturnType<typeof createPathSwitch>;
   /** After `\restrict`, psql refuses every command but this one. Empty while there is no restriction. */
   #unrestrict = '';
   /** Undefined before a cluster's first `\connect`, and inside a database that is not restored. */
@@ -42,6 +42,7 @@ export class DumpRewriter {
 
   constructor(plan: RestorePlan) {
     this.#plan = plan;
+    this.#switchPath = createPathSwitch(plan.server.version);
     this.#database = this.#findDatabase('');
   }
 

@@ -13,6 +13,7 @@ import {
 } from './dump-statements.ts';
 import { builtInDatabases } from './dump-summary.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
+import { removeLentPathsSql } from './restore-search-path.ts';
 import type { RestoreSelection, SelectedDatabase } from './restore-selection.ts';
 import type { RestoreServerInfo } from './restore-server.ts';
 
@@ -119,6 +120,7 @@ export function finishLoadSql(plan: RestorePlan): Buffer {
       '\\set ON_ERROR_STOP off',
       "SELECT 'ANALYZE ' || relid::regclass FROM pg_stat_user_tables WHERE pg_relation_size(relid) > 0 \\gexec",
       '\\set ON_ERROR_STOP on',
+      removeLentPathsSql,
     ]),
   );
 }

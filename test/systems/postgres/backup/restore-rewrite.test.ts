@@ -274,6 +274,20 @@ test.each([
   expect(editSingle(`${start}\n${sql}`)).not.toContain('concat_ws');
 });
 
+test.each([
+  [160_004, 0],
+  [170_000, 2],
+])('version %i lends the search path %i times, and keeps the line numbers', (version, count) => {
+  const dump = databaseDump(`CREATE FUNCTION public.f() AS '';
+CREATE INDEX i ON public.t USING gin ((ARRAY[public.f("a b"."G"(id))]));
+CREATE INDEX j ON public.t USING btree (public.f(id));
+REFRESH MATERIALIZED VIEW public.m;`);
+  expect(facts(dump).databases[0]?.contents.indexFunctions).toEqual(['public.f', 'a b.G']);
+  const lines = edited(dump, [7], { ...planFor(dump, 'shop'), server: { ...server, version } }).split('\n');
+  expect(lines.filter((line) => line.includes('pg_proc'))).toHaveLength(count);
+  expect(lines).toHaveLength(dump.split('\n').length);
+});
+
 test('a missing owner is replaced in SET SESSION AUTHORIZATION too', () => {
   const text = editSingle(
     ["'o''bä'", "'replicator'", 'DEFAULT'].map((role) => `SET SESSION AUTHORIZATION ${role};`).join('\n'),
