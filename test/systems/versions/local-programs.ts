@@ -17,14 +17,8 @@ export const emptyContainer = (name: string) =>
     networks: [],
   }) as unknown as ContainerDetails;
 
-/** Gives every Patroni member a container whose programs are those in `bin`. */
-export async function withLocalPrograms(dependencies: ActionDependencies, bin: string): Promise<ActionDependencies> {
-  const access = (await dependencies.access()).map((each) => ({
-    ...each,
-    member: { ...each.member, container: each.member.name },
-  }));
-  const containers = async () => access.map(({ member }) => emptyContainer(member.name));
-  const exec: Platform['exec'] = async (_id, [program = '', ...args], { env, onStderr, onExit } = {}) => {
+export function createLocalExec(bin: string): NonNullable<Platform['exec']> {
+  return async (_id, [program = '', ...args], { env, onStderr, onExit } = {}) => {
     // As in a container, the process gets its own process group: the backup script signals that group.
     const child = spawn(program, args, { env: { PATH: `${bin}:/usr/bin:/bin`, ...env }, detached: true });
     const [input, output] = [new PassThrough(), new PassThrough()];
@@ -38,7 +32,16 @@ export async function withLocalPrograms(dependencies: ActionDependencies, bin: s
     });
     return Duplex.from({ writable: input, readable: output });
   };
-  const engine = { ...dependencies.platform, exec, list: containers };
+}
+
+/** Gives every Patroni member a container whose programs are those in `bin`. */
+export async function withLocalPrograms(dependencies: ActionDependencies, bin: string): Promise<ActionDependencies> {
+  const access = (await dependencies.access()).map((each) => ({
+    ...each,
+    member: { ...each.member, container: each.member.name },
+  }));
+  const containers = async () => access.map(({ member }) => emptyContainer(member.name));
+  const engine = { ...dependencies.platform, exec: createLocalExec(bin), list: containers };
   function stackState() {
     const state = dependencies.stackState();
     const patroni = state?.snapshot.patroni?.map((member) => ({ ...member, container: member.name })) ?? null;

@@ -30,12 +30,13 @@ const leftoversQuery = (pattern: string): string => `select json_build_object(
 function dropScript({ databases, roles, subscriptions }: Leftovers): string {
   const dropSubscription = ({ name, database }: Leftovers['subscriptions'][number]): string => `
     ALTER DATABASE ${database} ALLOW_CONNECTIONS true;
+    \\set previous :DBNAME
     \\connect ${database}
     SET session_replication_role = replica; -- event triggers do not fire
     ALTER SUBSCRIPTION ${quoteIdentifier(name)} DISABLE;
     ALTER SUBSCRIPTION ${quoteIdentifier(name)} SET (slot_name = NONE); -- the publisher is not ours to change
     DROP SUBSCRIPTION ${quoteIdentifier(name)};
-    \\connect postgres`;
+    \\connect :previous`;
 
   const dropDatabase = (database: string): string => `
     SELECT 'ALTER DATABASE ${database} IS_TEMPLATE false' FROM pg_database WHERE datname = '${database}' AND datistemplate \\gexec

@@ -25,6 +25,7 @@ const pgOptions = [
   'client_min_messages=warning',
   // A database's own settings, which the dump restores before its tables, must not stop the restore.
   'default_transaction_read_only=off',
+  'role=none',
   'statement_timeout=0',
   'idle_in_transaction_session_timeout=0',
 ]
@@ -33,6 +34,13 @@ const pgOptions = [
 
 /** psql also exits with 0 when its input is truncated, so this line confirms that the whole script ran. */
 const endMark = 'paws-top: end of script';
+
+/**
+ * Points PGDATABASE at `postgres`, or at `template1` if the server lacks it, as pg_dumpall does. That is possible only if the
+ * member is monitored in another database.
+ */
+export const chooseDatabaseScript = `[ "$PGDATABASE" = postgres ] || PGDATABASE=$(PGOPTIONS='-c search_path=' psql -XAtqw \
+  -c "select min(datname::text) from pg_database where datname in ('postgres', 'template1')" 2> /dev/null) || PGDATABASE=postgres`;
 
 export type PsqlTarget = { readonly platform: Platform; readonly leader: PostgresExecTarget };
 
@@ -53,18 +61,13 @@ type PsqlOptions = {
 export async function runPsql(
   { platform, leader }: PsqlTarget,
   script: string | Buffer | AsyncIterable<Buffer>,
-  {
-    database = 'postgres',
-    applicationName = 'paws-top',
-    timeoutMs = 120_000,
-    isAsynchronous,
-    signal,
-  }: PsqlOptions = {},
+  { database, applicationName = 'paws-top', timeoutMs = 120_000, isAsynchronous, signal }: PsqlOptions = {},
 ): Promise<string> {
   const isInMemory = typeof script === 'string' || Buffer.isBuffer(script);
   const options = isAsynchronous ? `${pgOptions} -c synchronous_commit=off` : pgOptions;
-  const env = { PGOPTIONS: options, PGAPPNAME: applicationName, PGDATABASE: database };
-  const psql = await execInPostgresContainer({ platform }, leader, 'exec "$@"', restorePsqlArgv, env);
+  const env = { PGOPTIONS: options, PGAPPNAME: applicationName, ...(database && { PGDATABASE: database }) };
+  const shellScript = `${database ? '' : chooseDatabaseScript}\nexec "$@"`;
+  const psql = await execInPostgresContainer({ platform }, leader, shellScript, restorePsqlArgv, env);
   const { output, failure, isStuck } = await feedScript(psql.stdio, isInMemory ? [script] : script, timeoutMs, signal);
 
   const code = psql.exitCode();

@@ -4,7 +4,7 @@ import { ignoreError } from '../../../base/debug.ts';
 import type { DumpSummary } from './dump-summary.ts';
 import { execInPostgresContainer } from './exec.ts';
 import { incompleteRestoreSetting, temporaryRestoreNamePattern } from './restore-names.ts';
-import { type PsqlTarget, queryJsonWithPsql } from './restore-psql.ts';
+import { chooseDatabaseScript, type PsqlTarget, queryJsonWithPsql } from './restore-psql.ts';
 
 type DatabaseObject = { readonly name: string; readonly database: string };
 
@@ -99,7 +99,8 @@ export function estimateRestoreBytes(dump: DumpSummary, { maxWalBytes }: { reado
   return data + Math.min(data, maxWalBytes) + minFreeDiskBytes;
 }
 
-const freeSpaceScript = `folder=$(psql -XAtqw -d postgres -c 'show data_directory') && df -Pk "$folder/base"`;
+const freeSpaceScript = `${chooseDatabaseScript}
+folder=$(psql -XAtqw -c 'show data_directory') && df -Pk "$folder/base"`;
 
 /** Returns the free space on the member's data volume, or null if it cannot be determined. */
 export async function readFreeDiskBytes({ platform, leader }: PsqlTarget): Promise<number | null> {

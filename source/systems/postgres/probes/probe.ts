@@ -1,3 +1,4 @@
+import type { StackError } from '../../../base/errors.ts';
 import type { UnknownRecord } from '../../../base/fields.ts';
 import { nullOnFailureOrTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
@@ -115,8 +116,23 @@ export function openPostgresProbe(
     classifyError: (error) =>
       extension !== undefined && /the database system is shutting down/.test(errorMessageOf(error))
         ? shuttingDownError(subject)
-        : classifyPostgresError(error, subject),
+        : classifyProbeError(error, subject, access),
   });
+}
+
+/** Another database is not chosen for the user, because test writes go there, and the missing one may be the application's. */
+function classifyProbeError(error: unknown, subject: string, { member }: MemberAccess): StackError | null {
+  const text = errorMessageOf(error);
+  if (member.container === '' || text !== 'database "postgres" does not exist')
+    return classifyPostgresError(error, subject);
+
+  const key = member.system === 'postgres' ? 'database' : 'postgres.database';
+  return createProbeError(
+    'rejected',
+    subject,
+    error,
+    `${text}; create it, or set services.NAME.${key} in .paws-top.yaml`,
+  );
 }
 
 const noPostgres = { endpoint: null, credentials: { username: null, password: null }, database: 'postgres' };

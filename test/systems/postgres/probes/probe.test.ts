@@ -140,3 +140,10 @@ test.each([
   await expect(probe.query()).rejects.toMatchObject({ kind, message: expect.stringContaining(text) });
   probe.close();
 });
+
+test('names the setting for a server without the database postgres', async () => {
+  const server = await refuse('3D000', 'database "postgres" does not exist');
+  const probe = openPostgresProbe(accessTo(server.port, 'patroni'), 1000);
+  await expect(probe.query()).rejects.toThrow('services.NAME.postgres.database');
+  probe.close();
+});
