@@ -2,6 +2,7 @@ import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '..
 import type { Fix } from '../../model/finding.ts';
 import { conditionOf } from '../../model/finding.ts';
 import { postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
+import { formatRepeatCommand } from './backup/restore-names.ts';
 import type {
   Blockage,
   BlockingSession,
@@ -42,8 +43,7 @@ export function findPostgresClientProblems(
 
   if (partlyRestored !== undefined) {
     const text = `has incomplete data in ${formatList(partlyRestored.map(sanitizeLine))}: an in-place restore has not completed`;
-    const fix =
-      'Unless the restore is still running, repeat it, with another file if that one failed to load: paws-top restore FILE';
+    const fix = `Unless the restore is still running, repeat it, with another file if that one failed to load: ${formatRepeatCommand(partlyRestored)}`;
     problems.push({ code: 'partial-restore', text, fix });
   }
 

@@ -14,14 +14,21 @@ import {
   type PostgresExecProcess,
   type PostgresExecTarget,
 } from '../backup/exec.ts';
-import type { PostgresSystemName } from '../servers.ts';
+import { temporaryDatabasePattern } from '../backup/restore-names.ts';
+import { type PostgresSystemName, postgresServersIn } from '../servers.ts';
 
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const idleTimeoutMs = 60_000;
 const leaderCheckTimeoutMs = 15_000;
 const noBackupNote = 'no backup was saved';
 
-export const pgDumpallArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
+/** Leaves out the temporary databases of a restore. pg_dumpall has that option since PostgreSQL 12. */
+export function buildDumpArgv(state: StackState | null, member: string): readonly string[] {
+  const argv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'];
+  const server = state && postgresServersIn(state.snapshot).find(({ name }) => name === member);
+  const major = Number.parseInt(server?.reading.value?.version ?? '0', 10);
+  return major >= 12 ? [...argv, `--exclude-database=${temporaryDatabasePattern}`] : argv;
+}
 
 /**
  * A shell script that runs pg_dumpall, and ends it when stdin closes, that is, when paws-top disconnects. The engine would

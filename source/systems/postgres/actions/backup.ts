@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { checkOutputPath, resolveUserPath } from '../../../base/atomic-file.ts';
 import { StackError } from '../../../base/errors.ts';
 import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
+import { quoteForShell } from '../../../base/shell.ts';
 import type { StackState } from '../../../model/view.ts';
 import { withLocalClient } from '../../clients/local-client.ts';
 import { backupScopeNote, type DumpOperations } from '../../contract/actions/operations.ts';
@@ -13,7 +14,7 @@ import type { DumpSummary } from '../backup/dump-summary.ts';
 import { type LocalDumpPlan, planLocalDump, spawnLocalDump } from '../backup/local-dump.ts';
 import { prepareLibpqClient } from '../local-client.ts';
 import type { PostgresSystem } from '../servers.ts';
-import { dumpLeaderToFile, pgDumpallArgv, startDumpInContainer } from './backup-dump.ts';
+import { buildDumpArgv, dumpLeaderToFile, startDumpInContainer } from './backup-dump.ts';
 import { findPostgresPrimary, isPrimaryListed, waitForPrimary } from './primary.ts';
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
@@ -47,7 +48,7 @@ export async function selectDumpSource(
     system: system.name,
     dependencies,
     leader,
-    start: () => startDumpInContainer(dependencies, leader, pgDumpallArgv),
+    start: () => startDumpInContainer(dependencies, leader, buildDumpArgv(dependencies.stackState(), leader.member)),
     startSettings: () => startDumpInContainer(dependencies, leader, [...settingsDumpArgv, '--dbname=postgres']),
   };
   return {
@@ -71,7 +72,8 @@ function selectLocalDumpSource(
       const access = await findMemberAccess(dependencies, system.name, member);
       const plan = await planLocalDump(access, env);
       const summary = await withLocalClient(prepareLibpqClient, { access, env }, (setup) => {
-        const start = async () => spawnLocalDump([...pgDumpallArgv, ...plan.args, ...setup.args], setup.env);
+        const argv = buildDumpArgv(dependencies.stackState(), member);
+        const start = async () => spawnLocalDump([...argv, ...plan.args, ...setup.args], setup.env);
         // Of a repeated keyword, libpq takes the last value (manual, "Connection Strings").
         const inPostgres = setup.args.map((connection) => `${connection} dbname=postgres`);
         const startSettings = async () => spawnLocalDump([...settingsDumpArgv, ...inPostgres], setup.env);
@@ -111,7 +113,7 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
       const access = await findMemberAccess(dependencies, system.name, leader);
       localPlan = await planLocalDump(access, dependencies.env);
     }
-    const argv = [...pgDumpallArgv, ...(localPlan?.args ?? [])];
+    const argv = [...buildDumpArgv(stackState, leader), ...(localPlan?.args ?? [])];
 
     return createActionPreview({
       effects: [
@@ -120,7 +122,9 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
         ...(localPlan === null ? [] : describeOmissions(localPlan)),
         ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),
       ],
-      commands: [`${argv.join(' ')}   # on ${localPlan === null ? leader : 'this machine'}, into ${path}`],
+      commands: [
+        `${argv.map(quoteForShell).join(' ')}   # on ${localPlan === null ? leader : 'this machine'}, into ${path}`,
+      ],
       choices: exists ? [cancelChoice, replaceChoice] : [{ id: 'go', label: 'back up' }],
     });
   },

@@ -43,6 +43,7 @@ export function describeRestore(restore: Restore, member: string, project: strin
       selection.heir === null ? 'Roles that are added: ' : 'Roles that are added, without a login: ',
       without(selection.roles, info.roles),
     ),
+    ...sentenceIfAny('Roles that become superusers: ', listNewSuperusers(restore)),
     ...sentenceIfAny(
       'Subscriptions that are dropped: ',
       listAffected(info.subscriptions, selection),
@@ -55,6 +56,14 @@ export function describeRestore(restore: Restore, member: string, project: strin
     ),
     ...describeUnreverted(restore),
   ];
+}
+
+/** pg_dumpall writes this attribute first (pg_dumpall.c, dumpRoles). */
+function listNewSuperusers({ selection, info }: Restore): readonly string[] {
+  const superusers = selection.globals
+    .filter((text) => / WITH SUPERUSER\b/.test(text))
+    .flatMap((text) => parseGlobalStatementNames('alterRole', text));
+  return without(superusers, selection.isWholeCluster ? info.ownRoles : info.roles);
 }
 
 /** A file of pg_dump may have only some tables, or only their definitions. */

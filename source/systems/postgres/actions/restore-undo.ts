@@ -4,12 +4,12 @@
  */
 
 import { StackError, toProblem } from '../../../base/errors.ts';
-import { formatList } from '../../../base/format.ts';
+import { formatList, sanitizeLine } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { SystemUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
-import { incompleteRestoreSetting } from '../backup/restore-names.ts';
+import { formatRepeatCommand, incompleteRestoreSetting } from '../backup/restore-names.ts';
 import { type PsqlTarget, queryJsonWithPsql } from '../backup/restore-psql.ts';
 import { postgresExecTargets } from './primary.ts';
 
@@ -34,7 +34,7 @@ export const listPartlyRestoredDatabases = (server: PsqlTarget, runId: string): 
   );
 
 export const incompleteRestoreMessage = (databases: readonly string[]): string =>
-  `the old data is gone and the restore of ${formatList(databases)} is incomplete; ` +
+  `the old data is gone and the restore of ${formatList(databases.map(sanitizeLine))} is incomplete; ` +
   'each incomplete database except postgres is closed to clients (CONNECTION LIMIT 0)';
 
 const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
@@ -73,7 +73,7 @@ export const cleanUpInterruptedRestore: RunUndo = async ({ system, data }, { pla
   const stageOnServer = await removeRestoreLeftovers(primary.server, runId);
   const incomplete = await listPartlyRestoredDatabases(primary.server, runId);
   if (incomplete.length > 0) {
-    const hint = 'if the restore was interrupted, repeat it; if its file failed to load, restore another one';
+    const hint = `repeat the restore, with another file if that one failed to load: ${formatRepeatCommand(incomplete)}`;
     throw new StackError('precondition.partial-restore', `${incompleteRestoreMessage(incomplete)}; ${hint}`);
   }
   if (stageOnServer === null) return null;

@@ -111,7 +111,7 @@ export class DumpScanner {
   summary(): DumpSummary {
     const format = this.#format ?? 'cluster';
     const complete = format === 'cluster' ? footer.test(this.#tail.toString('latin1')) : this.#openDumps === 0;
-    // A backup taken during a restore also contains the temporary objects of that restore.
+    // A dump taken during a restore may contain the temporary objects of that restore.
     const databases = [...this.#databases]
       .filter(([name]) => !isTemporaryRestoreName(name))
       .map(([name, { collector, ...database }]) => ({ ...database, name, contents: collector.result() }));

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { sanitizeLine } from '../../../base/format.ts';
+import { quoteForShell } from '../../../base/shell.ts';
 
 export const newRestoreRunId = (): string => randomBytes(4).toString('hex');
 
@@ -23,7 +25,17 @@ export function temporaryRestoreNames(runId: string) {
 export const temporaryRestoreNamePattern = (runId = '[0-9a-f]{8}'): string =>
   `^paws_top_restore_${runId}(_(new|old)[0-9]+)?$`;
 
+/** The same names as a pattern of psql, in which `?` and `$` have other meanings (manual, "psql", "Patterns"). */
+export const temporaryDatabasePattern = 'paws_top_restore_[0-9a-f]{8}(|_(new|old)[0-9]+)';
+
 export const isTemporaryRestoreName = (name: string): boolean => new RegExp(temporaryRestoreNamePattern()).test(name);
 
 /** Marks a database that an in-place restore has not finished loading. The setting's value is the run id. */
 export const incompleteRestoreSetting = 'paws_top.incomplete_restore';
+
+/** Without --database, a file of pg_dump would be refused, and a backup would also replace the databases that are whole. */
+export function formatRepeatCommand(incomplete: readonly string[]): string {
+  const [database, another] = incomplete.map(sanitizeLine);
+  const option = database === undefined || another !== undefined ? '' : ` --database ${quoteForShell(database)}`;
+  return `paws-top restore FILE${option}`;
+}

@@ -230,6 +230,12 @@ test('the restore preview lists what is replaced, added and left unchanged', asy
   expect(JSON.stringify(preview)).not.toMatch(/hush-hush|SCRAM|feed/);
 });
 
+test('the restore preview names the new and the existing roles that become superusers', async () => {
+  writeFileSync(join(folder, 'x.sql'), sampleDump().replaceAll('NOSUPERUSER', 'SUPERUSER'));
+  const { effects } = await restoreAction.preview(setUp(server(8_000_000)).running('x.sql'));
+  expect(effects).toContainEqual(expect.stringMatching(/superusers: Odd one and paws\.$/));
+});
+
 test.each([
   ['without enough disk space', sampleDump(), 100_000],
   [
