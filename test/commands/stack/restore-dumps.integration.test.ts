@@ -166,7 +166,10 @@ if (runsLongScenarios()) {
 
   test('--verify changes nothing, and --database takes one database from a backup', async () => {
     await resetShop();
+    await sql('postgres', 'create database paws_top_restore_0123abcd_new1');
     expect(await paws('backup', file)).toMatchObject({ code: 0 });
+    expect(readFileSync(file, 'utf8')).not.toContain('paws_top_restore');
+    await sql('postgres', 'drop database paws_top_restore_0123abcd_new1');
     await sql('shop', 'delete from mine; alter role app connection limit 7');
     const before = await listDatabases();
     expect(await paws('restore', file, '--verify')).toMatchObject({ code: 0 });
@@ -183,6 +186,12 @@ if (runsLongScenarios()) {
     const failed = await paws('restore', file, '--database', 'shop', '--in-place');
     expect(failed).toMatchObject({ code: 1, stderr: expect.stringMatching(/missing\(text\).*add the schema/) });
     expect(failed.stderr).not.toContain('again');
+    const status = await runCli(['status', '--json', '--project', project], { env: { XDG_STATE_HOME: folder } });
+    expect(status).toMatchObject({ code: 1, stdout: expect.stringContaining('postgres.partial-restore') });
+    for (const { stdout, stderr } of [failed, status]) {
+      expect(stdout + stderr).toContain('restore FILE --database shop');
+      expect(stdout + stderr).not.toContain('paws-top heal');
+    }
 
     writeFileSync(file, `BEGIN;\n${readFileSync(file, 'utf8').replace('missing(t)', 'unaccent(t)').trim()}`);
     expect(await paws('restore', file, '--database', 'shop')).toMatchObject({ code: 0 });

@@ -5,10 +5,9 @@ import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
-import { convertArchive } from '../backup/dump-archive.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
-import { fileFingerprint, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
-import { newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
+import { fileFingerprint, readArchiveSql, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
+import { formatRepeatCommand, newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
 import { type PsqlTarget, runPsql } from '../backup/restore-psql.ts';
 import { DumpRewriter } from '../backup/restore-rewrite.ts';
 import { selectFromDump } from '../backup/restore-selection.ts';
@@ -122,16 +121,20 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Repeating a restore helps only if something else than the file has stopped it. */
-function adviseAfterFailure(error: StackError, { dump, mode }: RestoreOptions, stage: RestoreStage): readonly string[] {
+function adviseAfterFailure(
+  error: StackError,
+  { dump, mode, database }: RestoreOptions,
+  stage: RestoreStage,
+): readonly string[] {
   const isDataGone = mode === 'in-place' && stage === 'swapped';
+  const command = `${formatRepeatCommand(database === undefined ? [] : [database])} --in-place`;
   const isFileRejected = error.code === 'rejected.sql-error' && /: line \d+: ERROR/.test(error.message);
-  if (!isFileRejected) return isDataGone ? ['once the cause is gone, run restore again'] : [];
+  if (!isFileRejected) return isDataGone ? [`once the cause is gone, restore it again: ${command}`] : [];
 
   const remedy = remedies.find(([pattern]) => pattern.test(error.message))?.[1];
   const advice = remedy === undefined ? [] : [remedy];
   if (dump.format === 'archive') advice.push('pg_restore --create --file=FILE writes the SQL that has this line');
-  if (isDataGone)
-    advice.push('this file cannot be loaded until the error is corrected, but another backup can be restored');
+  if (isDataGone) advice.push(`correct the error, or choose another file, then run: ${command}`);
   return advice;
 }
 
@@ -147,7 +150,8 @@ async function recover({ server, mode }: RestoreOptions, runId: string, stage: R
     // The cleanup also tells from the leftovers whether the swap had committed. It returns null if it found none.
     const stageOnServer = await removeRestoreLeftovers(server, runId);
     const incomplete = inPlace ? await listPartlyRestoredDatabases(server, runId) : [];
-    if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), keepEntry: true };
+    // `heal` could do no more. The databases are marked, so `status` reports them without the journal.
+    if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), keepEntry: false };
     if (stage !== 'swapping' || stageOnServer === null) return { state: states[stage], keepEntry: false };
     // The swap may have committed even though its response was lost.
     return { state: stageOnServer === 'swapped' ? states.swapped : states.loading, keepEntry: false };
@@ -166,8 +170,7 @@ async function load(restore: RestoreOptions, plan: RestorePlan): Promise<void> {
 
   async function* rewritten(): AsyncGenerator<Buffer> {
     const rewriter = new DumpRewriter(plan);
-    const file = readDumpChunks(dump.path);
-    const chunks = dump.format === 'archive' ? convertArchive(server, file, { signal: stopped }) : file;
+    const chunks = dump.format === 'archive' ? readArchiveSql(server, dump.path, stopped) : readDumpChunks(dump.path);
     yield rewriter.start();
     for await (const chunk of chunks) yield* rewriter.push(chunk);
     yield rewriter.end();

@@ -1,6 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
 import { type ConversionOptions, convertArchive, convertArchiveSchema } from './dump-archive.ts';
@@ -8,8 +10,8 @@ import { DumpScanner, type DumpSummary } from './dump-summary.ts';
 import type { PsqlTarget } from './restore-psql.ts';
 
 const gzipMagicNumber = 0x1f8b;
-/** With larger chunks, V8 collects the used ones too rarely: at 256 KB, a large file took 30 MB more memory. */
-const chunkBytes = 64 * 1024;
+const chunkBytes = 256 * 1024;
+const collectEveryBytes = 2 * 1024 * 1024;
 /** About how much larger the SQL is than a compressed archive. */
 const archiveExpansion = 5;
 
@@ -81,8 +83,9 @@ export const scanDumpFile = (path: string, signal?: AbortSignal): Promise<Scanne
 /** With `isSchemaOnly`, the size is an estimate, and damaged rows go unnoticed. @throws StackError */
 export async function scanArchive(server: PsqlTarget, path: string, options: ConversionOptions): Promise<ScannedDump> {
   const { isSchemaOnly, signal } = options;
-  const file = readDumpChunks(path);
-  const chunks = isSchemaOnly ? convertArchiveSchema(server, file, signal) : convertArchive(server, file, options);
+  const chunks = isSchemaOnly
+    ? convertArchiveSchema(server, readDumpChunks(path), signal)
+    : readArchiveSql(server, path, signal);
   const dump = await scanOnce(isSchemaOnly ? 'schema' : 'archive', path, chunks, signal);
   const bytes = isSchemaOnly ? archiveExpansion * (await stat(path)).size : dump.bytes;
   return { ...dump, format: 'archive', bytes };
@@ -107,13 +110,39 @@ async function* withUnixLineEndings(chunks: AsyncIterable<Buffer>): AsyncGenerat
   }
 }
 
+/**
+ * Chunks are stored outside V8's heap, so tens of megabytes of used ones would wait for a collection. They cannot be reused,
+ * because a stream may keep one after it has confirmed the write.
+ */
+async function* freeingUsedChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let collectGarbage: NodeJS.GCFunction | undefined;
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    yield chunk;
+    bytes += chunk.length;
+    if (bytes < collectEveryBytes) continue;
+    bytes = 0;
+    collectGarbage ??= exposeGarbageCollector();
+    collectGarbage({ type: 'minor' });
+  }
+}
+
+/** The flag applies only to new contexts. */
+function exposeGarbageCollector(): NodeJS.GCFunction {
+  setFlagsFromString('--expose-gc');
+  return runInNewContext('gc');
+}
+
 export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {
   try {
-    yield* withUnixLineEndings(await openDump(path));
+    yield* withUnixLineEndings(freeingUsedChunks(await openDump(path)));
   } catch (error) {
     throw new StackError('precondition.unreadable-file', `cannot read ${path} to the end`, { cause: error });
   }
 }
+
+export const readArchiveSql = (server: PsqlTarget, path: string, signal?: AbortSignal): AsyncGenerator<Buffer> =>
+  freeingUsedChunks(convertArchive(server, readDumpChunks(path), { signal }));
 
 /** Returns why the dump cannot be restored on this server version, or null. `server` is `server_version_num`. */
 export function restoreVersionProblem(path: string, dump: Pick<DumpSummary, 'version'>, server: number): string | null {
