@@ -53,5 +53,5 @@ test('the screen on one PostgreSQL loads no relay and no actions of other system
   terminal.press('x');
   await terminal.waitFor(/back ?up/i, 30_000);
   expect(listLoaded(/OpenLayer/)).toHaveLength(1);
-  expect(listLoaded(/drills\/(attach|relay)\/|trace\/effects/)).toEqual([]);
+  expect(listLoaded(/rehearsal\/(attach|relay)\/|trace\/effects/)).toEqual([]);
 });

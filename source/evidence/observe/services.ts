@@ -88,9 +88,11 @@ export class ServiceObserver {
   }
 
   #readSkew(host: Platform): Promise<{ readonly ms: number }> {
-    const reading = this.#skews.get(host) ?? host.skew().catch(fallbackOnStackError({ ms: 0 }));
+    const reading = this.#skews.get(host) ?? host.skew();
     this.#skews.set(host, reading);
-    return reading;
+    // A failed reading is repeated at the next look.
+    reading.catch(() => this.#skews.delete(host));
+    return reading.catch(fallbackOnStackError({ ms: 0 }));
   }
 }
 
