@@ -17,7 +17,7 @@ import { createTerminalPrompt, promptToConfirmDrill } from '../drill/drill-confi
 import { openDrillContext } from '../drill/drill-context.ts';
 import { limitHealingAfterInterrupt, listAllowedHarms } from '../drill/drill-safety.ts';
 import { type OpenTarget, openTarget } from '../target/open-target.ts';
-import { listSubjects } from '../target/subjects.ts';
+import { listSubjects } from '../../drills/plan/subjects.ts';
 import { canWaitForInput, createOrphanSignal, waitForEndOfInput } from './caller.ts';
 
 type BreakSession = CommandDependencies &

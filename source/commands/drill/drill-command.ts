@@ -9,7 +9,7 @@ import { formatFlagName } from '../flag-line.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { findHistoryProject } from '../target/engine-stacks.ts';
 import { type OpenTarget, openTarget } from '../target/open-target.ts';
-import { listSubjects } from '../target/subjects.ts';
+import { listSubjects } from '../../drills/plan/subjects.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { parseWorkloadFlags } from './app-flags.ts';
 import { runDrills } from './drill.ts';

@@ -11,7 +11,7 @@ import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { StackScope } from '../command-dependencies.ts';
-import { narrowStateToScope } from '../target/scope.ts';
+import { narrowStateToScope } from '../../drills/plan/scope.ts';
 import { requireDrillIds } from './app-flags.ts';
 
 export type OpenDrillContextOptions = {

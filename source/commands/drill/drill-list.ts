@@ -10,8 +10,8 @@ import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { Drill, DrillMonitor } from '../../systems/contract/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { narrowStateToSubjects } from '../target/scope.ts';
-import { listSubjects } from '../target/subjects.ts';
+import { narrowStateToSubjects } from '../../drills/plan/scope.ts';
+import { listSubjects } from '../../drills/plan/subjects.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { openDrillContext } from './drill-context.ts';
 

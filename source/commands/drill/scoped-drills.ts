@@ -10,8 +10,8 @@ import type { StackState } from '../../model/view.ts';
 import { withAppWait } from '../../systems/contract/drills/durations.ts';
 import type { Drill, DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { StackScope } from '../command-dependencies.ts';
-import { chooseScope, narrowStateToScope, narrowStateToSubjects } from '../target/scope.ts';
-import { listSubjects } from '../target/subjects.ts';
+import { chooseScope, narrowStateToScope, narrowStateToSubjects } from '../../drills/plan/scope.ts';
+import { listSubjects } from '../../drills/plan/subjects.ts';
 import type { OpenDrillContextOptions, openDrillContext } from './drill-context.ts';
 
 export type ScreenDrillOptions = Awaited<ReturnType<typeof openDrillContext>> &

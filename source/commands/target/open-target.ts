@@ -19,8 +19,8 @@ import { runUntilAborted } from '../until-aborted.ts';
 import { announceProject } from './announce.ts';
 import { type EngineListing, listEngine } from './engine-stacks.ts';
 import { warnIfOtherProject } from './other-project.ts';
-import { chooseScope } from './scope.ts';
-import type { Subjects } from './subjects.ts';
+import { chooseScope } from '../../drills/plan/scope.ts';
+import type { Subjects } from '../../drills/plan/subjects.ts';
 
 export type OpenTarget = StackScope & {
   readonly project: string;

@@ -7,7 +7,7 @@ import { defaultFlags } from '../../../source/commands/flags.ts';
 import * as engineStacks from '../../../source/commands/target/engine-stacks.ts';
 import { openTarget } from '../../../source/commands/target/open-target.ts';
 import { warnIfOtherProject } from '../../../source/commands/target/other-project.ts';
-import { listSubjects } from '../../../source/commands/target/subjects.ts';
+import { listSubjects } from '../../../source/drills/plan/subjects.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { createTemporaryFolder } from '../../drills/measure/harness.ts';

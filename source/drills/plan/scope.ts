@@ -1,5 +1,5 @@
 import type { SystemName } from '../../base/topology.ts';
-import { resolveDrillTargets } from '../../drills/plan/targets.ts';
+import { resolveDrillTargets } from './targets.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { selectClusterInSnapshot } from '../../monitor/focus.ts';
@@ -14,7 +14,7 @@ import {
 } from '../../stack/linked-containers.ts';
 import { splitIntoClusters, systemNames } from '../../systems/by-system.ts';
 import type { DrillTarget } from '../../systems/contract/drills/types.ts';
-import type { StackScope } from '../command-dependencies.ts';
+import type { StackScope } from '../../commands/command-dependencies.ts';
 import type { Subjects } from './subjects.ts';
 
 /** Returns the part of a stack that a run concerns. `state` is already narrowed to `cluster`, if the user gave one. */
