@@ -58,6 +58,9 @@ async function createCommandCheck(command: string, { client, writes, signal }: V
   };
 }
 
+/** `value` is null if the answer was no number. `requests` counts the writes that had been sent. */
+type CounterReading = { readonly value: number | null; readonly requests: number };
+
 /** The number must move by one step for each acknowledged write, and may do so for each one that failed. */
 async function createCounterCheck(
   read: AppRead,
@@ -66,25 +69,28 @@ async function createCounterCheck(
   context: VerifierContext,
 ) {
   const { client, signal } = context;
-  async function readCounter() {
+  async function readCounter(): Promise<CounterReading> {
     const answer = await writes.log.check(() => readFromApp({ ...read, request: client.fill(read.request) }, ''));
     const isNumber = 'form' in answer && (answer.form === 'number' || answer.form === 'list');
-    return { value: isNumber ? answer.copies : Number.NaN, requests: writes.log.requests.length };
+    return { value: isNumber ? answer.copies : null, requests: writes.log.requests.length };
   }
 
   const first = await readCounter();
   await expectation.waitForWork(await sendCleanWrite(writes), signal);
   let before = await readCounter();
-  const step = before.value - first.value;
-  if (!step) {
+  if (first.value === null || before.value === null || before.value === first.value) {
     const hint = 'name its field with --app-read-count, or omit --app-read';
     const message = `A read without {id} must return a whole number that each write changes; ${hint}`;
     throw new StackError('precondition.app-read', message);
   }
 
+  const step = before.value - first.value;
+
   async function compare(): Promise<TrialCheck> {
-    const steps = ((await readCounter()).value - before.value) / step;
-    if (Number.isNaN(steps)) return { result: 'unknown', why: 'the read returned no number' };
+    const { value } = await readCounter();
+    if (value === null || before.value === null) return { result: 'unknown', why: 'the read returned no number' };
+
+    const steps = (value - before.value) / step;
     const sent = writes.log.requests.slice(before.requests);
     const acknowledged = sent.filter(({ isAcknowledged }) => isAcknowledged).length;
     if (steps >= acknowledged && steps <= sent.length) return passed;

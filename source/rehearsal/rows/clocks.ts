@@ -6,8 +6,8 @@ import { type StoredChange, toTableId } from './types.ts';
 /** Tells for each cell with a time or a counter, by `toClockId`, whether it follows the clock. */
 export type Clocks = ReadonlyMap<string, boolean>;
 
-/** A new value that looks like a time. `step` is NaN if the cell had none, and `readAt` is in seconds. */
-type Move = { readonly text: string; readonly step: number; readonly readAt: number };
+/** A new value that looks like a time. `step` is null if the cell had none, and `readAt` is in seconds. */
+type Move = { readonly text: string; readonly step: number | null; readonly readAt: number | null };
 
 const presentSeconds = 60;
 /** A row is read up to two seconds after it was written, and its time may be in whole seconds. */
@@ -22,18 +22,19 @@ export function containsClock(clocks: Clocks, tableId: string, column: string): 
   return [...clocks].some(([id, isClock]) => isClock && id.startsWith(prefix));
 }
 
+const hasReadingTime = (move: Move): move is Move & { readonly readAt: number } => move.readAt !== null;
 const measureRange = (numbers: readonly number[]): number => Math.max(...numbers) - Math.min(...numbers);
 
-function measureStep(before: string | undefined, after: string): number {
-  if (before === undefined) return Number.NaN;
-  return isNumber(after) ? (listSteps(before, after)?.[0] ?? Number.NaN) : Date.parse(after) - Date.parse(before);
+function measureStep(before: string | undefined, after: string): number | null {
+  if (before === undefined) return null;
+  return isNumber(after) ? (listSteps(before, after)?.[0] ?? null) : Date.parse(after) - Date.parse(before);
 }
 
 function listMoves(changes: readonly StoredChange[]): Map<string, Move[]> {
   const movesByCell = new Map<string, Move[]>();
   for (const change of changes) {
     const before = listCells(change.before);
-    const readAt = (change.readAt ?? Number.NaN) / 1_000;
+    const readAt = change.readAt === undefined ? null : change.readAt / 1_000;
     for (const [name, cell] of listCells(change.after)) {
       const earlier = findTimes(before.get(name)?.value ?? '');
       for (const [index, text] of findTimes(cell.value ?? '').entries()) {
@@ -50,14 +51,16 @@ function listMoves(changes: readonly StoredChange[]): Map<string, Move[]> {
 
 /** `moves` are those of one value, in the requests that changed it. */
 function followsClock(moves: readonly Move[], requestCount: number): boolean {
-  const steps = moves.map(({ step }) => step);
+  const steps = moves.map(({ step }) => step).filter((step) => step !== null);
   // The first clean request follows a pause, so a clock never has the same step in all.
-  if (requestCount > 1 && moves.length === requestCount && measureRange(steps) === 0) return false;
+  if (requestCount > 1 && steps.length === requestCount && measureRange(steps) === 0) return false;
   if (!moves.every(({ text }) => isNumber(text))) return true;
   if (steps.some((step) => step < 0)) return false;
+  if (requestCount === 1) return true;
+  if (!moves.every(hasReadingTime)) return false;
 
   const offsets = moves.map(({ text, readAt }) => toSeconds(text) - readAt);
-  if (requestCount === 1 || offsets.every((offset) => Math.abs(offset) < presentSeconds)) return true;
+  if (offsets.every((offset) => Math.abs(offset) < presentSeconds)) return true;
 
   // An expiry advances, and keeps its distance from the present.
   const seconds = moves.map(({ text }) => toSeconds(text));

@@ -32,6 +32,7 @@ import {
 import { type Measures, measureChanges } from './measure.ts';
 import { listNetChanges } from './net-change.ts';
 import { findTablePurpose, hasRead, isConstant, type Profile } from './profile.ts';
+import { type ReviewFacts, reviewFinding } from './review.ts';
 import { allTables, type ObservedRequest, toTableId } from './types.ts';
 
 type Judgement = Pick<WriteDifference, 'kind' | 'weight' | 'reason'>;
@@ -108,7 +109,7 @@ class Comparison {
   }
 
   listDifferences(): WriteDifference[] {
-    const ofStatements = this.#findings.flatMap((finding) => this.#reviewFinding(finding));
+    const ofStatements = this.#findings.flatMap((finding) => reviewFinding(this.#collectFacts(finding)) ?? []);
     const ofRows = [...this.#rowDifferences.values()].flat();
     // Whole rows say more than one column does.
     ofRows.sort((a, b) => Number(a.rows?.column !== null) - Number(b.rows?.column !== null));
@@ -245,24 +246,31 @@ class Comparison {
     return write.columns.some((column) => tables.some((table) => table?.freshColumns.has(column)));
   }
 
-  /** Returns what remains of a statement's finding once the rows have been compared. */
-  #reviewFinding(finding: StatementFinding): WriteDifference[] {
+  #collectFacts(finding: StatementFinding): ReviewFacts {
     const { difference, write, expected } = finding;
     const { kind, weight } = difference;
     const runs = (expected && this.#matching.runs.get(expected)) ?? [];
     const shown = [...this.#rowDifferences]
       .filter(([tableId]) => reaches(write, tableId))
       .flatMap(([, found]) => found);
-    if (shown.some((other) => other.weight === 'damage' || (other.weight === weight && other.kind === kind))) return [];
+    const isExact = (tableId: string): boolean =>
+      this.#change.findExcuse(tableId) !== null || this.#profile.tables.get(tableId)?.isExact !== false;
 
-    if (difference.reason === 'same-result' && this.#mayHideEffect(write, runs))
-      return [{ ...difference, weight: 'unknown', reason: 'opaque' }];
-    const areRunsRead = runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId));
-    if (!this.#isRead(write) || !areRunsRead) return [difference];
-    if (expected === undefined) return [];
-    if (weight === 'harmless' || this.#restsOnIgnoredCell(finding, runs) || !this.#isRefuted(finding, expected))
-      return [difference];
-    return kind === 'repeated' ? [{ ...difference, weight: 'harmless', reason: 'same-result' }] : [];
+    return {
+      ...finding,
+      isShownByRows: shown.some(
+        (other) => other.weight === 'damage' || (other.weight === weight && other.kind === kind),
+      ),
+      mayHideEffect: this.#mayHideEffect(write, runs),
+      isRead: this.#isRead(write) && runs.flatMap(listTables).every((tableId) => this.#change.isReadable(tableId)),
+      isExact: listTables(write).every(isExact),
+      restsOnIgnoredCell: this.#restsOnIgnoredCell(finding, runs),
+      mayDeliverJob: this.#hasWorker && isCall(write),
+      leavesRows: expected !== undefined && this.#leavesRows(expected),
+      setsFreshColumn: this.#setsFreshColumn(write),
+      adjustsAttempts: adjustsAttempts(write),
+      hasSimilarRun: this.listStored().some(({ example }) => example.key === write.key),
+    };
   }
 
   /** A statement that sets the same values again still fires its triggers, whose effect only exact rows can rule out. */
@@ -296,27 +304,6 @@ class Comparison {
     );
     const mayAdjustThem = difference.kind === 'repeated' && write.action === 'adjust' && !adjustsAttempts(write);
     return ignored.length > 0 && (mayAdjustThem || ignored.length === columns.length);
-  }
-
-  /** Whether rows without damage prove that the finding does no harm. */
-  #isRefuted({ difference, write, isReplaced }: StatementFinding, expected: ExpectedWrite): boolean {
-    const isExact = listTables(write).every(
-      (tableId) => this.#change.findExcuse(tableId) !== null || this.#profile.tables.get(tableId)?.isExact !== false,
-    );
-    if (expected.purpose === 'transient' || !isExact) return false;
-    // A queue's script may have delivered a job, which leaves no row.
-    if (this.#hasWorker && isCall(write)) return false;
-    if (difference.kind === 'changed') return true;
-    if (difference.kind === 'repeated') {
-      const isCompared = this.#leavesRows(expected) && !this.#setsFreshColumn(write);
-      if (adjustsAttempts(write)) return true;
-      return write.action === 'adjust' ? isCompared : write.action === 'set' || !this.#setsFreshColumn(write);
-    }
-
-    if (!this.#leavesRows(expected)) return false;
-    const hasSimilarRun = this.listStored().some(({ example }) => example.key === write.key);
-    const isOverwritten = write.verb === 'UPDATE' && (hasSimilarRun || !this.#setsFreshColumn(write));
-    return isReplaced || isOverwritten || difference.kind === 'unobserved';
   }
 }
 
