@@ -9,6 +9,10 @@ import { listPatroniMembers } from '../helpers/patroni-cluster.ts';
 import { ensureStack, eventually, project, status, waitUntilHealthy } from '../helpers/stack.ts';
 import { examineUntil } from './examine.ts';
 
+const requestTimeoutMs = 5_000;
+/** How long the members may take to apply and report a change. */
+const settleMs = 30_000;
+
 let access: readonly MemberAccess[];
 
 beforeAll(async () => {
@@ -24,28 +28,28 @@ const accessOf = (name: string): MemberAccess => {
   return found;
 };
 
-async function sendCommands(name: string, ...commands: readonly RedisCommand[]): Promise<void> {
-  const session = openRedisSession(accessOf(name), 5_000);
-  await session.send(...commands).finally(() => session.close());
+async function sendCommand(name: string, command: RedisCommand): Promise<void> {
+  const session = openRedisSession(accessOf(name), requestTimeoutMs);
+  await session.send(command).finally(() => session.close());
 }
 
-/** Changes a setting of a Redis server or Sentinel and restores it after the test. */
+/** Changes a setting of a Redis server or Sentinel, and restores it after the test. The value follows `command`. */
 async function changeSetting(
   name: string,
-  commands: readonly RedisCommand[],
-  restoreCommands: readonly RedisCommand[],
+  command: RedisCommand,
+  { from, to }: { from: string; to: string },
 ): Promise<void> {
-  onTestFinished(() => sendCommands(name, ...restoreCommands), 30_000);
-  await sendCommands(name, ...commands);
+  onTestFinished(() => sendCommand(name, [...command, from]), settleMs);
+  await sendCommand(name, [...command, to]);
 }
 
 const patch = (body: object) =>
-  sendPatroniChange(patroniAccessList(access)[0], { method: 'PATCH', path: '/config', body }, 5_000);
+  sendPatroniChange(patroniAccessList(access)[0], { method: 'PATCH', path: '/config', body }, requestTimeoutMs);
 
 const waitForPendingRestart = (isPending: boolean) =>
   expect
     .poll(async () => (await listPatroniMembers()).some((member) => member.pending_restart === true), {
-      timeout: 30_000,
+      timeout: settleMs,
       interval: 250,
     })
     .toBe(isPending);
@@ -54,12 +58,16 @@ test('bad Patroni settings on a running cluster are found, and the findings disa
   // Read the current value, because an interrupted run may have left a different one.
   const connections = await eventually(
     async () => (await status()).report.patroni?.members[0]?.postgres?.maxConnections ?? null,
-    30_000,
+    settleMs,
   );
-  const unset = { pause: null, retry_timeout: 7, synchronous_mode: true };
-  const postgresql = { use_pg_rewind: true, parameters: { max_connections: connections, synchronous_commit: null } };
+  const original = {
+    pause: null,
+    retry_timeout: 7,
+    synchronous_mode: true,
+    postgresql: { use_pg_rewind: true, parameters: { max_connections: connections, synchronous_commit: null } },
+  };
   onTestFinished(async () => {
-    await patch({ ...unset, postgresql });
+    await patch(original);
     // Wait until a synchronous standby has been chosen again.
     await waitUntilHealthy();
   }, 120_000);
@@ -82,7 +90,7 @@ test('bad Patroni settings on a running cluster are found, and the findings disa
     expect(found('patroni.paused')).not.toEqual([]);
   });
 
-  await patch({ ...unset, postgresql });
+  await patch(original);
   await waitForPendingRestart(false);
   await examineUntil(project, ({ diagnosis }) =>
     expect(diagnosis.findings.filter(({ check }) => check.startsWith('patroni.'))).toEqual([]),
@@ -90,47 +98,34 @@ test('bad Patroni settings on a running cluster are found, and the findings disa
 });
 
 test('bad Redis and Sentinel settings on a running cluster are found', async () => {
-  const masters = await eventually(async () => {
-    const { redis } = (await status()).report;
-    return redis?.master == null ? null : redis;
-  }, 30_000);
-  const [replica = '', other = ''] = masters.members.map(({ name }) => name).filter((name) => name !== masters.master);
-  const { password } = accessOf(replica).credentials;
-  const master = masters.masterName ?? '';
-  await changeSetting(
-    replica,
-    [
-      ['config', 'set', 'masterauth', ''],
-      ['config', 'set', 'replica-read-only', 'no'],
-      ['config', 'set', 'maxmemory-policy', 'allkeys-lru'],
-      ['config', 'set', 'replica-priority', '0'],
-    ],
-    [
-      ['config', 'set', 'masterauth', password ?? ''],
-      ['config', 'set', 'replica-read-only', 'yes'],
-      ['config', 'set', 'maxmemory-policy', 'noeviction'],
-      ['config', 'set', 'replica-priority', '100'],
-    ],
-  );
-  await changeSetting(
-    other,
-    [['config', 'set', 'replica-priority', '0']],
-    [['config', 'set', 'replica-priority', '100']],
-  );
-  await changeSetting(
-    'sentinel2',
-    [['sentinel', 'set', master, 'quorum', '5', 'down-after-milliseconds', '70000']],
-    [['sentinel', 'set', master, 'quorum', '2', 'down-after-milliseconds', '2000']],
-  );
+  const redis = await eventually(async () => {
+    const { report } = await status();
+    return report.redis?.master == null ? null : report.redis;
+  }, settleMs);
+  const [replica = '', otherReplica = ''] = redis.members
+    .map(({ name }) => name)
+    .filter((name) => name !== redis.master);
+  const password = accessOf(replica).credentials.password ?? '';
+  const master = redis.masterName ?? '';
+
+  await changeSetting(replica, ['config', 'set', 'masterauth'], { from: password, to: '' });
+  await changeSetting(replica, ['config', 'set', 'replica-read-only'], { from: 'yes', to: 'no' });
+  await changeSetting(replica, ['config', 'set', 'maxmemory-policy'], { from: 'noeviction', to: 'allkeys-lru' });
+  for (const name of [replica, otherReplica])
+    await changeSetting(name, ['config', 'set', 'replica-priority'], { from: '100', to: '0' });
+  await changeSetting('sentinel2', ['sentinel', 'set', master, 'quorum'], { from: '2', to: '5' });
+  await changeSetting('sentinel2', ['sentinel', 'set', master, 'down-after-milliseconds'], {
+    from: '2000',
+    to: '70000',
+  });
 
   await examineUntil(project, ({ found }) => {
-    expect(['masterauth', 'replica-writable', 'eviction'].flatMap((id) => found(`redis.${id}`))).toEqual([
-      expect.stringMatching(`^${replica}: .*masterauth`),
-      expect.stringMatching(`^${replica}: .*accepts writes`),
-      expect.stringMatching(`^${replica}: .*allkeys-lru`),
-    ]);
+    expect(found('redis.masterauth')).toEqual([expect.stringMatching(`^${replica}: .*masterauth`)]);
+    expect(found('redis.replica-writable')).toEqual([expect.stringMatching(`^${replica}: .*accepts writes`)]);
+    expect(found('redis.eviction')).toEqual([expect.stringMatching(`^${replica}: .*allkeys-lru`)]);
+    expect(found('redis.no-candidate')).toHaveLength(1);
     expect(found('sentinel.quorum')).toEqual([expect.stringMatching(`${master} .*5 of 3 on sentinel2:`)]);
-    const others = ['redis.no-candidate', 'sentinel.timings', 'sentinel.settings-differ'];
-    expect(others.map((id) => found(id).length)).toEqual([1, 2, 2]);
+    expect(found('sentinel.timings')).toHaveLength(2);
+    expect(found('sentinel.settings-differ')).toHaveLength(2);
   });
 });

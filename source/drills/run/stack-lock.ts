@@ -5,8 +5,10 @@ import { stackStateDir, writeInStateDir } from '../../platform/state-dir.ts';
 import { plainStackName } from '../../systems/find/choose-stack.ts';
 import type { DrillSession } from './session.ts';
 
+type LockedStack = Pick<DrillSession['context'], 'env' | 'project' | 'containers'>;
+
 /** Locks the stack, or only the context's containers. Returns the release. @throws StackError `precondition` */
-export async function lockStack({ context }: Pick<DrillSession, 'context'>): Promise<() => unknown> {
+export async function lockStack({ context }: { readonly context: LockedStack }): Promise<() => unknown> {
   const { env, project, containers } = context;
   // The name of the plain stack changes with its networks, so another process may know it by another one.
   const names = new Set(containers === undefined ? [project] : [plainStackName, project]);

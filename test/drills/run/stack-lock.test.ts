@@ -3,33 +3,52 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockStack } from '../../../source/drills/run/stack-lock.ts';
-import type { DrillContext } from '../../../source/systems/contract/drills/types.ts';
 
-// Each lock is `PROJECT CONTAINER…`.
+/** Without `containers`, it is the whole project. */
+type Scope = { readonly project: string; readonly containers?: readonly string[] };
+
+/** Returns a function that takes locks in a new state directory. */
+function createLocker() {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-lock-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return (scope: Scope) => lockStack({ context: { ...scope, env: { XDG_STATE_HOME: folder } } });
+}
+
 test.each([
-  ['containers a', 'containers b', 'locked'],
-  ['containers a b', 'containers b c', 'precondition.busy'],
-  ['network1 a', 'network2 a', 'precondition.busy'],
-  ['network1', 'network1 a', 'precondition.busy'],
-  ['network1 a', 'network1', 'precondition.busy'],
-  ['containers a', 'shop', 'locked'],
-])('while "%s" is locked, "%s" is %s', async (first, second, expected) => {
-  const env: NodeJS.ProcessEnv = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-top-lock-')) };
-  onTestFinished(() => rmSync(env.XDG_STATE_HOME ?? '', { recursive: true }));
+  { what: 'another container', wanted: { project: 'containers', containers: ['b'] } },
+  { what: 'another project', wanted: { project: 'shop' } },
+])('while a plain container is locked, $what can be locked too', async ({ wanted }) => {
+  const lock = createLocker();
+  await lock({ project: 'containers', containers: ['a'] });
+  await expect(lock(wanted)).resolves.toBeTypeOf('function');
+});
 
-  function lock(line: string) {
-    const [project = '', ...containers] = line.split(' ');
-    const context: Partial<DrillContext> = { env, project, ...(containers.length > 0 && { containers }) };
-    return lockStack({ context: context as DrillContext });
-  }
-
-  const release = await lock(first);
-  const outcome = await lock(second).then(
-    () => 'locked',
-    ({ code }) => code,
-  );
-  expect(outcome).toBe(expected);
+test.each([
+  {
+    what: 'a set with a locked container',
+    held: { project: 'containers', containers: ['a', 'b'] },
+    wanted: { project: 'containers', containers: ['b', 'c'] },
+  },
+  {
+    what: 'a locked container under another name of its stack',
+    held: { project: 'network1', containers: ['a'] },
+    wanted: { project: 'network2', containers: ['a'] },
+  },
+  {
+    what: 'a container of a locked stack',
+    held: { project: 'network1' },
+    wanted: { project: 'network1', containers: ['a'] },
+  },
+  {
+    what: 'the stack of a locked container',
+    held: { project: 'network1', containers: ['a'] },
+    wanted: { project: 'network1' },
+  },
+])('$what is busy until the lock is released', async ({ held, wanted }) => {
+  const lock = createLocker();
+  const release = await lock(held);
+  await expect(lock(wanted)).rejects.toMatchObject({ code: 'precondition.busy' });
 
   await release();
-  if (outcome !== 'locked') await lock(second);
+  await expect(lock(wanted)).resolves.toBeTypeOf('function');
 });
