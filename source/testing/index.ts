@@ -133,7 +133,8 @@ function startCli(
   { args = [], cwd, ...flags }: Api.StackOptions,
   variables: NodeJS.ProcessEnv = {},
 ) {
-  const argv = [cli, ...command, '--json', ...formatFlags(flags), ...args];
+  // Without the dashes, Node.js would itself read an --env-file, and obey an application's NODE_OPTIONS in it.
+  const argv = ['--', cli, ...command, '--json', ...formatFlags(flags), ...args];
   // Jest gives each test file a copy of `process.env`, which `spawn` would not use by itself.
   const child = spawn(process.execPath, argv, { cwd, env: { ...process.env, ...variables } });
   child.stdin.on('error', () => {}); // EPIPE if the command has ended; its exit code says why

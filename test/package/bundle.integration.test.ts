@@ -78,3 +78,10 @@ test('on native Windows, the command advises WSL first, and still does what it c
   expect(JSON.parse(stdout)).toMatchObject({ verdict: { level: 'ok' } });
   expect(stderr).toMatch(/^paws-top: .*wsl --install.*\n$/);
 });
+
+test('paws-top/test keeps Node.js from reading --env-file itself', async () => {
+  const { runDrill } = await import(join(root, 'dist/testing/index.mjs'));
+  const args = ['--env-file', join(root, 'no-such.env'), '--no-such-flag'];
+  // Node.js would exit with 9 for the missing file, before paws-top could reject the flag.
+  await expect(runDrill('redis-master-kill', { args })).rejects.toMatchObject({ code: 'usage.unknown-flag' });
+});

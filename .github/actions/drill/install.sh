@@ -14,7 +14,7 @@ node=$(PATH="$PWD/node_modules/.bin:$PATH" node --print process.execPath)
 "$node" source/build/build.mjs
 
 bin=$(mktemp -d "$RUNNER_TEMP/paws-top-bin.XXXXXX")
-printf '#!/bin/bash\nexec %q %q "$@"\n' "$node" "$PWD/dist/cli.js" > "$bin/paws-top"
+printf '#!/bin/bash\nexec %q -- %q "$@"\n' "$node" "$PWD/dist/cli.js" > "$bin/paws-top"
 chmod +x "$bin/paws-top"
 echo "$bin" >> "$GITHUB_PATH"
 "$bin/paws-top" --version
