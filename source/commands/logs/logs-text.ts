@@ -7,7 +7,7 @@ import { parseLogLine } from '../../logs/parse-line.ts';
 import { toSanitizedSpans } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import { assignServiceColours, serviceColours } from '../../text/theme.ts';
+import { assignServiceColours, type ServiceColour, serviceColours } from '../../text/theme.ts';
 import { decodeLogLine } from './logs-filter.ts';
 import type { LogSourceRegistry } from './logs-sources.ts';
 
@@ -102,11 +102,13 @@ function createNameFormatter(sources: LogSourceRegistry, color: boolean): (sourc
   const names = new Map<number, string>();
   let measured: LogSourceRegistry['all'] | null = null;
   let columns = 0;
+  const hues = new Map<string, ServiceColour>();
 
   return (source) => {
     if (sources.all !== measured) {
       measured = sources.all;
       columns = Math.max(...sources.all.map((origin) => displayWidth(logSourceName(origin))));
+      assignServiceColours(sources.all.map(logSourceName), hues);
       names.clear();
     }
 
@@ -116,8 +118,8 @@ function createNameFormatter(sources: LogSourceRegistry, color: boolean): (sourc
     const origin = sources.get(source);
     const name = origin === null ? '' : logSourceName(origin);
     const padded = name + ' '.repeat(Math.max(0, columns - displayWidth(name)));
-    const hue = assignServiceColours(sources.all.map(logSourceName))(name);
-    const shown = hue === 'plain' ? padded : paint(padded, serviceColours[hue], color);
+    const hue = hues.get(name);
+    const shown = hue === undefined ? padded : paint(padded, serviceColours[hue], color);
     names.set(source, shown);
     return shown;
   };
