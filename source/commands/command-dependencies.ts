@@ -1,11 +1,9 @@
 import type { ProgressOutput } from '../actions/project/progress.ts';
+import type { StackScope } from '../drills/plan/scope.ts';
 import type { Monitor } from '../monitor/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import type { TextOptions } from '../text/plain-table.ts';
 import type { Flags } from './flags.ts';
-
-/** A part of a stack. `containers` is set only for plain containers, and names the members that belong together. */
-export type StackScope = { readonly cluster: string | undefined; readonly containers?: readonly string[] };
 
 export type CommandDependencies = {
   readonly flags: Flags & {

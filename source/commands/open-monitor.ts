@@ -1,5 +1,6 @@
 import { debug, ignoreError } from '../base/debug.ts';
 import { readComposeFlags } from '../config/startup.ts';
+import type { StackScope } from '../drills/plan/scope.ts';
 import type { CleanupOrigin } from '../journal/cleanups.ts';
 import { hasJournalEntries } from '../journal/leftovers.ts';
 import type { HeartbeatOptions } from '../monitor/heartbeat.ts';
@@ -9,7 +10,6 @@ import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { isPlainStack } from '../stack/linked-containers.ts';
 import type { ProjectWatch } from '../systems/find/project/watch.ts';
-import type { StackScope } from './command-dependencies.ts';
 import type { Flags } from './flags.ts';
 
 export type OpenMonitorOptions = {

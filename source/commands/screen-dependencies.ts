@@ -2,6 +2,7 @@ import { ignoreError } from '../base/debug.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
 import { readComposeFlags, setComposeFlags, startAddressPrefix } from '../config/startup.ts';
+import type { StackScope } from '../drills/plan/scope.ts';
 import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -19,7 +20,6 @@ import type { Action, ActionController } from '../systems/contract/actions/types
 import type { Doctor } from '../systems/contract/diagnosis/check.ts';
 import type { DrillController, DrillMonitor, JournalEntry } from '../systems/contract/drills/types.ts';
 import type { StackSwitcher, UiDependencies } from '../ui/dependencies.ts';
-import type { StackScope } from './command-dependencies.ts';
 import { terminalNotificationKinds } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 import { createRecordingControls, stopRecordingOnExit } from './recording/recording-controls.ts';

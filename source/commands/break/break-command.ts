@@ -8,16 +8,16 @@ import { whenAborted } from '../../base/wait.ts';
 import { parseSingleFault } from '../../drills/file/single-fault.ts';
 import { startCommand } from '../../drills/measure/command.ts';
 import { unmetPreconditionsOf } from '../../drills/plan/plan.ts';
+import { listSubjects } from '../../drills/plan/subjects.ts';
+import { planWhenReady, readyTimeoutMs, waitForFirstState } from '../../drills/plan/when-ready.ts';
 import { holdFault, rejectIfBlocked } from '../../drills/run/held-fault.ts';
 import { formatFault } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { planWhenReady, readyTimeoutMs, waitForFirstState } from '../drill/drill.ts';
 import { createTerminalPrompt, promptToConfirmDrill } from '../drill/drill-confirm.ts';
 import { openDrillContext } from '../drill/drill-context.ts';
 import { limitHealingAfterInterrupt, listAllowedHarms } from '../drill/drill-safety.ts';
 import { type OpenTarget, openTarget } from '../target/open-target.ts';
-import { listSubjects } from '../../drills/plan/subjects.ts';
 import { canWaitForInput, createOrphanSignal, waitForEndOfInput } from './caller.ts';
 
 type BreakSession = CommandDependencies &

@@ -1,5 +1,7 @@
 import { discoverApps } from '../../application/discover-apps.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
+import type { StackScope } from '../../drills/plan/scope.ts';
+import { narrowStateToScope } from '../../drills/plan/scope.ts';
 import { createDrillRunner, type DrillRunner, type DrillRunnerOptions } from '../../drills/runner.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Harm } from '../../model/guard.ts';
@@ -10,8 +12,6 @@ import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
-import type { StackScope } from '../command-dependencies.ts';
-import { narrowStateToScope } from '../../drills/plan/scope.ts';
 import { requireDrillIds } from './app-flags.ts';
 
 export type OpenDrillContextOptions = {

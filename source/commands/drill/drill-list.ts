@@ -5,13 +5,13 @@ import { sanitizeLine } from '../../base/format.ts';
 import { drillCatalogue } from '../../drills/plan/catalogue.ts';
 import { listKnownDrills } from '../../drills/plan/choose.ts';
 import { unmetPreconditionsOf } from '../../drills/plan/plan.ts';
+import { narrowStateToSubjects } from '../../drills/plan/scope.ts';
+import { listSubjects } from '../../drills/plan/subjects.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
 import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { Drill, DrillMonitor } from '../../systems/contract/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { narrowStateToSubjects } from '../../drills/plan/scope.ts';
-import { listSubjects } from '../../drills/plan/subjects.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { openDrillContext } from './drill-context.ts';
 

@@ -1,34 +1,35 @@
 import { describeCheckedApp, redactedAppName } from '../../application/app.ts';
 import type { WorkloadSettings } from '../../application/workload/workload.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
-import { ignoreError } from '../../base/debug.ts';
 import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { pause } from '../../base/wait.ts';
-import type { DrillFileResolver, DrillSequenceStep, WaitCondition } from '../../drills/file/drill-file.ts';
-import { isSystemWritable } from '../../drills/observe/recovery.ts';
-import { findInapplicableReason } from '../../drills/plan/applicability.ts';
+import type { DrillFileResolver, DrillSequenceStep } from '../../drills/file/drill-file.ts';
 import { drillCatalogue } from '../../drills/plan/catalogue.ts';
 import { applicableDrills, findDrill } from '../../drills/plan/choose.ts';
-import { unmetPreconditionsOf } from '../../drills/plan/plan.ts';
 import { pickRandomDrills } from '../../drills/plan/random.ts';
-import { waitUntilReady } from '../../drills/plan/readiness.ts';
+import {
+  type DrillStep,
+  type PlanningSession,
+  planWhenReady,
+  readyTimeoutMs,
+  waitForCondition,
+  waitForFirstState,
+} from '../../drills/plan/when-ready.ts';
 import type { DrillRunner } from '../../drills/runner.ts';
+import type { SuiteResult } from '../../drills/suite/plan.ts';
 import { formatDrillDuration } from '../../model/drills/format.ts';
 import type { DrillReason, DrillReport, LimitsBySystem } from '../../model/drills/report.ts';
-import { isSettledOk } from '../../model/finding.ts';
-import { assertValidProjectFiles } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
-import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import type { Drill, DrillMonitor, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
+import type { Drill, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { parseAppFlags } from './app-flags.ts';
 import { promptToConfirmDrill, type TerminalPrompt } from './drill-confirm.ts';
 import { parseDrillLimits } from './drill-limits.ts';
 import type { DrillRunResults } from './drill-results.ts';
 import { type ClientLanes, formatDrillPlan } from './drill-text.ts';
-import { planSuite, type SuiteResult } from './suite.ts';
+import { prepareSuite } from './suite.ts';
 
-export type RunDrillsOptions = {
+export type RunDrillsOptions = PlanningSession & {
   readonly flags: Flags;
   readonly args: readonly string[];
   /** The contents of `--file`, already parsed and validated. */
@@ -36,16 +37,10 @@ export type RunDrillsOptions = {
   /** Returns the applications listed in the project's configuration. */
   readonly projectApps?: () => Promise<readonly HealthCheckedApp[]>;
   readonly workload?: WorkloadSettings | undefined;
-  readonly runner: DrillRunner;
-  readonly monitor: DrillMonitor;
   readonly stdout: { write(text: string): Promise<void> };
-  readonly stderr: { write(text: string): unknown };
   readonly confirm: TerminalPrompt;
-  readonly signal: AbortSignal;
 };
 
-/** How long to wait for the stack to be ready for the first drill. */
-export const readyTimeoutMs = 15_000;
 const nextDrillTimeoutMs = 120_000;
 
 /** Runs the drills that the command line selects, one by one. @throws StackError `usage` if it selects none */
@@ -84,7 +79,6 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
   };
 }
 
-type DrillStep = Extract<DrillSequenceStep, { kind: 'drill' }>;
 type AfterStep = 'continue' | 'stop';
 
 type Sequence = Pick<SelectedSteps, 'name' | 'steps' | 'stopOnFailure'> & {
@@ -240,7 +234,7 @@ async function selectSteps(options: RunDrillsOptions, state: StackState): Promis
     throw new StackError('usage.missing-argument', `missing drill name (valid: ${ids})`);
   }
   if (id === 'suite') {
-    const planned = await planSuite(options, state, readyTimeoutMs);
+    const planned = await prepareSuite(options, state);
     const steps = Array.from({ length: flags.repeat }, () => planned.steps).flat();
     return { ...planned, name: id, steps, stopOnFailure: false };
   }
@@ -253,112 +247,6 @@ async function selectSteps(options: RunDrillsOptions, state: StackState): Promis
   const limits = parseDrillLimits(flags, options.runner.plan(drill, state).drill, await hasApps());
   return { name: id, steps: repeat([drill], limits), stopOnFailure: false };
 }
-
-export async function waitForFirstState(
-  monitor: DrillMonitor,
-  signal: AbortSignal,
-  purpose = 'run a drill',
-): Promise<StackState> {
-  // A `usage` problem, such as an invalid project file, does not go away by waiting.
-  const isDecided = ({ snapshot }: StackState) =>
-    hasMonitoredTargets(snapshot) || snapshot.engine.problem?.kind === 'usage';
-  const state = await monitor.until(isDecided, readyTimeoutMs, signal);
-  if (state === null) {
-    const { problem } = monitor.latest()?.snapshot.engine ?? {};
-    const why = problem?.message || 'no container of a supported system was found';
-    throw new StackError('no-engine.no-stack', `cannot ${purpose}: ${why}`);
-  }
-
-  assertValidProjectFiles(state.snapshot);
-  return state;
-}
-
-/** Only the user can clear these, so waiting for them is pointless. */
-const permanentBlockers: ReadonlySet<string> = new Set([
-  'precondition.ambiguous-cluster',
-  'precondition.ambiguous-command',
-  'precondition.engine-required',
-  'precondition.fault-unobservable',
-  'precondition.invalid-placeholder',
-  'precondition.multi-host-partition',
-  'precondition.no-netem',
-  'precondition.not-permitted',
-  'precondition.split-brain',
-  'precondition.unsupported',
-  'precondition.volatile-data',
-]);
-
-function isWorthWaiting(runner: DrillRunner, drill: Drill, state: StackState): boolean {
-  if (findInapplicableReason(drill, state) !== null) return false;
-  const blockers = unmetPreconditionsOf(runner.plan(drill, state));
-  return blockers.some(({ code }) => !permanentBlockers.has(code));
-}
-
-/** Returns the drill's plan as soon as it has no blockers that can clear, or with them when the timeout expires. */
-export async function planWhenReady(
-  { runner, monitor, stderr, signal }: Pick<RunDrillsOptions, 'runner' | 'monitor' | 'stderr' | 'signal'>,
-  { drill, limits }: DrillStep,
-  timeoutMs: number,
-): Promise<DrillPlan> {
-  const state = monitor.latest() ?? (await waitForFirstState(monitor, signal));
-  const definition = typeof drill === 'string' ? findDrill(drill, state) : drill;
-  const limitedDrill = Object.keys(limits).length === 0 ? definition : { ...definition, limits };
-  const hasDelayFault = limitedDrill.breaks.some(({ fault }) => fault.kind === 'delay');
-  const deadline = performance.now() + timeoutMs;
-  const planNow = (): DrillPlan => runner.plan(limitedDrill, monitor.latest() ?? state);
-
-  /** Rereads the journal and the engine; for a delay fault, also whether the kernel supports it. */
-  function tryRefresh(): Promise<boolean> {
-    return runner
-      .refresh(hasDelayFault, (text) => stderr.write(`${text}\n`))
-      .then(() => true)
-      .catch((error: unknown) => {
-        if (performance.now() >= deadline || signal.aborted) throw error;
-        return false; // a busy engine may time out once and respond the next time
-      });
-  }
-
-  /** Returns null if no state is ready before the next refresh is due. */
-  function watchBriefly(isReady: (current: StackState) => boolean): Promise<StackState | null> {
-    const plan = planNow();
-    const waitMs = Math.max(0, Math.min(deadline - performance.now(), recheckIntervalMs));
-    return waitUntilReady({ monitor, plan, signal }, isReady, waitMs).catch(
-      ignoreError('see the stack become ready', null),
-    );
-  }
-
-  if (timeoutMs === 0) {
-    await tryRefresh();
-    return planNow();
-  }
-
-  for (;;) {
-    const isRefreshed = await tryRefresh();
-    const readyState = await watchBriefly((current) => isRefreshed && !isWorthWaiting(runner, limitedDrill, current));
-    if (readyState !== null) return runner.plan(limitedDrill, readyState);
-
-    const isTimeUp = isRefreshed && performance.now() >= deadline;
-    if (isTimeUp || signal.aborted) return planNow();
-  }
-}
-
-/** How often to check the journal for unhealed faults and other processes' drills. The monitor reports neither. */
-const recheckIntervalMs = 1_000;
-
-type Until = Extract<DrillSequenceStep, { kind: 'until' }>;
-
-async function waitForCondition(monitor: DrillMonitor, { condition, withinMs }: Until, signal: AbortSignal) {
-  await monitor.refresh();
-  const matchingState = await monitor
-    .until((state) => isConditionMet(condition, state), withinMs, signal)
-    .catch(ignoreError('see a condition become true', null));
-  return matchingState !== null;
-}
-
-const isConditionMet = (condition: WaitCondition, state: StackState): boolean =>
-  condition === 'ok'
-    ? isSettledOk(state.report.verdict)
-    : isSystemWritable(state, condition.slice(0, -'.writable'.length));
 
 /** Returns a progress callback that prints each stage and each timeline entry once. */
 export function createProgressPrinter(stderr: { write(text: string): unknown }): (progress: DrillProgress) => void {

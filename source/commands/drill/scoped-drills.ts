@@ -4,14 +4,14 @@ import type { DrillControllerDependencies } from '../../drills/controller.ts';
 import { narrowFacts } from '../../drills/plan/facts.ts';
 import { listDrillsStartingAt } from '../../drills/plan/member-drills.ts';
 import { planDrill } from '../../drills/plan/plan.ts';
+import type { StackScope } from '../../drills/plan/scope.ts';
+import { chooseScope, narrowStateToScope, narrowStateToSubjects } from '../../drills/plan/scope.ts';
+import { listSubjects } from '../../drills/plan/subjects.ts';
 import { holdFaultOnScreen } from '../../drills/run/screen-hold.ts';
 import { createDrillRunner } from '../../drills/runner.ts';
 import type { StackState } from '../../model/view.ts';
 import { withAppWait } from '../../systems/contract/drills/durations.ts';
 import type { Drill, DrillPlan } from '../../systems/contract/drills/types.ts';
-import type { StackScope } from '../command-dependencies.ts';
-import { chooseScope, narrowStateToScope, narrowStateToSubjects } from '../../drills/plan/scope.ts';
-import { listSubjects } from '../../drills/plan/subjects.ts';
 import type { OpenDrillContextOptions, openDrillContext } from './drill-context.ts';
 
 export type ScreenDrillOptions = Awaited<ReturnType<typeof openDrillContext>> &

@@ -1,31 +1,18 @@
 /** `drill suite`: runs every drill that applies, and prints one scorecard. */
 
 import { durationPattern, parseDurationMs } from '../../base/duration.ts';
-import { StackError } from '../../base/errors.ts';
 import { isUnknownRecord } from '../../base/fields.ts';
 import { plural } from '../../base/format.ts';
 import { readText } from '../../config/text-file.ts';
-import type { DrillSequenceStep } from '../../drills/file/drill-file.ts';
-import { judgeCoverage } from '../../drills/judge/coverage.ts';
-import { applicableDrills } from '../../drills/plan/choose.ts';
+import type { PlanningSession } from '../../drills/plan/when-ready.ts';
 import { listAppSections } from '../../drills/report/app-view.ts';
 import { isDrillReport } from '../../drills/report/history.ts';
-import type { DrillRunner } from '../../drills/runner.ts';
-import { computeBaselineLimits, computeTargetLimits, type SuiteTarget } from '../../drills/suite/limits.ts';
-import {
-  type Scorecard,
-  type SuiteSetup,
-  scorecardNotes,
-  scorecardTable,
-  summarizeScorecard,
-} from '../../drills/suite/scorecard.ts';
-import { harmCodes } from '../../guard/guard.ts';
+import type { SuiteTarget } from '../../drills/suite/limits.ts';
+import { type PlannedSuite, planSuite } from '../../drills/suite/plan.ts';
+import { type Scorecard, scorecardNotes, scorecardTable, summarizeScorecard } from '../../drills/suite/scorecard.ts';
 import { measuredSystems, membersOf } from '../../ledger/measured-systems.ts';
-import type { DrillReason, DrillReport, DrillVerdict } from '../../model/drills/report.ts';
-import { drillProblemsOf } from '../../model/finding.ts';
+import type { DrillReport, DrillVerdict } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
-import { isImitation } from '../../systems/contract/drills/fault-kinds.ts';
-import type { Drill, DrillMonitor } from '../../systems/contract/drills/types.ts';
 import {
   cell,
   formatTable,
@@ -37,117 +24,28 @@ import {
 import { type Flags, invalidValueError } from '../flags.ts';
 import { appSectionLines, formatDrillVerdictLine } from './drill-text.ts';
 
-type SuiteOptions = {
-  readonly flags: Flags;
-  readonly runner: DrillRunner;
-  readonly monitor: DrillMonitor;
-  readonly stderr: { write(text: string): unknown };
-  readonly signal: AbortSignal;
-};
-
-export type SuiteResult = {
-  readonly runs: readonly DrillReport[];
-  readonly suite: SuiteSetup;
-  /** What the user asked to be checked, and no drill can check. */
-  readonly gaps: readonly DrillReason[];
-};
-
-type PlannedSuite = {
-  readonly steps: readonly DrillSequenceStep[];
-  /** Counts the drills that a policy or the guard refused among the skipped ones. */
-  conclude(runs: readonly DrillReport[]): SuiteResult;
-};
-
-/**
- * The codes with which a Kubernetes policy or the guard against data loss refuses a drill. A refusal depends on which
- * member has the targeted role when the drill's turn comes, so it cannot always be foreseen.
- */
-const policyCodes: readonly string[] = [
-  'precondition.pod-security',
-  'precondition.refused',
-  ...Object.values(harmCodes),
-];
-const isRefusedByPolicy = ({ verdict, codes = [] }: DrillReport): boolean =>
-  verdict === 'not-run' && codes.some((code) => policyCodes.includes(code));
-
-/** Returns the runs of the drills that were refused every time, which count as skipped. */
-function findRunsOfRefusedDrills(runs: readonly DrillReport[]): readonly DrillReport[] {
-  // A suite in which everything was refused has tested nothing. It keeps its runs, and so its verdict `not-run`.
-  if (runs.every(isRefusedByPolicy)) return [];
-
-  const allowedDrills = new Set(runs.filter((run) => !isRefusedByPolicy(run)).map(({ drill }) => drill));
-  return runs.filter(({ drill }) => !allowedDrills.has(drill));
-}
-
-const notReadyError = (why: string): StackError =>
-  new StackError('precondition.not-ready', `cannot run the suite: ${why}`);
-
-/** Selects the drills and their limits. One that cannot run on the healthy stack is skipped. @throws StackError */
-export async function planSuite(
-  { flags, runner, monitor, stderr, signal }: SuiteOptions,
+/** Plans the suite with the limits that the flags give, and announces it. @throws StackError */
+export async function prepareSuite(
+  options: PlanningSession & { readonly flags: Flags },
   firstState: StackState,
-  readyTimeoutMs: number,
 ): Promise<PlannedSuite> {
+  const { flags, stderr } = options;
   const systems = measuredSystems().filter((system) => membersOf(firstState.snapshot, system).length > 0);
   const targets = parseTargets(flags, systems);
   const baseline = flags.baseline === undefined ? [] : await readBaseline(flags.baseline);
-  // The argument says whether to check that the kernel can delay packets. That is done below, if a drill needs it.
-  await runner.refresh(false);
+  const planned = await planSuite(options, firstState, { targets, baseline, rate: flags.rate });
 
-  const isOk = ({ report }: StackState) => drillProblemsOf(report.verdict).length === 0;
-  const state = (await monitor.until(isOk, readyTimeoutMs, signal)) ?? monitor.latest() ?? firstState;
-  // An imitation tests one application's use of one server, not the stack.
-  const drills = applicableDrills(state).filter((drill) => !isImitation(drill));
-  if (drills.some(({ breaks }) => breaks.some(({ fault }) => fault.kind === 'delay')))
-    await runner.refresh(true, (text) => stderr.write(`${text}\n`));
-
-  const plans = drills.map((drill) => ({ drill, plan: runner.plan(drill, state) }));
-  const ready = plans.filter(({ plan }) => plan.missing.length === 0);
-  const skipped = plans
-    .filter(({ plan }) => plan.missing.length > 0)
-    .map(({ drill, plan }) => ({ drill: drill.id, why: plan.missing.join('; ') }));
-
-  // On a stack that is not healthy, the few drills that can still run would pass for the whole suite.
-  const [problem] = drillProblemsOf(state.report.verdict);
-  if (problem !== undefined) throw notReadyError(problem.text);
-  if (ready.length === 0) throw notReadyError(skipped[0]?.why ?? 'no drill applies to this stack');
-
-  const hasComparableRun = ready.some(({ drill }) => baseline.some((run) => run.drill === drill.id));
-  if (flags.baseline !== undefined && !hasComparableRun)
+  // Concluding without any runs gives what is already certain.
+  const { suite, gaps } = planned.conclude([]);
+  const ids = suite.drills.map(({ id }) => id);
+  if (flags.baseline !== undefined && !baseline.some(({ drill }) => ids.includes(drill)))
     throw invalidValueError(`the baseline ${flags.baseline} has no run of a drill that applies to this stack`);
 
-  // Planning adapts a drill's definition to this stack. The limits are added to the definitions, which are what runs.
-  // The scorecard gets their adapted form.
-  const selected = ready.map(({ drill, plan }) => ({ defined: drill, adapted: plan.drill }));
-  const drillsToRun = selected.map((drill): Drill => {
-    const limits = computeTargetLimits(drill, targets);
-    const allowed = computeBaselineLimits(baseline, drill.defined.id, flags.rate);
-    return { ...drill.defined, ...(!isEmpty(limits) && { limits }), ...(!isEmpty(allowed) && { baseline: allowed }) };
-  });
-  const scorecardDrills = drillsToRun.map((drill) => runner.plan(drill, state).drill);
-
-  function conclude(allRuns: readonly DrillReport[]): SuiteResult {
-    const refusedRuns = findRunsOfRefusedDrills(allRuns);
-    const runs = allRuns.filter((run) => !refusedRuns.includes(run));
-    const refused = new Map(refusedRuns.map(({ drill, why }) => [drill, { drill, why }]));
-    const allSkipped = [...skipped, ...refused.values()];
-    const coveringDrills = selected.filter(({ defined }) => !refused.has(defined.id));
-
-    return {
-      runs,
-      suite: { drills: scorecardDrills, baseline, skipped: allSkipped },
-      gaps: judgeCoverage({ targets, baseline, drills: coveringDrills, skipped: allSkipped }),
-    };
-  }
-
-  stderr.write(`The suite has ${plural(ready.length, 'drill')}: ${ready.map(({ drill }) => drill.id).join(', ')}\n`);
-  for (const { drill, why } of skipped) stderr.write(`Skipping ${drill}: ${why}\n`);
-  // Concluding without any runs gives the gaps that are already certain.
-  for (const { text } of conclude([]).gaps) stderr.write(`The suite cannot pass: ${text}\n`);
-  return { steps: drillsToRun.map((drill) => ({ kind: 'drill', drill, limits: {} })), conclude };
+  stderr.write(`The suite has ${plural(ids.length, 'drill')}: ${ids.join(', ')}\n`);
+  for (const { drill, why } of suite.skipped) stderr.write(`Skipping ${drill}: ${why}\n`);
+  for (const { text } of gaps) stderr.write(`The suite cannot pass: ${text}\n`);
+  return planned;
 }
-
-const isEmpty = (record: object): boolean => Object.keys(record).length === 0;
 
 /** Parses `--max-downtime` and `--max-lost`. Each is a comma-separated list of `VALUE` or `SYSTEM=VALUE`. */
 export function parseTargets(

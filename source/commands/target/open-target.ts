@@ -4,7 +4,11 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import type { Container } from '../../base/topology.ts';
 import { quoteForMessage } from '../../config/files/document.ts';
 import { faultCommandsHint } from '../../drills/plan/applicability.ts';
+import type { StackScope } from '../../drills/plan/scope.ts';
+import { chooseScope } from '../../drills/plan/scope.ts';
+import type { Subjects } from '../../drills/plan/subjects.ts';
 import { systemOfMemberName } from '../../drills/plan/targets.ts';
+import { waitForFirstState } from '../../drills/plan/when-ready.ts';
 import { membersOf } from '../../ledger/measured-systems.ts';
 import { assertValidProjectFiles, isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
@@ -13,14 +17,11 @@ import { hasNameOrId, isPublishedAt, parseHostAndPort } from '../../platform/con
 import { isWaitingForAnswers, slowResponseMs } from '../../stack/late-members.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { listStacks } from '../../systems/find/choose-stack.ts';
-import type { CommandDependencies, StackScope } from '../command-dependencies.ts';
-import { waitForFirstState } from '../drill/drill.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { announceProject } from './announce.ts';
 import { type EngineListing, listEngine } from './engine-stacks.ts';
 import { warnIfOtherProject } from './other-project.ts';
-import { chooseScope } from '../../drills/plan/scope.ts';
-import type { Subjects } from '../../drills/plan/subjects.ts';
 
 export type OpenTarget = StackScope & {
   readonly project: string;

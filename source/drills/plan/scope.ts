@@ -1,5 +1,4 @@
 import type { SystemName } from '../../base/topology.ts';
-import { resolveDrillTargets } from './targets.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { selectClusterInSnapshot } from '../../monitor/focus.ts';
@@ -14,8 +13,11 @@ import {
 } from '../../stack/linked-containers.ts';
 import { splitIntoClusters, systemNames } from '../../systems/by-system.ts';
 import type { DrillTarget } from '../../systems/contract/drills/types.ts';
-import type { StackScope } from '../../commands/command-dependencies.ts';
 import type { Subjects } from './subjects.ts';
+import { resolveDrillTargets } from './targets.ts';
+
+/** A part of a stack. `containers` is set only for plain containers, and names the members that belong together. */
+export type StackScope = { readonly cluster: string | undefined; readonly containers?: readonly string[] };
 
 /** Returns the part of a stack that a run concerns. `state` is already narrowed to `cluster`, if the user gave one. */
 export function chooseScope(state: StackState, subjects: Subjects, cluster: string | undefined): StackScope {

@@ -1,8 +1,8 @@
+import type { Drill } from '../../systems/contract/drills/types.ts';
 import type { DrillSequenceStep } from '../file/drill-file.ts';
 import { findRequestFault } from '../inject/request-faults.ts';
 import { drillCatalogue } from './catalogue.ts';
 import { findRoleDefinition } from './targets.ts';
-import type { Drill } from '../../systems/contract/drills/types.ts';
 
 /** What a run is about, as far as that is known without a stack. If all lists are empty, it is the whole stack. */
 export type Subjects = {
