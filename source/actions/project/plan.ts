@@ -28,17 +28,20 @@ export async function planProjectChange(
     Promise.all(listImageCalls(draft).map((call) => checkImageCall(draft, call, dryRun))),
   ]);
 
-  const changes = facts.services.flatMap((service) => listChanges(draft, service, findSteps(draft, service, previews)));
+  const changes = facts.services.flatMap((service) =>
+    listChanges(draft, service, findDryRunSteps(draft, service, previews)),
+  );
   const possibleChanges = listPossibleChanges(draft).filter((change) => !isCovered([change], changes));
-  const calls = [
-    ...imageCalls.flat(),
-    ...listContainerCalls(draft, previews, changes.length > 0 ? changes : possibleChanges),
-  ];
+  const changesToApply = changes.length > 0 ? changes : possibleChanges;
+  const calls = [...imageCalls.flat(), ...listContainerCalls(draft, previews, changesToApply)];
+
   const created = findServices(facts, [...changes, ...possibleChanges].filter(makesContainer));
-  // Someone who applies the files needs to know why a part of them has no effect.
+  // The plan explains the kept values of these services. A request that may replace containers also covers unchanged
+  // services, because the user needs to know why an edit has no effect.
   const concerned = request.replaces === 'none' ? created : [...new Set([...selection.open, ...selection.offeredJobs])];
+  const certainlyCreated = findServices(facts, changes.filter(makesContainer));
   const blockers = [
-    ...findServices(facts, changes.filter(makesContainer)).map((service) => findMissingPart(service, request)),
+    ...certainlyCreated.map((service) => findMissingVariableOrImage(service, request)),
     ...previews.map(({ blocker }) => blocker),
   ];
   return {
@@ -53,11 +56,16 @@ export async function planProjectChange(
   };
 }
 
-/** Whether these changes do no more than the others. Which replica Compose picks depends on their images, and does not count. */
+/**
+ * Whether `others` include each of `changes`; a replacement includes a start or a restart. Services are compared, not
+ * containers, because the replica that Compose picks depends on their images.
+ */
 export function isCovered(changes: readonly PlannedChange[], others: readonly PlannedChange[]): boolean {
   return changes.every(({ service, kind, outcome }) => {
-    const kinds = kind === 'start' || kind === 'restart' ? [kind, 'replace'] : [kind];
-    return others.some((other) => other.service === service && other.outcome === outcome && kinds.includes(other.kind));
+    const coveringKinds = kind === 'start' || kind === 'restart' ? [kind, 'replace'] : [kind];
+    return others.some(
+      (other) => other.service === service && other.outcome === outcome && coveringKinds.includes(other.kind),
+    );
   });
 }
 
@@ -65,12 +73,14 @@ const makesContainer = ({ kind }: PlannedChange): boolean => kind === 'create' |
 const findServices = ({ services }: ProjectFacts, changes: readonly PlannedChange[]): readonly ServiceFacts[] =>
   services.filter(({ name }) => changes.some(({ service }) => service === name));
 
-function findSteps(draft: Draft, service: ServiceFacts, previews: readonly Preview[]): ComposeSteps | null {
-  const naming = previews.find(({ call }) => call.services.includes(service.name));
-  const preview = naming ?? previews.find(({ call }) => !isIsolated(call) && listLoaded(draft, call).includes(service));
+/** Returns the steps of the dry run that names the service, or else loads it as a dependency. Null if there are none. */
+function findDryRunSteps(draft: Draft, service: ServiceFacts, previews: readonly Preview[]): ComposeSteps | null {
+  const directPreview = previews.find(({ call }) => call.services.includes(service.name));
+  const preview =
+    directPreview ?? previews.find(({ call }) => !isIsolated(call) && listLoaded(draft, call).includes(service));
   const steps = preview?.blocker === null ? preview.steps : null;
   // The guard must hear of a forced replacement, however the dry run words it.
-  const isForced = naming?.call.args.includes('--force-recreate') === true;
+  const isForced = directPreview?.call.args.includes('--force-recreate') === true;
   return steps && isForced ? { ...steps, replaced: service.containers.map(({ name }) => name) } : steps;
 }
 
@@ -85,37 +95,42 @@ function listPossibleChanges(draft: Draft): readonly PlannedChange[] {
       images.includes(service.image.name) ? { ...service, differences: [{ kind: 'newer-image' }] } : service,
   );
   const facts = { ...draft.facts, services };
-  const renewed = { ...draft, facts, selection: selectServices(facts, draft.request) };
-  return services.flatMap((service) => listChanges(renewed, service, null));
+  const draftWithNewImages = { ...draft, facts, selection: selectServices(facts, draft.request) };
+  return services.flatMap((service) => listChanges(draftWithNewImages, service, null));
 }
 
+/** Lists the Compose commands that create, resume, start and restart containers for these changes. */
 function listContainerCalls(
   draft: Draft,
   previews: readonly Preview[],
   changes: readonly PlannedChange[],
 ): readonly ComposeCall[] {
-  const stopped = previews.flatMap(({ steps }) => steps?.stopped ?? []);
+  const creationCalls = previews.map(({ call }) => call);
+  // A container that the creation calls stop needs only a start to complete its restart.
+  const stoppedByCreation = previews.flatMap(({ steps }) => steps?.stopped ?? []);
+  const createsResources = previews.some(({ steps }) => steps?.createdResources.length);
+
+  const needsCreation = (change: PlannedChange): boolean =>
+    makesContainer(change) || change.kind === 'remove' || stoppedByCreation.includes(change.container);
+  const needsResume = ({ kind }: PlannedChange): boolean => kind === 'resume';
   const needsRestart = ({ kind, container }: PlannedChange): boolean =>
-    kind === 'restart' && !stopped.includes(container);
-  const isByCreation = (change: PlannedChange): boolean =>
-    makesContainer(change) || change.kind === 'remove' || stopped.includes(change.container);
-  const filterServices = (test: (change: PlannedChange) => boolean) => findServices(draft.facts, changes.filter(test));
-  return completeCalls(
-    draft,
-    previews.map(({ call }) => call),
-    {
-      needsCreation: changes.some(isByCreation) || previews.some(({ steps }) => steps?.createdResources.length),
-      resumed: filterServices(({ kind }) => kind === 'resume'),
-      started: filterServices(
-        (change) => change.outcome !== 'stopped' && change.kind !== 'resume' && !needsRestart(change),
-      ),
-      restarted: filterServices(needsRestart),
-    },
-  );
+    kind === 'restart' && !stoppedByCreation.includes(container);
+  const needsStart = (change: PlannedChange): boolean =>
+    change.outcome !== 'stopped' && !needsResume(change) && !needsRestart(change);
+
+  return completeCalls(draft, creationCalls, {
+    needsCreation: changes.some(needsCreation) || createsResources,
+    resumed: findServices(draft.facts, changes.filter(needsResume)),
+    started: findServices(draft.facts, changes.filter(needsStart)),
+    restarted: findServices(draft.facts, changes.filter(needsRestart)),
+  });
 }
 
-/** Compose may notice these only when it has stopped the old container. */
-function findMissingPart({ name, image, missingVariables }: ServiceFacts, request: ProjectRequest): Blocker | null {
+/** Compose may notice a missing variable or image only after it has stopped the old container. */
+function findMissingVariableOrImage(
+  { name, image, missingVariables }: ServiceFacts,
+  request: ProjectRequest,
+): Blocker | null {
   if (missingVariables.length > 0) {
     const message = `cannot create ${name} without a value for ${formatList(missingVariables)}; set it in this shell or in .env`;
     return { code: 'precondition.missing-variable', message };
@@ -125,11 +140,11 @@ function findMissingPart({ name, image, missingVariables }: ServiceFacts, reques
   return { code: 'precondition.missing-image', message: sanitizeLine(message) };
 }
 
-/** Without Compose's own steps, goes by what the selection expects. */
-function listChanges(draft: Draft, service: ServiceFacts, answer: ComposeSteps | null): readonly PlannedChange[] {
+/** Lists the changes to a service's containers. Without a dry run's steps, predicts them from the selection. */
+function listChanges(draft: Draft, service: ServiceFacts, dryRunSteps: ComposeSteps | null): readonly PlannedChange[] {
   const { facts, selection } = draft;
   if (service.isProvider) return [];
-  const { created, replaced, removed, stopped } = answer ?? predictSteps(draft, service);
+  const { created, replaced, removed, stopped } = dryRunSteps ?? predictSteps(draft, service);
   const mustRun = selection.running.has(service);
 
   function findKind(container: ContainerFacts): PlannedChange['kind'] | null {

@@ -1,7 +1,7 @@
 import { storageKeyOf } from '../../base/topology.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
-import type { ContainerChange } from '../../model/guard.ts';
+import type { ContainerChange, StackStorage } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
 import { makesMemberUnavailable, traitsOf } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillFacts, DrillPlan, Fault } from '../../systems/contract/drills/types.ts';
@@ -17,29 +17,44 @@ function cutsOff(fault: Fault): boolean {
 const isCrash = (fault: Fault): boolean =>
   findRequestFault(fault.kind)?.request.isCrash ?? traitsOf(fault)?.peersSee === 'crash';
 
-/** Asks the guard about a drill's faults, which are all in place at the same time. A danger that is allowed is a warning. */
+/** Translates faults into the guard's terms: one change for each member that becomes unavailable or is cut off. */
+function listContainerChanges(breaks: DrillPlan['breaks'], storage: StackStorage): readonly ContainerChange[] {
+  const changes: ContainerChange[] = [];
+  for (const { fault, targets } of breaks) {
+    const isCutOff = cutsOff(fault);
+    if (!makesMemberUnavailable(fault) && !isCutOff) continue;
+
+    const { disruption = 'suspend' } = traitsOf(fault) ?? {};
+    for (const target of targets) {
+      const key = storageKeyOf(target);
+      const hasContainer = target.container !== '';
+      // A member without a container is in `storage` only if the user's own commands can inject its faults.
+      if (hasContainer || key in storage)
+        changes.push({ container: key, disruption, isCrash: isCrash(fault), isCutOff });
+    }
+  }
+  return changes;
+}
+
+type FaultRisks = {
+  /** The dangers that the user has not allowed. */
+  readonly blockers: readonly DrillReason[];
+  /** The allowed dangers, the `losses`, and the guard's own warnings. */
+  readonly warnings: readonly string[];
+  /** Sentences about the data that a crash discards by design. */
+  readonly losses: readonly string[];
+};
+
+/** Asks the guard about a drill's faults (`breaks`), which are all in place at the same time. */
 export function guardFaults(
   breaks: DrillPlan['breaks'],
   state: StackState,
   { storage, crashLosses = [], allowed = [] }: DrillFacts,
-): {
-  readonly blockers: readonly DrillReason[];
-  readonly warnings: readonly string[];
-  readonly losses: readonly string[];
-} {
+): FaultRisks {
+  // A plan may be shown before the storage has been read, but it never runs without it.
   if (storage === undefined) return { blockers: [], warnings: [], losses: [] };
 
-  const containers: ContainerChange[] = [];
-  for (const { fault, targets } of breaks) {
-    if (!makesMemberUnavailable(fault) && !cutsOff(fault)) continue;
-
-    const { disruption = 'suspend' } = traitsOf(fault) ?? {};
-    const change = { disruption, isCrash: isCrash(fault), isCutOff: cutsOff(fault) } as const;
-    // Only a command can hit a member without a container, and its data is read only then.
-    const hit = targets.filter((target) => target.container !== '' || storageKeyOf(target) in storage);
-    for (const target of hit) containers.push({ container: storageKeyOf(target), ...change });
-  }
-
+  const containers = listContainerChanges(breaks, storage);
   const movesLeader = breaks.some(({ fault }) => findRequestFault(fault.kind)?.request.movesLeader);
   const { dangers, warnings } = guardChanges([{ containers, movesLeader, followsWrites: true }], state, storage);
   const refused = dangers.filter(({ harm }) => !allowed.includes(harm));

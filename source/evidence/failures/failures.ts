@@ -17,33 +17,35 @@ import { chooseCheckOutput, chooseError, selectLastWords, unwrapEngineError } fr
 import { listCheckSubjects, listSubjects, listSuspects } from './subjects.ts';
 import type { Diagnosis, ErrorLine, FailingService, Subject } from './types.ts';
 
-/** `quoted` is what the logs of a member have given. It is kept unless the facts say more. */
+/** `logExplanation` is the explanation that a member's log has already given. Only a diagnosis with a fix changes it. */
 export type ExplainFailure = (
   finding: Finding,
   source: Source,
-  quoted: Explanation | null,
+  logExplanation: Explanation | null,
   input: ExplainInput,
 ) => Promise<Explanation | null>;
 
 type Input = ExplainInput & { readonly diagnostician: Diagnostician };
-type Lead = ErrorLine & { readonly subjects: readonly Subject[] };
+/** An error, with the paths, programs and addresses to examine for its cause. */
+type ObservedError = ErrorLine & { readonly subjects: readonly Subject[] };
 
 /** An error that fails a health check recurs with each check, which by default is every 30 s. */
 const checkWindowMs = 40_000;
 
 export function createFailureExplainer(): ExplainFailure {
   const diagnostician = new Diagnostician();
-  return (finding, source, quoted, input) => explainFailure(finding, source, quoted, { ...input, diagnostician });
+  return (finding, source, logExplanation, input) =>
+    explainFailure(finding, source, logExplanation, { ...input, diagnostician });
 }
 
 async function explainFailure(
   finding: Finding,
   source: Source,
-  quoted: Explanation | null,
+  logExplanation: Explanation | null,
   input: Input,
 ): Promise<Explanation | null> {
   const { name, details, system } = source;
-  if (details === null || !needsLook(finding, source, quoted)) return quoted;
+  if (details === null || !needsDiagnosis(finding, source, logExplanation)) return logExplanation;
 
   const service: FailingService = {
     name,
@@ -52,33 +54,43 @@ async function explainFailure(
     hasBuild: findContainer({ ...finding, member: name }, input.snapshot)?.hasBuild === true,
     upCommand: upCommandOf(input.snapshot),
   };
-  const leads = await listLeads(finding, service, quoted, input);
-  const [first, ...others] = leads;
-  if (first === undefined) return quoted;
+  const errors = await listErrors(finding, service, logExplanation, input);
+  const [first, ...others] = errors;
+  if (first === undefined) return logExplanation;
 
-  const diagnosis = await findDiagnosis(leads, service, system !== null, input);
-  const explanation = quoted?.exitCode === undefined ? quote([first, ...others], finding, source, input) : quoted;
-  if (quoted !== null && diagnosis?.fix === undefined) return quoted;
-  if (diagnosis === null) return finding.evidence !== undefined && explanation.fix === undefined ? null : explanation;
+  const isMember = system !== null;
+  const diagnosis = await findDiagnosis(errors, service, isMember, input);
+  if (logExplanation !== null && diagnosis?.fix === undefined) return logExplanation;
 
-  // The fix of a member's own finding says whether starting it is safe.
-  const keepsFix = system !== null && (finding.fix ?? quoted?.risk) !== undefined;
-  return { ...explanation, ...toCause(keepsFix ? { text: diagnosis.text } : diagnosis, source, input) };
+  const explainsExit = logExplanation?.exitCode !== undefined;
+  const explanation = explainsExit ? logExplanation : quoteErrors([first, ...others], finding, source, input);
+  if (diagnosis === null) {
+    // A quote without a fix adds nothing to a finding that has evidence of its own.
+    const isRedundant = finding.evidence !== undefined && explanation.fix === undefined;
+    return isRedundant ? null : explanation;
+  }
+
+  // A member's existing fix says whether starting it is safe, so the diagnosis then adds only its text.
+  const keepsFix = isMember && (finding.fix ?? logExplanation?.risk) !== undefined;
+  const addition = keepsFix ? { text: diagnosis.text } : diagnosis;
+  return { ...explanation, ...describeDiagnosis(addition, source, input) };
 }
 
+/** Returns the diagnosis of the first error that has one. */
 async function findDiagnosis(
-  leads: readonly Lead[],
+  errors: readonly ObservedError[],
   service: FailingService,
   isMember: boolean,
   input: Input,
 ): Promise<Diagnosis | null> {
-  // Only an engine shows a container's files, and all of its routes.
+  // A diagnosis needs the container's files and network routes, which only a container engine provides.
   if (input.platform.openFiles === undefined) return null;
 
-  for (const lead of leads) {
-    // The rules of its system know more about the addresses in a member's log.
-    const subjects = lead.subjects.filter((subject) => !(isMember && lead.origin === 'log' && 'host' in subject));
-    const diagnosis = await input.diagnostician.diagnose(subjects, lead, service, input);
+  for (const error of errors) {
+    // Addresses in a member's log are left to the log rules of its system, which know more about them.
+    const isMemberLog = isMember && error.origin === 'log';
+    const subjects = isMemberLog ? error.subjects.filter((subject) => !('host' in subject)) : error.subjects;
+    const diagnosis = await input.diagnostician.diagnose(subjects, error, service, input);
     if (diagnosis !== null) return diagnosis;
   }
   return null;
@@ -86,44 +98,48 @@ async function findDiagnosis(
 
 const isAboutHealthCheck = ({ code }: Finding): boolean => code.endsWith('unhealthy');
 
-function needsLook(finding: Finding, source: Source, quoted: Explanation | null): boolean {
-  if (source.system !== null) return isAboutHealthCheck(finding) || quoted?.exitCode !== undefined;
-  // A running service has a fix only if its cause is known.
+function needsDiagnosis(finding: Finding, source: Source, logExplanation: Explanation | null): boolean {
+  const isMember = source.system !== null;
+  if (isMember) return isAboutHealthCheck(finding) || logExplanation?.exitCode !== undefined;
+  // If the finding of a running service has a fix, its cause is already known.
   return finding.fix === undefined || !isRunning(source);
 }
 
 /** Lists the errors, the most direct first. A container that was stopped on request has none. */
-async function listLeads(
+async function listErrors(
   finding: Finding,
   service: FailingService,
-  quoted: Explanation | null,
+  logExplanation: Explanation | null,
   input: ExplainInput,
-): Promise<readonly Lead[]> {
+): Promise<readonly ObservedError[]> {
   const { details, name } = service;
   const { id } = details.container;
-  const toLead = (
-    origin: Lead['origin'],
+  const toError = (
+    origin: ObservedError['origin'],
     text: string,
     suspects: readonly Subject[] = listSuspects(text, details),
-  ): Lead => ({
+  ): ObservedError => ({
     origin,
     text,
     subjects: [...listSubjects(text), ...suspects],
   });
   const engineError = findEngineError(details);
-  if (engineError !== null) return [toLead('engine', unwrapEngineError(engineError))];
+  if (engineError !== null) return [toError('engine', unwrapEngineError(engineError))];
 
-  const leads: Lead[] = [];
+  const errors: ObservedError[] = [];
   if (isAboutHealthCheck(finding)) {
     const read = async () => (await input.platform.configuration?.(id))?.healthCheck;
     const check = await input.unchecked.attempt(`the health check of ${name}`, read, logTimeoutMs);
     if (check)
-      leads.push(toLead('health-check', unwrapEngineError(chooseCheckOutput(check)), listCheckSubjects(check.argv)));
+      errors.push(toError('health-check', unwrapEngineError(chooseCheckOutput(check)), listCheckSubjects(check.argv)));
   }
-  const read = quoted === null ? await readLoggedError(finding, service, input) : null;
-  const logged = read ?? /^\S+ logs: (.*)/.exec(quoted?.quote ?? finding.evidence?.[0] ?? '')?.[1];
-  return logged === undefined ? leads : [...leads, toLead('log', logged)];
+  const loggedError = logExplanation === null ? await readLoggedError(finding, service, input) : null;
+  const logText = loggedError ?? parseLogQuote(logExplanation?.quote ?? finding.evidence?.[0] ?? '');
+  return logText === undefined ? errors : [...errors, toError('log', logText)];
 }
+
+/** Returns the TEXT of a quote in the form `NAME logs: TEXT`. */
+const parseLogQuote = (quote: string): string | undefined => /^\S+ logs: (.*)/.exec(quote)?.[1];
 
 async function readLoggedError(
   finding: Finding,
@@ -140,21 +156,22 @@ async function readLoggedError(
   const since = isAboutHealthCheck(finding) ? log.now - checkWindowMs : 0;
   const lines = log.lines.filter(({ at }) => at >= since);
   const texts = selectLastWords(lines, details, state !== 'running' || isCrashLooping(container, log.now));
-  // A job, or a script that gives up at once, may say why in any words.
+  // The last line of a job, or of a script that exits at once, is quoted even if it does not look like an error.
   const isJob = input.report.containers.some((row) => row.id === id && row.isJob);
   const hasGivenUp = finishedAt != null && (isJob || finishedAt - lastStartAt < exitWindowMs);
   return chooseError(texts) ?? (hasGivenUp ? (texts.at(-1) ?? '(nothing)') : null);
 }
 
-function quote(
-  [first, ...others]: readonly [Lead, ...Lead[]],
+function quoteErrors(
+  [first, ...others]: readonly [ObservedError, ...ObservedError[]],
   finding: Finding,
   source: Source,
   input: ExplainInput,
 ): Explanation {
   const { name, details } = source;
-  const speakers = { log: `${name} logs`, engine: 'the engine reports', 'health-check': 'the health check reports' };
-  const format = ({ origin, text }: Lead): string => `${speakers[origin]}: ${toQuotedText(text, source, input)}`;
+  const prefixes = { log: `${name} logs`, engine: 'the engine reports', 'health-check': 'the health check reports' };
+  const format = ({ origin, text }: ObservedError): string =>
+    `${prefixes[origin]}: ${toQuotedText(text, source, input)}`;
   const needsAdvice = finding.fix === undefined && finding.code === 'containers.not-running';
   return {
     ...idOf({ ...finding, member: name }),
@@ -165,10 +182,14 @@ function quote(
   };
 }
 
-function toCause({ text, fix, risk, culprit }: Diagnosis, source: Source, input: ExplainInput): Partial<Explanation> {
+function describeDiagnosis(
+  { text, fix, risk, culprit }: Diagnosis,
+  source: Source,
+  input: ExplainInput,
+): Partial<Explanation> {
   const redact = createRedactor(source, input);
   const clean = (line: string): string => redact(sanitizeLine(line));
-  const cause = culprit && findOwnProblem(culprit, input);
+  const cause = culprit && findContainerProblem(culprit, input);
   return {
     diagnosis: clean(text),
     ...(fix !== undefined && { fix: fix.split('\n').map(clean).join('\n') }),
@@ -177,5 +198,8 @@ function toCause({ text, fix, risk, culprit }: Diagnosis, source: Source, input:
   };
 }
 
-const findOwnProblem = ({ container }: ContainerDetails, { report, snapshot }: ExplainInput): Finding | undefined =>
+const findContainerProblem = (
+  { container }: ContainerDetails,
+  { report, snapshot }: ExplainInput,
+): Finding | undefined =>
   problemsOf(report.verdict).find((finding) => findContainer(finding, snapshot)?.name === container.name);

@@ -11,7 +11,11 @@ import { systems } from '../../systems/systems.ts';
 export type LocalProgram = { readonly name: string; readonly startedS: number };
 export type ProgramSocket = TcpConnectionEnd & { readonly program: LocalProgram };
 type Owner = { readonly pid: number; readonly program: LocalProgram };
+/** Socket owners by inode, so that processes are searched once per connection. Null means that no client owns it. */
+type OwnerCache = Map<string, Owner | null>;
 
+/** /proc/net/tcp shows this for a socket that no process holds, such as one in TIME_WAIT. */
+const noInode = '0';
 const maxCachedOwners = 20_000;
 /** Above this many open files, reading a process's file descriptors before every sample is too expensive. */
 const maxOpenFiles = 500;
@@ -25,10 +29,25 @@ const maxNameLength = 40;
  * likely owners (programs that listen on a port) are listed just before and just after /proc/net/tcp is read.
  */
 export function createLocalProgramFinder({ catchesBrief = false } = {}) {
-  /** Socket owners cached by inode, so that processes are searched once per connection. null: not a client's socket. */
-  let owners = new Map<string, Owner | null>();
+  let cachedOwners: OwnerCache = new Map();
   /** The programs that listened on a port during the previous call. It stays empty without `catchesBrief`. */
   let servers: readonly Owner[] = [];
+
+  /** Adds the owners of new inodes to the cache, and returns it. Only inodes outside `knownOwners` need a search. */
+  async function resolveOwners(
+    inodes: readonly string[],
+    knownOwners: ReadonlyMap<string, Owner>,
+  ): Promise<OwnerCache> {
+    // An overlapping call may replace `cachedOwners` during the search, so this call keeps its own reference.
+    const owners: OwnerCache = cachedOwners.size > maxCachedOwners ? new Map() : cachedOwners;
+    const newInodes = inodes.filter((inode) => !owners.has(inode));
+    const inodesToSearch = new Set(newInodes.filter((inode) => !knownOwners.has(inode)));
+    const foundOwners = await findOwners(inodesToSearch);
+    for (const inode of newInodes) owners.set(inode, knownOwners.get(inode) ?? foundOwners.get(inode) ?? null);
+    cachedOwners = owners;
+    return owners;
+  }
+
   return async (isRelevantPeer: (peer: string) => boolean): Promise<readonly ProgramSocket[]> => {
     const user = process.geteuid?.();
     const isVisible = (uid: number): boolean => user === 0 || uid === user;
@@ -37,24 +56,20 @@ export function createLocalProgramFinder({ catchesBrief = false } = {}) {
     const table = await readTcpSocketTables({ id: '', pid: process.pid }, null);
     const serverSockets = new Map([...serverSocketsBefore, ...servers.flatMap(socketsHeldBy)]);
     const sockets = parseTcpConnections(table).filter(
-      ({ peer, uid, inode }) => inode !== '0' && isVisible(uid) && isRelevantPeer(peer),
+      ({ peer, uid, inode }) => inode !== noInode && isVisible(uid) && isRelevantPeer(peer),
     );
     const listening = catchesBrief ? parseListeningSockets(table).filter(({ uid }) => isVisible(uid)) : [];
 
-    const cache: typeof owners = owners.size > maxCachedOwners ? new Map() : owners;
-    const newInodes = [...sockets, ...listening].map(({ inode }) => inode).filter((inode) => !cache.has(inode));
-    const inodesToSearch = new Set(newInodes.filter((inode) => !serverSockets.has(inode)));
-    const ownersByInode = await findOwners(inodesToSearch);
-    for (const inode of newInodes) cache.set(inode, serverSockets.get(inode) ?? ownersByInode.get(inode) ?? null);
-    owners = cache;
+    const inodes = [...sockets, ...listening].map(({ inode }) => inode);
+    const owners = await resolveOwners(inodes, serverSockets);
 
-    const listeners = listening.map(({ inode }) => cache.get(inode)).filter((owner) => owner != null);
+    const listeners = listening.map(({ inode }) => owners.get(inode)).filter((owner) => owner != null);
     const listenersByPid = new Map(listeners.map((owner) => [owner.pid, owner]));
     servers = [...listenersByPid.values()].slice(0, maxServers);
 
     const programSockets: ProgramSocket[] = [];
     for (const socket of sockets) {
-      const program = cache.get(socket.inode)?.program;
+      const program = owners.get(socket.inode)?.program;
       if (program !== undefined) programSockets.push({ ...socket, program });
     }
     return programSockets;
@@ -128,8 +143,9 @@ async function findOwners(inodes: ReadonlySet<string>): Promise<ReadonlyMap<stri
  */
 export function isMemberProgram([title = '', ...args]: readonly string[]): boolean {
   const commands = extractCommands([...title.split(' '), ...args], {}).map(withoutScriptExtension);
+  const isProxy = ({ writes }: System): boolean => writes?.backends !== undefined;
   return Object.values<System>(systems).some(
-    ({ discovery, writes }) => writes?.backends === undefined && commands.some(discovery.matchesCommand),
+    (system) => !isProxy(system) && commands.some(system.discovery.matchesCommand),
   );
 }
 

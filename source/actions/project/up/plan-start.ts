@@ -1,4 +1,4 @@
-/** What `up` asks for, and what follows from its plan. The command adds the questions and the output. */
+/** Builds the request of `paws-top up`, and interprets its plan. The command itself prompts and prints. */
 import { formatFullList } from '../../../base/format.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { prepareIncludedStack } from '../included/preparation.ts';
@@ -10,26 +10,30 @@ import type { BringUpContext } from './bring-up.ts';
 import { checkStart } from './check.ts';
 import type { Preparation, UpContext } from './context.ts';
 
-/** Without names, it is about the whole project. */
+/** Builds the request to start the named services, or the whole project if there are no names. */
 export function requestServices(names: readonly string[], flags: Partial<ProjectRequest>): ProjectRequest {
   const services = names.length > 0 ? names : null;
   return { ...flags, services, starts: 'all', replaces: 'changed', repeatsJobs: services !== null };
 }
 
-const prepareOwnProject: Preparation = async (context, services) => ({
-  project: await checkStart(context, services, false),
+/** Only the included stack's preparation checks for the extra disk space of a build. */
+const willBuild = false;
+
+const prepareUserProject: Preparation = async (context, services) => ({
+  project: await checkStart(context, services, willBuild),
 });
 
+/** Chooses the steps before a start. `isShipped` marks the stack that is included with paws-top. */
 export function choosePreparation(
   { isShipped }: ComposeProject,
   request: Partial<ProjectRequest>,
 ): Pick<BringUpContext, 'prepare' | 'request'> {
-  // The included stack's settings are those of this shell and of `./.env`.
+  // The included stack keeps no variables from an earlier start: it reads them from this shell and `./.env`.
   if (isShipped) return { prepare: prepareIncludedStack, request: { ...request, values: 'reset' } };
-  return { prepare: prepareOwnProject, request };
+  return { prepare: prepareUserProject, request };
 }
 
-/** `removed` names the containers outside the profile. */
+/** Returns the sentences that tell the user what a start changes. `removed` names the containers outside the profile. */
 export async function describeStart(change: PreparedChange, removed: readonly string[]): Promise<readonly string[]> {
   const { plan } = change;
   const effects = [...plan.effects, ...(await describeInterruptions(change))];
@@ -39,11 +43,11 @@ export async function describeStart(change: PreparedChange, removed: readonly st
   return effects;
 }
 
-/** Whether it replaces nothing, repeats no job and loses nothing, and so needs no consent. */
+/** Whether the start replaces nothing, repeats no job and loses nothing, and so needs no consent. */
 export function isHarmlessStart({ plan, request }: PreparedChange): boolean {
-  // A pull that the file asks for seldom brings a new image, so its question can wait until it has.
-  const expected =
-    request.builds || request.pull === 'always' ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
+  // A pull due to `pull_policy` seldom brings a new image, so the user is asked only after it has brought one.
+  const expectsNewImages = request.builds || request.pull === 'always';
+  const expected = expectsNewImages ? [...plan.changes, ...plan.possibleChanges] : plan.changes;
   const onlyStarts = expected.every(
     ({ kind, outcome }) => kind === 'create' || (kind === 'start' && outcome === 'runs'),
   );
@@ -55,17 +59,17 @@ export async function checkAddedServices(context: UpContext, change: PreparedCha
   const added = context.project.file.services.filter(({ name }) =>
     change.plan.changes.some(({ kind, service }) => kind === 'create' && service === name),
   );
-  if (added.length > 0) await checkStart(context, added, false);
+  if (added.length > 0) await checkStart(context, added, willBuild);
 }
 
-/** "Is up" also speaks for the containers that were running already. */
+/** Lists the requested containers that run already and do not change. `up` checks them too before it reports success. */
 export function listUnchangedTargets({ launch, plan, request }: PreparedChange): readonly AwaitedContainer[] {
   const targets = launch.services.filter(({ declared }) => request.services?.includes(declared.name) ?? true);
   const all = targets.flatMap(({ containers, isJob }) =>
     containers.map(({ container }) => ({
       ...container,
       mustComplete: isJob,
-      // One that waits for its restart has not yet met what the user has just repaired.
+      // A failing container gets time to recover, because this plan or its own pending restart may fix it.
       mayRecover: plan.changes.length > 0 || container.state === 'restarting',
     })),
   );

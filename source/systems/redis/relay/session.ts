@@ -16,7 +16,7 @@ import { createEndFinder, readWords } from './wire.ts';
 const subscriptionChange = /^\*3\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n/;
 const publishedMessage = /^\*[34]\r\n\$\d\r\n[ps]?message\r\n/;
 
-/** MULTI and the commands after it, each of which has an element in the answer to EXEC. */
+/** MULTI, then the queued commands. The answer to EXEC has an element for each command, but none for MULTI. */
 type Queue = RelayedStatement[];
 
 export class RedisRelaySession implements RelaySession {
@@ -24,11 +24,13 @@ export class RedisRelaySession implements RelaySession {
   readonly #readAnswers: RelaySession['fromServer'];
   readonly #link: RelayLink;
   readonly #demotion: RedisDemotion;
-  /** Both maps are by the number of the answer. */
+  /** The statements that await an answer, by the command's sequence number. */
   readonly #pending = new Map<number, RelayedStatement>();
+  /** How to rewrite answers while a demotion is imitated, by the same number. */
   readonly #replacements = new Map<number, ChangeAnswer>();
-  /** By the EXEC or DISCARD that ends them. */
+  /** The queue of each transaction, by the EXEC or DISCARD that ends it. */
   readonly #queues = new WeakMap<RelayedStatement, Queue>();
+  /** Only commands that get an answer count, so `#answered` is the sequence number of the next answer. */
   #sent = 0;
   #answered = 0;
   #transaction: Queue | null = null;
@@ -37,6 +39,7 @@ export class RedisRelaySession implements RelaySession {
   #isSubscribed = false;
   /** The connection is cut once the earlier commands have their answers. */
   #isCutting = false;
+  /** Answers are still read and recorded, but no longer reach the client. */
   #isLosingAnswers = false;
 
   constructor(link: RelayLink, isWrite: IsWrite) {
@@ -55,15 +58,14 @@ export class RedisRelaySession implements RelaySession {
 
   setDemoted(isDemoted: boolean): void {
     this.#demotion.isActive = isDemoted;
-    if (!isDemoted || !isBlocking(this.#pending.get(this.#answered)?.text ?? '')) return;
+    if (!isDemoted || !this.#isBlocked()) return;
     this.#link.toClient(Buffer.from(unblockedAnswer));
     this.#link.cut();
   }
 
   isIdle(): boolean {
     // A worker may wait for its next job for ever.
-    const isBlocked = isBlocking(this.#pending.get(this.#answered)?.text ?? '');
-    return this.#transaction === null && (this.#answered === this.#sent || isBlocked);
+    return this.#transaction === null && (this.#answered === this.#sent || this.#isBlocked());
   }
 
   end(): void {
@@ -72,23 +74,30 @@ export class RedisRelaySession implements RelaySession {
     this.#pending.clear();
   }
 
-  /** The result of an EXEC also settles its queue. */
+  /** Whether the oldest unanswered command is a blocking one, such as BLPOP. */
+  #isBlocked(): boolean {
+    return isBlocking(this.#pending.get(this.#answered)?.text ?? '');
+  }
+
+  /** Records and reports a statement's result. The result of an EXEC also settles its queue. */
   #settle(statement: RelayedStatement, result: CommandResult, answer?: Buffer): void {
-    const queue = this.#queues.get(statement) ?? [];
-    const commands = queue.slice(1).map(({ text }) => text);
+    const [multi, ...queued] = this.#queues.get(statement) ?? [];
+    const commands = queued.map(({ text }) => text);
     const hasRun = commands.length > 0 && answer !== undefined && result.fate === 'committed';
     const results = hasRun ? readQueuedResults(commands, answer) : [];
-    for (const [index, queued] of queue.entries())
-      this.#settle(queued, results[index - 1] ?? withoutAnswer(result.fate));
+    if (multi !== undefined) this.#settle(multi, withoutAnswer(result.fate));
+    for (const [index, command] of queued.entries())
+      this.#settle(command, results[index] ?? withoutAnswer(result.fate));
     statement.results.push(result);
     this.#link.onProgress?.(statement);
   }
 
   #cutIfDue(): void {
-    const isBlocked = this.#isLosingAnswers && isBlocking(this.#pending.get(this.#answered)?.text ?? '');
+    const isBlocked = this.#isLosingAnswers && this.#isBlocked();
     if (this.#isCutting && (this.#answered === this.#sent || isBlocked)) this.#link.cut();
   }
 
+  /** Takes the beginning of a command. Returns what the server gets in its place, or null to drop the whole command. */
   #handleRequest(head: Buffer): Buffer | null {
     if (this.#isCutting) return null;
     const words = readWords(head);
@@ -101,7 +110,7 @@ export class RedisRelaySession implements RelaySession {
       return head;
     }
 
-    const statement = this.#toStatement(name, args);
+    const statement = this.#trackCommand(name, args);
     if (statement !== null && this.#link.shouldCutBefore(statement, head)) {
       this.#settle(statement, withoutAnswer('rolled-back'));
       this.#isCutting = true;
@@ -110,14 +119,19 @@ export class RedisRelaySession implements RelaySession {
     }
 
     const demoted = this.#demotion.changeCommand(head, name, words);
-    if (this.#followClientSettings(name, args)) this.#expectAnswer(statement, demoted);
+    const willBeAnswered = this.#followClientSettings(name, args);
+    if (willBeAnswered) this.#expectAnswer(statement, demoted);
     else if (statement?.isQueued === false) this.#settle(statement, withoutAnswer('unknown'));
-    if (!demoted?.isRefused) return demoted?.head ?? head;
+
+    if (demoted === null) return head;
+    if (!demoted.isRefused) return demoted.head;
+    // The substitute is a whole command. If it were returned, the rest of a long refused command would follow it.
     this.#link.toServer(demoted.head);
     return null;
   }
 
-  #toStatement(name: string, args: readonly string[]): RelayedStatement | null {
+  /** Updates the open transaction, and returns the command's statement; null if it only manages the connection. */
+  #trackCommand(name: string, args: readonly string[]): RelayedStatement | null {
     const transaction = this.#transaction ?? [];
     if (name === 'MULTI') this.#transaction = transaction;
     if (name === 'EXEC' || name === 'DISCARD' || name === 'RESET') this.#transaction = null;
@@ -135,20 +149,29 @@ export class RedisRelaySession implements RelaySession {
     const setting = name === 'CLIENT' ? args.slice(0, 2).join(' ').toUpperCase() : '';
     if (setting === 'SETINFO LIB-NAME') this.#link.onClientName(args[2] ?? '');
     const newMode = name === 'RESET' ? 'ON' : /^REPLY (ON|OFF|SKIP)$/.exec(setting)?.[1];
-    const mode = newMode ?? this.#replyMode;
-    this.#replyMode = newMode ?? (mode === 'SKIP' ? 'ON' : mode);
-    return mode === 'ON';
+    if (newMode !== undefined) {
+      this.#replyMode = newMode;
+      return newMode === 'ON';
+    }
+
+    const willBeAnswered = this.#replyMode === 'ON';
+    // SKIP applies only to the one command that follows it.
+    if (this.#replyMode === 'SKIP') this.#replyMode = 'ON';
+    return willBeAnswered;
   }
 
   #expectAnswer(statement: RelayedStatement | null, demoted: DemotedCommand | null): void {
     if (this.#replacements.size > maxPendingChanges) throw malformedMessageError('endless pipeline');
     if (demoted !== null) this.#replacements.set(this.#sent, demoted.changeAnswer);
-    if (statement?.isQueued === false && this.#pending.size < maxPendingStatements)
-      this.#pending.set(this.#sent, statement);
-    else if (statement?.isQueued === false) this.#settle(statement, withoutAnswer('unknown'));
+    // A queued command gets its result from EXEC instead.
+    if (statement?.isQueued === false) {
+      if (this.#pending.size < maxPendingStatements) this.#pending.set(this.#sent, statement);
+      else this.#settle(statement, withoutAnswer('unknown'));
+    }
     this.#sent++;
   }
 
+  /** Whether the message is outside the sequence of answers. Also notes whether any subscription remains. */
   #isPushed(head: Buffer, start: string): boolean {
     if (this.#hasUsedSubscriptions && subscriptionChange.test(start)) {
       this.#isSubscribed = !head.toString('latin1').endsWith(':0\r\n');
@@ -157,6 +180,7 @@ export class RedisRelaySession implements RelaySession {
     return start.startsWith('>') || (this.#isSubscribed && publishedMessage.test(start));
   }
 
+  /** Takes the beginning of an answer. Returns what the client gets in its place, or null to drop the whole answer. */
   #handleAnswer(head: Buffer): Buffer | null {
     const start = head.toString('latin1', 0, inspectedBytes);
     // The output of MONITOR answers no command.
