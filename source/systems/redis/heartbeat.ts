@@ -10,6 +10,12 @@ const timeoutMs = 5_000;
 /** Each paws-top process writes its heartbeat to its own field of one shared hash. Redis deletes the hash once it is empty. */
 export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, name) => {
   const client = openRedisMemberClient(access, timeoutMs, 'heartbeat');
+
+  async function removeField(field: string): Promise<void> {
+    const [reply] = await client.send([['hdel', key, field]]);
+    if (reply instanceof Error) throw reply;
+  }
+
   return {
     check: () => isRedisMaster(client),
     async write(value): Promise<HeartbeatOutcome> {
@@ -34,12 +40,10 @@ export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, na
 
       for (const [index, field] of arrayOrEmpty(fields).map(String).entries()) {
         const isStale = field !== name && (await isAbandoned(field, Number(arrayOrEmpty(values)[index])));
-        if (isStale) await client.send([['hdel', key, field]]);
+        if (isStale) await removeField(field);
       }
     },
-    async remove() {
-      await client.send([['hdel', key, name]]);
-    },
+    remove: () => removeField(name),
     isDead: () => client.isDead?.() ?? false,
     onEnd: client.onEnd,
     close: () => client.close(),
