@@ -5,16 +5,30 @@
  * server itself: Redis never reaps it, and PostgreSQL takes its death by a signal for a crash, and ends every session
  * (postmaster.c, CleanupBackend). So the console runs below a supervising shell, which adopts orphans if the image has
  * Perl. Otherwise, children are ended before their parents.
+ *
+ * PostgreSQL also takes an exit status above 1 for a crash. There, the parent of a job that outlives the console becomes
+ * its keeper: it lets the exec's first process exit, passes to PID 1 in the job's place, and exits with 0 after the job.
  */
 import { StackError } from '../base/errors.ts';
 import type { ConsoleUndo } from './faults/undo-steps.ts';
 import { type Platform, requireCapability } from './platform.ts';
 
-/** Calls prctl(PR_SET_CHILD_SUBREAPER), which no shell can, and which execve preserves (prctl(2)). */
-const adoptScript = `%calls = (x86_64 => 157, aarch64 => 167); $call = $calls{(split /-/, $Config{archname})[0]};
+/**
+ * Calls prctl(PR_SET_CHILD_SUBREAPER), which no shell can, and which execve preserves (prctl(2)). It does so in a child,
+ * because the exec lasts as long as its first process. That exits with the child, or with the status that the child prints.
+ */
+const adoptScript = `pipe(STATUS, REPORT) && defined($child = fork) or exit 1;
+if ($child) {
+  $SIG{$_} = 'IGNORE' for qw(HUP INT QUIT);
+  close REPORT;
+  exit $status if defined($status = <STATUS>);
+  wait; exit($? & 127 ? 128 + ($? & 127) : $? >> 8);
+}
+open STDOUT, '>&REPORT';
+%calls = (x86_64 => 157, aarch64 => 167); $call = $calls{(split /-/, $Config{archname})[0]};
 $call && syscall($call, 36, 1, 0, 0, 0) == 0 or exit 1; exec @ARGV if @ARGV`;
 
-/** Makes the command that follows it adopt orphans. Alone, it exits with 0 if that is possible. */
+/** Makes the supervisor that follows it adopt orphans. Alone, it exits with 0 if that is possible. */
 export const adoptOrphansCommand: readonly string[] = ['env', 'PERL_BADLANG=0', 'perl', '-MConfig', '-e', adoptScript];
 
 /**
@@ -26,16 +40,20 @@ export const adoptOrphansCommand: readonly string[] = ['env', 'PERL_BADLANG=0', 
  * - A script's step is never ended alone, because the script would go on with the next. Below PostgreSQL, a script
  *   therefore finishes unless orphans are adopted. An interactive shell's job differs by having a process group of its own.
  * - SIGURG, which is ignored by default, makes our interactive shell exit after its job, and SIGINT makes it reap one.
+ * - Unless orphans are adopted, the parent of a spared job is not killed. At its prompt, bash handles SIGURG only after SIGINT.
  */
 const endFunctions = `read_stat() {
-  read -r stat <"/proc/$1/stat" || return
+  read -r stat <"/proc/$1/stat" || return 1
   name=\${stat#*\\(}; name=\${name%\\)*}; set -- \${stat##*\\) }
-  state=$1 parent=$2 group=$3 session=$4 nohup=$((\${31} & 1))
+  state=$1 parent=$2 group=$3 session=$4 nohup=$((\${31} & 1)) traps_urg=$((\${32} >> 22 & 1))
 }
+is_below_postgres() { read_stat 1 && [ "\${name#post}" != "$name" ]; }
 list_pairs() {
-  pairs=
+  pairs= parents=
   for path in /proc/[0-9]*; do
-    read_stat "\${path#/proc/}" && [ $nohup = 0 ] || continue
+    read_stat "\${path#/proc/}" || continue
+    parents="$parents:$parent "
+    [ $nohup = 0 ] || [ $state = Z ] || continue
     [ $path = /proc/$group ] && [ $path/fd/0 -ef /dev/null ] && [ ! $path/fd/2 -ef /proc/$top/fd/2 ] && continue
     [ $parent = $top ] && [ $session != $own ] || pairs="$pairs\${path#/proc/}:$parent "
   done
@@ -49,6 +67,7 @@ signal_below() {
     [ $round -lt 10 ] || signal=KILL
     if [ $together = false ]; then
       kill -URG $pid
+      case $parents in *":$pid "*) [ "$name $traps_urg" = "bash 1" ] && signal=INT || signal=CONT; esac
       case $pairs in *":$pid "*) signal=CONT; esac
       [ $group != "$2" ] || [ "$3" = psql ] || signal=CONT
       [ $state != Z ] || [ $group = "\${2:-$group}" ] || kill -INT $1
@@ -65,14 +84,46 @@ end_below() {
     found=; list_pairs; signal_below $top "" ""
     [ "$found" ] || return 0
     sleep 0.2; round=$((round + 1))
-    [ $round = 5 ] && read_stat 1 && [ "\${name#post}" = "$name" ] && together=true
+    [ $round = 5 ] && ! is_below_postgres && together=true
   done
   return 1
 } 2>/dev/null`;
 
+/**
+ * - `become_keeper RELEASE` replaces the shell, which drops its job control and its token. RELEASE ends the exec.
+ * - Within a trap, a bare `return` would give the status from before the trap (POSIX, return).
+ * - `wait` knows only the shell's own jobs, but a shell reaps every child while it waits for a subshell.
+ * - A nested shell cannot return to its caller without exiting, so it waits in the foreground.
+ */
+const keepFunctions = `find_job() {
+  for job in /proc/[0-9]*; do read_stat "\${job#/proc/}" && [ $parent = $$ ] && return 0; done
+} 2>/dev/null
+needs_keeper() { is_below_postgres && find_job; } 2>/dev/null
+become_keeper() {
+  export PAWS_TOP_END
+  exec $shell -c 'eval "$PAWS_TOP_END"; keep_jobs "$1"' paws-top "$1"
+}
+keep_jobs() {
+  trap '' HUP INT QUIT TERM PIPE
+  exec </dev/null >/dev/null 2>&1
+  eval "$1"
+  while find_job; do
+    while [ -e $job ]; do (sleep 1); done
+  done
+  exit 0
+}
+leave_shell() {
+  trap '' URG; trap : INT
+  end_below $$ false || wait
+  needs_keeper || return 0
+  [ $PPID = $supervisor ] && kill -0 $supervisor 2>/dev/null && become_keeper "kill -USR1 $supervisor"
+  echo "paws-top: waiting for this shell's jobs; Ctrl+C leaves them to PostgreSQL, which restarts if one fails"
+  wait
+}`;
+
 /** An interactive shell exits without waiting for its jobs. Bash takes these traps from PROMPT_COMMAND, and others from ENV. */
-const installShellTraps = `traps='trap exit URG; trap "set +eu; unset IFS; eval \\"\\$PAWS_TOP_END\\"; end_below $$ false || wait" EXIT'
-export PAWS_TOP_END="$functions" PROMPT_COMMAND="$traps; $PROMPT_COMMAND"
+const installShellTraps = `traps='trap exit URG; trap "set +eu; unset IFS; eval \\"\\$PAWS_TOP_END\\"; leave_shell" EXIT'
+export PAWS_TOP_END PROMPT_COMMAND="$traps; $PROMPT_COMMAND"
 if [ -z "$BASH" ]; then exec 9<<END
 $traps; ENV='$ENV'; [ ! -r "\\$ENV" ] || . "\\$ENV"
 END
@@ -81,11 +132,14 @@ export ENV=/proc/self/fd/9; fi`;
 /** Returns the command line that runs `argv` below a supervisor. Its first line has the token by which it is found. */
 export function superviseCommand({ shell, token, adoptsOrphans }: ConsoleUndo, argv: readonly string[]): string[] {
   const script = `# paws-top ${token}
-functions=$1; shift; trap : HUP INT QUIT
-${adoptsOrphans ? '' : installShellTraps}
-(exec "$@"); code=$?
-eval "$functions"; end_below $$ ${adoptsOrphans}; exit $code`;
-  return [...(adoptsOrphans ? adoptOrphansCommand : []), ...shell, '-c', script, 'paws-top', endFunctions, ...argv];
+PAWS_TOP_END="PATH='$PATH' shell='${shell.join(' ')}' supervisor=$$; $1"; shift; trap : HUP INT QUIT
+${adoptsOrphans ? 'exec 8>&1 >&2' : installShellTraps}
+(exec "$@" 8>&-); code=$?
+eval "$PAWS_TOP_END"; end_below $$ ${adoptsOrphans}
+${adoptsOrphans ? 'needs_keeper && become_keeper "echo $code >&8"' : ''}
+exit $code`;
+  const functions = `${endFunctions}\n${keepFunctions}`;
+  return [...(adoptsOrphans ? adoptOrphansCommand : []), ...shell, '-c', script, 'paws-top', functions, ...argv];
 }
 
 /** `read` drops the null bytes between a command line's arguments. */
