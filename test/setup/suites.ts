@@ -84,7 +84,7 @@ const suites: Readonly<Record<string, Suite>> = {
   },
   witness: {
     tests: ['witness/'],
-    sources: ['systems/postgres/', 'systems/redis/'],
+    sources: systemSources,
   },
 };
 
@@ -178,6 +178,7 @@ export const filesOutsideGate = [
   'ui/terminal/idle.e2e.test.ts',
   'ui/terminal/log-flood.e2e.test.ts',
   'witness/busybox.integration.test.ts',
+  'witness/cluster.e2e.test.ts',
   'witness/perl.integration.test.ts',
 ];
 

@@ -11,7 +11,7 @@ import { password } from './servers.ts';
 const docker = new Docker();
 
 /** An entry of a server's log has the first aspect that matches it. */
-const logPatterns = {
+export const logPatterns = {
   crashes: /terminated by signal|reinitializing|not properly shut down|untracked child|unmatched pid|BUG REPORT/i,
   /** The statement with which a process turns logging off. */
   greetings: /statement: \/\* paws-top \*\/ select name, current_setting/,
@@ -20,7 +20,7 @@ const logPatterns = {
   messages: /./,
 };
 
-const queries = {
+export const queries = {
   sessions: `select concat_ws(' ', application_name, datname, state) from pg_stat_activity
     where backend_type in ('client backend', 'walsender') and pid <> pg_backend_pid()`,
   locks: `select concat_ws(' ', locktype, relation::regclass, mode) from pg_locks where pid is distinct from pg_backend_pid()`,
@@ -51,9 +51,15 @@ delete from carts; insert into carts values (1)`;
 type OtherAspect = 'processes' | 'zombies' | 'keys' | 'client' | 'containers' | 'helpers' | 'files';
 export type Aspect = keyof typeof logPatterns | keyof typeof queries | OtherAspect;
 /** Each fact is one line, such as `zombies: cache 17 (cat)`. */
-type Facts = readonly string[];
+export type Facts = readonly string[];
 
-const label = (aspect: string, values: readonly string[]): Facts => values.map((value) => `${aspect}: ${value}`);
+export const label = (aspect: string, values: readonly string[]): Facts => values.map((value) => `${aspect}: ${value}`);
+
+export function listDifferences(before: Facts, now: Facts): Facts {
+  const added = now.filter((fact) => !before.includes(fact));
+  const removed = before.filter((fact) => !now.includes(fact));
+  return [...added.map((fact) => `+ ${fact}`), ...removed.map((fact) => `- ${fact}`)];
+}
 
 export const waitUntil = (condition: () => boolean | Promise<boolean>): Promise<boolean> =>
   vi.waitUntil(condition, { timeout: 60_000, interval: 50 });
@@ -120,10 +126,7 @@ export class Witness {
 
   /** Lists the facts that have appeared (+) or gone (-) since `begin`, except for those of the ignored aspects. */
   async listChanges(ignored: readonly Aspect[] = []): Promise<Facts> {
-    const now = await this.#observe();
-    const added = [...now.filter((fact) => !this.#before.includes(fact)), ...(await this.readLogs())];
-    const removed = this.#before.filter((fact) => !now.includes(fact));
-    const changes = [...added.map((fact) => `+ ${fact}`), ...removed.map((fact) => `- ${fact}`)];
+    const changes = listDifferences(this.#before, [...(await this.#observe()), ...(await this.readLogs())]);
     return changes.filter((change) => !ignored.some((aspect) => change.startsWith(`${aspect}:`, 2)));
   }
 
@@ -188,7 +191,7 @@ export class Witness {
   }
 }
 
-async function readColumn(client: pg.Client, text: string): Promise<string[]> {
+export async function readColumn(client: pg.Client, text: string): Promise<string[]> {
   const { rows = [] } = await client.query({ text, rowMode: 'array' });
   return rows.map(([value]) => String(value));
 }
