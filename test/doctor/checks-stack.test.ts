@@ -108,3 +108,15 @@ test('a stack without replicas gets no findings about asynchronous replication o
   for (const node of facts.redis) node.masterauthSet = false;
   expect(findings(facts as DoctorFacts)).toEqual([]);
 });
+
+test.each([
+  ['paws', 0],
+  ['paws/redis1', 0],
+  ['other', 1],
+])('while the Sentinels of %s have not found each other, the quorum of paws has %i findings', (cluster, count) => {
+  const facts = healthyFacts();
+  for (const monitor of facts.sentinel.flatMap(({ monitors }) => monitors)) monitor.quorum = 9;
+  const code = 'sentinel.undiscovered-peer';
+  facts.stackState?.report.verdict.reasons.push({ system: 'sentinel', code, level: 'degraded', text: '', cluster });
+  expect(findings(facts as DoctorFacts).filter((line) => line.startsWith('sentinel.quorum'))).toHaveLength(count);
+});

@@ -56,7 +56,7 @@ const services = (folder: string): Readonly<Record<string, Service>> => ({
   redis3: { image: 'redis', command: ['redis-server', '--protected-mode', 'no'] },
   sentinel1: sentinel('sentinel announce-hostnames yes\\n'),
   sentinel2: sentinel(),
-  sentinel3: sentinel(),
+  sentinel3: sentinel('sentinel monitor lonely redis3 6379 1\n'),
   sentinel4: {
     image: 'redis',
     system: 'sentinel',

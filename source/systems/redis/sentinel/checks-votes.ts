@@ -82,11 +82,14 @@ const miscountCodes: readonly string[] = [
 
 /** Leaves out the masters whose voters are miscounted. A majority of too low a count would let each Sentinel fail over alone. */
 function withAgreedVoters(facts: Pick<DoctorFacts, 'sentinel' | 'stackState'>): readonly SentinelFacts[] {
-  if (facts.stackState?.report.verdict.reasons.some(({ code }) => miscountCodes.includes(code))) return [];
+  const miscounts = facts.stackState?.report.verdict.reasons.filter(({ code }) => miscountCodes.includes(code)) ?? [];
+  // Each of several clusters has the name of its master, followed by that of a server if the names collide.
+  const isMiscounted = (master: string): boolean =>
+    miscounts.some(({ cluster = master }) => cluster === master || cluster.startsWith(`${master}/`));
 
   const sentinels = withExistingVoters(facts);
   const agreed = groupByMaster(sentinels)
-    .filter(([, views]) => views.every(({ voters }) => voters === maxVoters(views)))
+    .filter(([name, views]) => !isMiscounted(name) && views.every(({ voters }) => voters === maxVoters(views)))
     .map(([name]) => name);
   return sentinels.map((sentinel) => ({
     ...sentinel,
