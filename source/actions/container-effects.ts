@@ -12,7 +12,7 @@ export function describeOutageEffects(
   targets: readonly ActionTarget[],
   state: StackState,
   systems: readonly SystemWithOperations[],
-): Pick<ActionPreview, 'effects' | 'choices'> {
+): Required<Pick<ActionPreview, 'effects' | 'losses' | 'choices'>> {
   const members = targets.map((target) => memberOfTarget(target, state)).filter((member) => member != null);
   const nonMembers = targets.filter((target) => memberOfTarget(target, state) === null).map(({ name }) => name);
   const impacts: SystemImpact[] = [];
@@ -24,11 +24,14 @@ export function describeOutageEffects(
   const effects = impacts.flatMap((impact) => impact.effects);
   if (nonMembers.length > 0) effects.push(`Clients cannot use ${formatList(nonMembers)} during the downtime.`);
   if (targets.length > 1) effects.push('The containers go down one at a time: least critical first, the leader last.');
-  return { effects, choices: listChoices(outage, impacts) };
+  const losses = impacts.filter(({ isHarmless }) => !isHarmless).flatMap((impact) => impact.effects);
+  return { effects, losses, choices: listChoices(outage, impacts) };
 }
 
 type SystemImpact = {
   readonly effects: readonly string[];
+  /** Writes do not notice it, and the redundancy returns by itself. */
+  readonly isHarmless?: boolean;
   readonly causesOutage: boolean;
   readonly canSwitchOver: boolean;
 };
@@ -67,8 +70,10 @@ function assessSystemImpact(
   }
 
   const leader = leadership?.leader(report) ?? null;
+  const syncStandbys = names.filter((name) => leadership?.isSyncStandby?.(name, report));
   if (leadership === undefined || leader === null || !names.includes(leader)) {
-    return { effects: [describeImpact(names, outage, state)], causesOutage: false, canSwitchOver: false };
+    const isHarmless = outage.isTemporary && leader !== null && syncStandbys.length === 0;
+    return { effects: [describeImpact(names, outage, state)], isHarmless, causesOutage: false, canSwitchOver: false };
   }
 
   // Members that only restart are back before the leader goes down, so they can still take over.
@@ -79,7 +84,6 @@ function assessSystemImpact(
     outage.alwaysSwitchesOver && hasCandidate
       ? `${leader} ${leadership.switchoverImpact}`
       : leadership.describeLeaderLoss(leader, { outage, hasCandidate }, state);
-  const syncStandbys = names.filter((name) => leadership.isSyncStandby?.(name, report));
   const standbyImpact = syncStandbys.length === 0 ? [] : [describeImpact(syncStandbys, outage, state)];
   const causesOutage = !hasCandidate && !outage.isTemporary;
   return { effects: [leaderImpact, ...standbyImpact], causesOutage, canSwitchOver: hasCandidate };

@@ -50,7 +50,7 @@ export async function previewContainerOperation(
   if (refused) return refusedPreview(refused);
 
   const systems = await loadSystemOperations();
-  const { effects, choices } = describeOutageEffects(operation, targets, stackState, systems);
+  const { effects, losses, choices } = describeOutageEffects(operation, targets, stackState, systems);
   const ordered = sortForShutdown(targets, stackState, createLeadershipLookup(systems));
   const names = listMemberNames(ordered, stackState);
   // Targets that stay down cannot take over (`without`). Those that restart do so `before` the leader, and still can.
@@ -70,7 +70,9 @@ export async function previewContainerOperation(
   const subject = targets.length > 1 ? 'each container' : `the ${noun}`;
   const limit = operation.waitsForContainer ? '' : ` up to ${healthyTimeoutMs / 1_000} s`;
   const waits = operation.isTemporary ? [`Waits${limit} for ${subject} to become healthy.`] : [];
-  return createActionPreview({ effects: [...effects, ...waits], commands, choices });
+  const rows = ordered.map(({ name }) => ({ service: name, action: operation.verb, reason: 'as requested' }));
+  const table = { rows, sentences: [] };
+  return createActionPreview({ effects: [...effects, ...waits], losses, table, commands, choices });
 }
 
 const disruptions = {

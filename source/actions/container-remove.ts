@@ -41,7 +41,7 @@ async function previewRemove(context: ActionContext): Promise<ActionPreview> {
   const preview = await previewContainerOperation(remove, context);
   const note =
     'The container and its files are deleted, but named volumes are kept. Use Start service to create it again.';
-  return { ...preview, effects: [...preview.effects, note] };
+  return { ...preview, effects: [...preview.effects, note], losses: [note, ...(preview.losses ?? [])] };
 }
 
 export const removeAction: Action = {

@@ -100,7 +100,12 @@ function createDisruptiveAction(verb: keyof typeof outages, label: string, descr
     async preview(context) {
       const commands = await resolveCommands(kind, context);
       const preview = await previewContainerOperation(toOperation(commands), context);
-      return { ...preview, effects: [...preview.effects, ...commands.warnings.map((text) => `Note: ${text}.`)] };
+      const warnings = commands.warnings.map((text) => `Note: ${text}.`);
+      return {
+        ...preview,
+        effects: [...preview.effects, ...warnings],
+        losses: [...(preview.losses ?? []), ...warnings],
+      };
     },
     async run(running) {
       const commands = await resolveCommands(kind, running);

@@ -114,3 +114,16 @@ test('a stop that is aborted during the switchover reports that the leader was n
   await expect(findAction('container.stop').run(given)).rejects.toThrow('interrupted: patroni2 was not stopped');
   expect(fake.calls).toEqual([]);
 });
+
+test.each([
+  ['restart', 'patroni3', []],
+  ['restart', 'backend', []],
+  ['restart', 'patroni1', [/sync/]],
+  ['restart', 'patroni2', [/leader/]],
+  ['stop', 'patroni3', [/patroni3/]],
+  ['remove', 'backend', [/deleted/]],
+])('the plan to %s %s warns only of what is lost', async (verb, name, losses) => {
+  const preview = await findAction(`container.${verb}`).preview(setUp().runContext([serviceTarget(name)]));
+  expect(preview.losses).toEqual(losses.map((pattern) => expect.stringMatching(pattern)));
+  expect(preview.table?.rows).toMatchObject([{ service: name, action: verb }]);
+});

@@ -77,7 +77,7 @@ export async function previewReplacement(context: ActionContext, builds: boolean
   });
   const planned = [...replacements.values()].map(({ plan }) => plan);
   const effects = [...new Set([...planned.flatMap((plan) => plan.effects), ...preview.effects])];
-  const losses = planned.flatMap((plan) => plan.losses);
+  const losses = [...planned.flatMap((plan) => plan.losses), ...(preview.losses ?? [])];
   const table = {
     rows: planned.flatMap((plan) => plan.table.rows),
     sentences: planned.flatMap((plan) => plan.table.sentences),

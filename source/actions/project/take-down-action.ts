@@ -5,6 +5,7 @@ import type { ActionContext, ActionPreview, ActionRunContext } from '../../syste
 import { createActionProgress } from './progress.ts';
 import { createActionMover, createPlanStore } from './run-action.ts';
 import { formatCommands, planTakeDown, takeDown } from './take-down.ts';
+import { tabulateContainers } from './take-down-text.ts';
 
 const takeDownPlans = createPlanStore(async ({ dependencies }, _: null) => {
   const plan = await planTakeDown(dependencies.engine, { project: dependencies.project });
@@ -18,6 +19,11 @@ export async function previewTakeDown(context: ActionContext): Promise<ActionPre
   if (plan.containers.length === 0) return refusedPreview('no container of this stack belongs to a Compose project');
   return createActionPreview({
     effects: plan.effects,
+    losses: plan.losses,
+    table: tabulateContainers(
+      plan.containers,
+      plan.containers.filter((details) => plan.launch?.orphans.includes(details)),
+    ),
     commands: formatCommands(plan),
     choices: [{ id: 'go', label: 'take it down' }],
   });

@@ -2,6 +2,7 @@
 import { formatFullList, plural } from '../../base/format.ts';
 import type { ProjectResources } from '../../platform/compose/engine.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { PlanTable } from '../../systems/contract/actions/types.ts';
 import { splitForSentences } from './describe.ts';
 
 /** The engine's order varies, and a changed preview needs another confirmation. */
@@ -21,6 +22,23 @@ export function describeContainers(
   if (oneOffs.length > 0) effects.push(`That includes ${formatNames(oneOffs)}, which docker compose run has started.`);
   if (orphans.length > 0) effects.push(`That includes ${formatNames(orphans)}, which the files no longer define.`);
   return effects;
+}
+
+/** Says the same as `describeContainers`, with one row for each container. */
+export function tabulateContainers(
+  containers: readonly ContainerDetails[],
+  orphans: readonly ContainerDetails[],
+): PlanTable {
+  const rows = containers.map((details) => {
+    const reason = orphans.includes(details) ? 'no longer in the files' : 'as requested';
+    return {
+      service: details.container.name,
+      action: 'stop, remove',
+      reason: details.origin.isOneOff ? 'started by docker compose run' : reason,
+    };
+  });
+  rows.sort((a, b) => a.service.localeCompare(b.service));
+  return { rows, sentences: describeContainers(containers, orphans) };
 }
 
 /** A worktree's project may have the same name. */

@@ -68,6 +68,8 @@ export type TakeDownPlan = Subject & {
   readonly successors: readonly string[];
   readonly isPartial: boolean;
   readonly effects: readonly string[];
+  /** Those of the `effects` that say what is lost. */
+  readonly losses: readonly string[];
   /** What must be said even if the plan is not shown. */
   readonly warnings: readonly string[];
 };
@@ -96,10 +98,9 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
     effects.push(`Leadership first moves to ${formatFullList(successors)}, so that any profile can be started later.`);
   if (strangers.length > 0) effects.push(`Leaves ${formatNames(strangers)} alone, which came from another folder.`);
   effects.push(...describeObservers(all, name));
-  if (lostVariables.length > 0)
-    effects.push(
-      `Cannot keep the value of ${formatFullList(lostVariables)}, which came from the shell. Set it again for the next start.`,
-    );
+  const lostValues = `Cannot keep the value of ${formatFullList(lostVariables)}, which came from the shell. Set it again for the next start.`;
+  const losses = lostVariables.length > 0 ? [lostValues] : [];
+  effects.push(...losses);
 
   const data = query.volumes ? await planDeletion(subject, query) : null;
   if (data !== null) effects.push(...data.effects);
@@ -114,6 +115,7 @@ export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery):
     volumes: data?.volumes ?? [],
     successors,
     isPartial: false,
+    losses: [...losses, ...(data?.effects ?? [])].map(sanitizeLine),
     effects: effects.map(sanitizeLine),
     // The files decide which volumes go.
     warnings: data === null ? [] : [...(launch?.project.notices ?? []), ...data.warnings],
@@ -239,6 +241,7 @@ async function planRemoval(
     volumes: [],
     successors,
     isPartial: true,
+    losses: [],
     effects: effects.map(sanitizeLine),
     warnings: [],
   };

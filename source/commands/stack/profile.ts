@@ -44,7 +44,7 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
         return guardProfilePlan(unguarded, dependencies, flags.allowDataLoss);
       });
 
-    const plan = await makePlan();
+    const { dialog: _, ...plan } = await makePlan();
     // `missing` lists the blockers. Outside a dry run, they are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
     if (flags.dryRun) {

@@ -296,3 +296,10 @@ test.each([-1, '0'])('a member with failover_priority %j does not take over', (p
   const plan = planProfile(factsOf(tag(full(leadersOnThirdNode))), 'minimal');
   expect(plan.missing).toContainEqual(expect.stringContaining('no remaining member can take over'));
 });
+
+test('the dialog warns when services go, but not when they only start', () => {
+  const down = planProfile(factsOf(full()), 'minimal').dialog;
+  expect(down?.losses).toContain('backend will no longer be available');
+  expect(down?.table?.rows).toContainEqual(expect.objectContaining({ service: 'backend', action: 'stop, remove' }));
+  expect(planProfile(factsOf(h.healthySnapshot({ profile: 'minimal' })), 'full').dialog?.losses).toEqual([]);
+});

@@ -115,7 +115,7 @@ function createProfileAction(
 
 /** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
 function toPreview(
-  { steps, effects, unknown, missing, memory, changesMembers }: ProfilePlan,
+  { steps, effects, dialog, unknown, missing, memory, changesMembers }: ProfilePlan,
   label: string,
 ): ActionPreview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
@@ -128,6 +128,8 @@ function toPreview(
 
   return {
     effects: [...effects, ...memoryEffects, ...(changesMembers ? unknown : [])],
+    ...dialog,
+    losses: [...(dialog?.losses ?? []), ...(changesMembers ? unknown : [])],
     commands: steps.map(({ literal }) => literal).filter((literal) => literal !== ''),
     diff: [],
     choices: [{ id: 'go', label }],

@@ -3,6 +3,7 @@ import type { SystemName } from '../../../base/topology.ts';
 import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { MemberCountChange, PlannedSwitchover } from '../../../systems/contract/actions/scale-down.ts';
+import type { ActionPreview } from '../../../systems/contract/actions/types.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
 import { sortDependentsFirst } from '../../operable-systems.ts';
 import type { ProfilePlanInput } from './plan-input.ts';
@@ -16,21 +17,32 @@ type Change = {
 };
 
 /** Describes the affected members, the expected downtime and any loss of redundancy. Pure. */
-export function describeProfileEffects(change: Change): readonly string[] {
+export function describeProfileEffects(change: Change): Required<Pick<ActionPreview, 'effects' | 'losses' | 'table'>> {
   const { input, starting, departing, moves } = change;
-  if (starting.length === 0 && departing.length === 0) return ['no service has to start or stop'];
-  return [
-    ...moves.map(({ effect }) => effect),
-    ...(departing.length === 0 ? ['no downtime: running services are not affected'] : []),
-    ...(departing.length === 0 || traitsOf(input.project).hasOneProfile
+  const rows = [
+    ...(input.start?.table.rows ?? []),
+    ...departing.map(({ service }) => ({ service, action: 'stop, remove', reason: 'in no active profile' })),
+  ];
+  const removals =
+    departing.length === 0 || traitsOf(input.project).hasOneProfile
       ? []
-      : [`Stops and removes ${formatFullList(departing.map(({ name }) => name))}.`]),
+      : [`Stops and removes ${formatFullList(departing.map(({ name }) => name))}.`];
+  const table = { rows, sentences: [...(input.start?.table.sentences ?? []), ...removals] };
+  if (starting.length === 0 && departing.length === 0)
+    return { effects: ['no service has to start or stop'], losses: [], table };
+
+  const switchovers = moves.map(({ effect }) => effect);
+  const onClients = [
     ...applicationOutages(change),
     ...sortDependentsFirst(input.systems).flatMap(
       ({ system, scaleDown }) => scaleDown?.effects?.(input.stackState, countMembers(system, change)) ?? [],
     ),
-    ...memoryWarnings(change),
   ];
+  const memory = memoryWarnings(change);
+  const onlyStarts = departing.length === 0;
+  const summary = onlyStarts ? ['no downtime: running services are not affected'] : removals;
+  const losses = [...switchovers, ...(onlyStarts ? [] : onClients), ...memory];
+  return { effects: [...switchovers, ...summary, ...onClients, ...memory], losses, table };
 }
 
 /** Names the departing services that nothing stands in for: applications, and the last members of a database. */

@@ -7,6 +7,7 @@ import type { ComposeService } from '../../../platform/compose/compose-file.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import type { PlannedSwitchover, ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 import { containerRowOfTarget, memberOfTarget } from '../../../systems/contract/actions/targets.ts';
+import type { ActionPreview } from '../../../systems/contract/actions/types.ts';
 import { recogniseComposeService } from '../../../systems/find/recognise.ts';
 import type { Blocker, PlannedChange, PrintablePlan } from '../types.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
@@ -44,6 +45,7 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     ...moveBlockers.map((message) => createProfileBlocker('precondition.cannot-remove-members', message)),
   ];
   const blockers = changesMembers ? collectBlockers(input, wanted, memberBlockers) : input.blockers;
+  const { effects, losses, table } = describeProfileEffects({ input, starting, departing, moves });
 
   return {
     from: inferActiveProfile(project.file, existing).profile,
@@ -57,10 +59,11 @@ export function planProfileChange(input: ProfilePlanInput, request: ProfileReque
     moves: moves.map(({ system, from, to }) => ({ system, from, to })),
     effects: [
       ...(traitsOf(project).hasOneProfile ? [] : (start?.effects ?? [])),
-      ...describeProfileEffects({ input, starting, departing, moves }),
+      ...effects,
       ...selection.effects,
       ...(input.portChanges ?? []),
     ],
+    dialog: { losses: [...(start?.losses ?? []), ...losses, ...selection.effects], table },
     unknown: describeUnknownEffects(input, departing),
     missing: blockers.map(({ message }) => message),
     missingCodes: blockers.map(({ code }) => code),
@@ -244,6 +247,8 @@ export type ProfilePlan = {
   readonly moves: readonly { readonly system: SystemName; readonly from: string; readonly to: string }[];
   /** Messages that describe what stays available, the expected downtime and any loss of redundancy. */
   readonly effects: readonly string[];
+  /** How the screen arranges the effects. It is not part of the JSON output. */
+  readonly dialog?: Pick<ActionPreview, 'losses' | 'table'>;
   /** Messages about effects that cannot be predicted because services were not recognised. */
   readonly unknown: readonly string[];
   /** Messages that explain why the plan cannot run now; empty if it can. */
