@@ -239,6 +239,8 @@ export const keyBindings: readonly KeyBinding[] = [
 
   { id: 'drill.choose', chords: ['enter'], scope: 'drill', intent: { ui: 'choose' }, changesStack: true,
     label: 'choose', help: 'Run the selected drill (asks for confirmation), or show why it cannot run', hint: { priority: 90 } },
+  { id: 'drill.details', chords: ['right'], scope: 'drill', intent: { ui: 'drill-details' }, yieldsKey: true,
+    label: 'more details', help: 'Show the next page of the details of the selected drill' },
 
   { id: 'dialog.down', chords: ['down'], scope: 'dialog', intent: { ui: 'move', by: 1 },
     label: 'down', help: 'Select the next item', hint: { priority: 60, keys: ['up', 'down'], label: 'choose' } },

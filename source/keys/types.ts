@@ -95,8 +95,10 @@ export type ActionIntent =
   | Readonly<{ ui: 'console'; of: 'command'; command: ProjectCommand; target: ActionTarget }>
   | { readonly ui: 'console'; readonly of: 'shell' | 'client' };
 
-/** Intents of the drill keys: open the menu or running drill, choose the selected drill, or heal all faults. */
-export type DrillIntent = { readonly ui: 'break'; readonly drill?: string } | { readonly ui: 'choose' | 'heal' };
+/** Intents of the drill keys: open the menu or running drill, choose or read the selected drill, or heal all faults. */
+export type DrillIntent =
+  | { readonly ui: 'break'; readonly drill?: string }
+  | { readonly ui: 'choose' | 'drill-details' | 'heal' };
 
 export type HistoryIntent =
   | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }

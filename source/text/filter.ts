@@ -35,6 +35,8 @@ const splitWords = (text: string): readonly string[] => text.toLowerCase().match
  * typed letters may abbreviate a name. They never match scattered letters of a description.
  */
 export function searchByWords<T>(typed: string, items: readonly T[], textOf: (item: T) => SearchText): readonly T[] {
+  if (typed === '') return items;
+
   const rankBy = (scoreOf: (text: SearchText) => number | null): readonly T[] =>
     items
       .map((item) => ({ item, score: scoreOf(textOf(item)) }))

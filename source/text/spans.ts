@@ -36,6 +36,12 @@ export function hangingIndentSpans(before: Spans, text: string, columns: number,
   ]);
 }
 
+/** Wraps each text beside a faint label, which is shown once. */
+export const labelledLines = (label: string, texts: readonly string[], columns: number, style?: Style): Spans[] =>
+  texts.flatMap((text, index) =>
+    hangingIndentSpans([span(index === 0 ? label : ' '.repeat(widthOf(label)), 'faint')], text, columns, style),
+  );
+
 /** Truncates or pads spans to exactly `columns` columns. */
 export function fitSpans(spans: Spans, columns: number): Spans {
   const fitted: TextSpan[] = [];

@@ -36,6 +36,43 @@ export function truncateStart(text: string, columns: number): string {
   return `…${letters.slice(from).join('')}`;
 }
 
+/**
+ * Returns a short form for each name that would look like another one if its end were cut off. The cut is made
+ * in the part that they share: `billing-wo…-emails`, `billing-w…-reports`.
+ */
+export function shortenSimilarNames(names: readonly string[], columns: number): ReadonlyMap<string, string> {
+  const shortened = new Map<string, string>();
+  // Measuring wide characters is slow, and Docker and Kubernetes allow none in a name.
+  const tooLong = new Set(names.filter((name) => name.length > columns && singleWidthPattern.test(name)));
+  const half = Math.floor(columns / 2);
+  for (const similar of Map.groupBy(tooLong, (name) => name.slice(0, half)).values()) {
+    const cutAtEnd = new Set(similar.map((name) => truncateEnd(name, columns)));
+    if (cutAtEnd.size === similar.length || columns < 4) continue;
+
+    const start = findDistinctStart(similar, half);
+    const ends = shortenSimilarNames(
+      similar.map((name) => name.slice(start)),
+      columns - 2,
+    );
+    for (const name of similar) {
+      const end = ends.get(name.slice(start)) ?? truncateEnd(name.slice(start), columns - 2);
+      shortened.set(name, truncateEnd(name, columns - end.length) + end);
+    }
+  }
+  return shortened;
+}
+
+/** Returns the index at which the names differ, or that of a separator up to `maxShared` characters before it. */
+function findDistinctStart(names: readonly string[], maxShared: number): number {
+  let shared = '';
+  for (const letter of names[0] ?? '') {
+    if (!names.every((name) => name.startsWith(shared + letter))) break;
+    shared += letter;
+  }
+  const lastWord = /[-_.][^-_.]*$/.exec(shared)?.[0] ?? '';
+  return shared.length - (lastWord.length <= maxShared ? lastWord.length : 0);
+}
+
 /** Pads or truncates sanitized text to exactly `columns`. */
 export function padToWidth(text: string, columns: number, align: 'left' | 'right' = 'left'): string {
   const fitted = truncateEnd(text, columns);

@@ -87,10 +87,10 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
   });
   useMouse(mouse, context, enqueue);
 
-  // Pasted text is never treated as key presses; it is used only in a text input.
+  // Pasted text is never treated as key presses; it is used only in a text input. A password may be a long token.
   usePaste((text) =>
     enqueue(() => {
-      if (activeKeyScopes(state())[0] === 'text') setState(insertText(state(), sanitizeText(text)));
+      if (activeKeyScopes(state())[0] === 'text') setState(insertText(state(), sanitizeText(text, 4_000)));
     }),
   );
 

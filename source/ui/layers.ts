@@ -17,8 +17,8 @@ import type { TraceLayer, TraceLayout, TraceListLayer } from './trace/types.ts';
 export type Layer =
   | Readonly<{ kind: 'detail'; pane: PaneId; key: string; top: number; filter: string; leadsWithGraphs?: true }>
   | { readonly kind: 'help' | 'events'; readonly top: number; readonly filter: string }
-  /** With `stacks`, it lists the stacks to switch to instead of the commands. A string is a message to show instead. */
-  | Readonly<{ kind: 'palette'; index: number; filter: string; stacks?: readonly StackChoice[] | string }>
+  /** With `stacks`, it lists the stacks to switch to instead of the commands. */
+  | Readonly<{ kind: 'palette'; index: number; filter: string; stacks?: StackListing }>
   | { readonly kind: 'sort'; readonly index: number; readonly columns: readonly SortableColumn[] }
   | { readonly kind: 'dialog'; readonly name: string; readonly top: number }
   | Readonly<{ kind: 'password'; question: PasswordQuestion; typed: string; error: null }>
@@ -32,6 +32,11 @@ export type Layer =
   | TraceLayer
   | SessionListLayer
   | SessionDetailLayer;
+
+export type StackListing =
+  | { readonly state: 'loading' }
+  | { readonly state: 'listed'; readonly choices: readonly StackChoice[] }
+  | { readonly state: 'failed'; readonly message: string };
 
 export type LayerOfKind<Kind extends Layer['kind']> = Extract<Layer, { kind: Kind }>;
 
@@ -71,6 +76,8 @@ export type DrillLayer =
       readonly drill: string | null;
       readonly filter: string;
       readonly member?: string;
+      /** Counts the steps through the pages of the drill's details, which wrap around. */
+      readonly detailsStep?: number;
       /** `drill` was chosen in another menu, so its confirmation opens as soon as it is planned. */
       readonly isChosen?: boolean;
     }
@@ -82,7 +89,7 @@ export type DrillLayer =
   /** Shown when the user quits while a drill or action is running. */
   | { readonly kind: 'leave' };
 
-export type DrillConfirmationError =
+type DrillConfirmationError =
   | { readonly kind: 'wrong' }
   /** Roles changed after the dialog opened. `from` names the previous targets. */
   | { readonly kind: 'moved'; readonly from: string }
@@ -267,6 +274,13 @@ export const replaceTopLayer = (state: UiState, layer: Layer): UiState => ({
   ...state,
   layers: [...state.layers.slice(0, -1), layer],
 });
+
+/** Changes the top layer if it is of this kind. Otherwise returns the same state. */
+export function updateTopLayer<Kind extends Layer['kind']>(state: UiState, kind: Kind, change: LayerChange<Kind>) {
+  const top = state.layers.at(-1);
+  return top?.kind === kind ? replaceTopLayer(state, { ...top, ...change(top as LayerOfKind<Kind>) }) : state;
+}
+type LayerChange<Kind extends Layer['kind']> = (layer: LayerOfKind<Kind>) => Partial<LayerOfKind<Kind>>;
 
 const identifyLayer = (layer: Layer): string => (layer.kind === 'dialog' ? `dialog ${layer.name}` : layer.kind);
 

@@ -36,7 +36,7 @@ export function reduceClick(state: UiState, target: MouseTarget, layout: ScreenL
     case 'events':
       return { ...state, selected: { ...state.selected, timeline: layout.keys[index] ?? '' } };
     case 'drills':
-      return replaceTopLayer(state, { ...top, drill: layout.plans[index]?.drill.id ?? top.drill });
+      return replaceTopLayer(state, { ...top, drill: layout.plans[index]?.drill.id ?? top.drill, detailsStep: 0 });
     case 'trace':
       return selectTraceRow(state, top, index, layout);
     case 'sessions':

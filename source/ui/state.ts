@@ -20,6 +20,7 @@ import {
   toggleLayer,
   topologyPane,
   type UiState,
+  updateTopLayer,
 } from './layers.ts';
 import {
   acceptLogFilterMenu,
@@ -216,12 +217,8 @@ function openSelection(state: UiState, layout: ScreenLayout): UiState {
 }
 
 /** A container's details otherwise begin with its configuration. */
-function withGraphsFirst(state: UiState): UiState {
-  const top = state.layers.at(-1);
-  return top?.kind === 'detail' && top.pane === 'containers'
-    ? replaceTopLayer(state, { ...top, leadsWithGraphs: true })
-    : state;
-}
+const withGraphsFirst = (state: UiState): UiState =>
+  updateTopLayer(state, 'detail', ({ pane }) => (pane === 'containers' ? { leadsWithGraphs: true } : {}));
 
 /** Opens the sort menu at the current sort column, so that `s Enter` reverses the order. */
 function sortMenu(state: UiState, layout: ScreenLayout): UiState {

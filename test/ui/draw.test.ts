@@ -147,50 +147,46 @@ const theme = createTheme({ LANG: 'C.UTF-8' });
 const nothingElse = { layerViews, actions: null, connections: null, doctor: null, isExitPending: false };
 
 for (const [what, view] of Object.entries(views)) {
-  test(`every line is as wide as the terminal, at any size, on every screen: ${what}`, { timeout: 90_000 }, () => {
+  test.each([1, 15, 24, 60])(`%i rows are full on every screen: ${what}`, { timeout: 30_000 }, (rows) => {
     for (const columns of [1, 59, 60, 75, 76, 80, 100, 120, 170, 233]) {
-      for (const rows of [1, 15, 24, 60]) {
-        for (const [name, state] of Object.entries(states)) {
-          const { lines } = drawScreen({
-            view,
-            state,
-            columns,
-            rows,
-            now,
-            refreshing: true,
-            readOnly: true,
-            theme,
-            ...nothingElse,
-            drills: null,
-            logs: null,
-          });
-          expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-          const wrong = lines.filter((line) => widthOf(line) !== columns);
-          expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
-        }
+      for (const [name, state] of Object.entries(states)) {
+        const { lines } = drawScreen({
+          view,
+          state,
+          columns,
+          rows,
+          now,
+          refreshing: true,
+          readOnly: true,
+          theme,
+          ...nothingElse,
+          drills: null,
+          logs: null,
+        });
+        expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
+        const wrong = lines.filter((line) => widthOf(line) !== columns);
+        expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
       }
     }
   });
 }
 
 for (const [what, shown] of Object.entries(drillProgress)) {
-  test(`every line is as wide as the terminal on all drill screens: ${what}`, { timeout: 90_000 }, () => {
+  test.each([15, 24, 60])(`%i rows are full on all drill screens: ${what}`, { timeout: 30_000 }, (rows) => {
     const drills = { plans: () => [plan(), odd, cascade], progress: shown, journal: [unhealedEntry] };
     for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
-      for (const rows of [15, 24, 60]) {
-        for (const [name, state] of Object.entries(drillStates)) {
-          const model = { view: views.healthy ?? null, columns, rows, now, refreshing: true, readOnly: false, theme };
-          const { lines } = drawScreen({ ...model, ...nothingElse, isExitPending: true, state, drills, logs: null });
-          expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-          const wrong = lines.filter((line) => widthOf(line) !== columns);
-          expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
-        }
+      for (const [name, state] of Object.entries(drillStates)) {
+        const model = { view: views.healthy ?? null, columns, rows, now, refreshing: true, readOnly: false, theme };
+        const { lines } = drawScreen({ ...model, ...nothingElse, isExitPending: true, state, drills, logs: null });
+        expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
+        const wrong = lines.filter((line) => widthOf(line) !== columns);
+        expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
       }
     }
   });
 }
 
-test('every line is as wide as the terminal on all log screens', { timeout: 90_000 }, () => {
+test.each([15, 24, 60])('%i rows are full on all log screens', { timeout: 30_000 }, (rows) => {
   const services = ['数据库 😀 很长的名字很长的名字', ...Array.from({ length: 40 }, (_, index) => `service${index}`)];
   const lines = hostileLines.map((line, index) => ({ ...line, service: services[index % services.length] ?? '' }));
   const logs = fakeLogs(lines, { services, error: 'the engine does not answer: '.repeat(10) });
@@ -211,19 +207,17 @@ test('every line is as wide as the terminal on all log screens', { timeout: 90_0
     palette: over({ kind: 'palette', index: 3, filter: '' }),
   };
   for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
-    for (const rows of [15, 24, 60]) {
-      for (const [name, state] of Object.entries(logStates)) {
-        const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
-        const drawn = drawScreen({ ...model, ...nothingElse, state, drills: null, logs: createLogsModel(logs) });
-        expect(drawn.lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-        const wrong = drawn.lines.filter((line) => widthOf(line) !== columns);
-        expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
-      }
+    for (const [name, state] of Object.entries(logStates)) {
+      const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
+      const drawn = drawScreen({ ...model, ...nothingElse, state, drills: null, logs: createLogsModel(logs) });
+      expect(drawn.lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
+      const wrong = drawn.lines.filter((line) => widthOf(line) !== columns);
+      expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
     }
   }
 });
 
-test('every line is as wide as the terminal on all action screens', { timeout: 90_000 }, async () => {
+test.each([15, 24, 60])('%i rows are full on all action screens', { timeout: 30_000 }, async (rows) => {
   const actions = fakeActions();
   await actions.refresh();
   const subjects = [target('patroni1'), { ...target('patroni2'), name: longWideText }];
@@ -264,19 +258,17 @@ test('every line is as wide as the terminal on all action screens', { timeout: 9
     ended({ result: longWideText, stage: 'failed' }),
   ]) {
     for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
-      for (const rows of [15, 24, 60]) {
-        for (const [name, layer] of Object.entries(states)) {
-          // The other layers cover the progress, so one size is enough to combine them with it.
-          const showsProgress = layer.kind === 'action-progress' || layer.kind === 'leave';
-          if (progress !== null && !showsProgress && (columns !== 80 || rows !== 24)) continue;
-          const state: UiState = { ...initialUiState, ...marks, actions: true, layers: [layer] };
-          const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
-          const known = { actions: { list: actions.list, progress }, isExitPending: true, drills: null, logs: null };
-          const { lines } = drawScreen({ ...model, ...nothingElse, ...known, state });
-          expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-          const wrong = lines.filter((line) => widthOf(line) !== columns);
-          expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
-        }
+      for (const [name, layer] of Object.entries(states)) {
+        // The other layers cover the progress, so one size is enough to combine them with it.
+        const showsProgress = layer.kind === 'action-progress' || layer.kind === 'leave';
+        if (progress !== null && !showsProgress && (columns !== 80 || rows !== 24)) continue;
+        const state: UiState = { ...initialUiState, ...marks, actions: true, layers: [layer] };
+        const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
+        const known = { actions: { list: actions.list, progress }, isExitPending: true, drills: null, logs: null };
+        const { lines } = drawScreen({ ...model, ...nothingElse, ...known, state });
+        expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
+        const wrong = lines.filter((line) => widthOf(line) !== columns);
+        expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
       }
     }
   }

@@ -4,7 +4,14 @@ import { createTextFilter, fuzzyScore } from '../../source/text/filter.ts';
 import { alignLeftAndRight, paintLine, span } from '../../source/text/spans.ts';
 import { sparkline } from '../../source/text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, type SortOrder } from '../../source/text/table.ts';
-import { padToWidth, sanitizeText, truncateEnd, truncateStart, wrapText } from '../../source/text/text.ts';
+import {
+  padToWidth,
+  sanitizeText,
+  shortenSimilarNames,
+  truncateEnd,
+  truncateStart,
+  wrapText,
+} from '../../source/text/text.ts';
 import { createTheme } from '../../source/text/theme.ts';
 
 const theme = createTheme({ LANG: 'C.UTF-8' });
@@ -198,4 +205,30 @@ test('a narrow table drops an empty column before one of lower priority', () => 
       .map(({ text }) => text.trim());
   expect(titlesWith('')).toEqual(['name', 'query']);
   expect(titlesWith('locked')).toEqual(['name', 'notes']);
+});
+
+test.each([
+  [
+    ['billing-worker-emails', 'billing-worker-reports'],
+    ['bil…-emails', 'bi…-reports'],
+  ],
+  [
+    ['notifications-1', 'notifications-2'],
+    ['notifica…-1', 'notifica…-2'],
+  ],
+  [
+    ['acme-platform-orders-service', 'acme-platform-users-service'],
+    ['a…-orders-…', 'a…-users-s…'],
+  ],
+  [
+    ['notifications', 'notifications-worker'],
+    ['notificati…', 'not…-worker'],
+  ],
+  [
+    ['payments-api-1', 'payments-api-2', 'payments-web-1'],
+    ['paym…-api-1', 'paym…-api-2', 'paym…-web-1'],
+  ],
+  [['orders-service', 'orders-service', 'users-service', 'db'], []],
+])('long names stay distinct: %j', (names, expected) => {
+  expect([...shortenSimilarNames(names, 11).values()]).toEqual(expected);
 });

@@ -11,7 +11,7 @@ import type { TextFilter } from '../../text/filter.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, type SortOrder, type TableSection } from '../../text/table.ts';
-import { sanitizeText } from '../../text/text.ts';
+import { sanitizeText, shortenSimilarNames } from '../../text/text.ts';
 import { assignServiceColours, type ServiceColour, type Style } from '../../text/theme.ts';
 import type { HasNumericField } from './metrics.ts';
 import type { SessionsState } from './sessions.ts';
@@ -139,18 +139,25 @@ export function chooseServiceColour(name: string, view: Pick<StackView, 'snapsho
 }
 
 /** Colours the first column, which has the member's name. With several clusters, its heading is the cluster's name. */
-const toNameColumn = <Row extends Named>(
+function toNameColumn<Row extends Named>(
   column: Column<Row>,
+  rows: readonly Row[],
   view: StackView,
   cluster: string | null,
-): Column<Row> => ({
-  ...column,
-  title: cluster === null ? column.title : sanitizeText(cluster),
-  cell(row, columns) {
-    const cell = column.cell(row, columns);
-    return typeof cell === 'string' ? span(sanitizeText(cell), chooseServiceColour(row.name, view)) : cell;
-  },
-});
+): Column<Row> {
+  const names = rows.map(({ name }) => name);
+  const shortNames = shortenSimilarNames(names, (column.grows?.max ?? column.width) - ' ★'.length);
+  return {
+    ...column,
+    title: cluster === null ? column.title : sanitizeText(cluster),
+    cell(row, columns) {
+      const cell = column.cell(row, columns);
+      if (typeof cell !== 'string') return cell;
+      const text = cell.replace(row.name, (name) => shortNames.get(name) ?? name);
+      return span(sanitizeText(text), chooseServiceColour(row.name, view));
+    },
+  };
+}
 
 /** Renders a member's role. The one that accepts writes stands out. */
 export const roleCell = (role: string): TextSpan =>
@@ -179,7 +186,7 @@ export const memberTable = <Row extends MemberRowBase>(
 ): TableSection =>
   createTableSection({
     columns: columns.map((column, index) =>
-      index === 0 ? toNameColumn(column, view, cluster?.system === system ? cluster.name : null) : column,
+      index === 0 ? toNameColumn(column, rows, view, cluster?.system === system ? cluster.name : null) : column,
     ),
     rows,
     key: ({ name }) => memberKey(system, name, cluster),

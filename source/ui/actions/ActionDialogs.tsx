@@ -8,11 +8,11 @@ import type {
   PlanTable,
 } from '../../systems/contract/actions/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { type Spans, span, titleSpans } from '../../text/spans.ts';
-import { padToWidth, widthOf } from '../../text/text.ts';
+import { labelledLines, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { padToWidth, sanitizeText, widthOf } from '../../text/text.ts';
 import { AreaContext, useArea } from '../components/Area.tsx';
-import { Dialog, Panel } from '../components/Dialog.tsx';
-import { bullets, Choices, Line, Paragraphs, TextInput, TypedConfirmation } from '../components/Line.tsx';
+import { Dialog, Panel, useDialogInside } from '../components/Dialog.tsx';
+import { bullets, Choices, Line, Lines, Paragraphs, TextInput, TypedConfirmation } from '../components/Line.tsx';
 import type { LayerOfKind } from '../layers.ts';
 import type { ActionDialog } from './action-types.ts';
 import { needsTypedConfirmation, requiredConfirmationText } from './state-actions.ts';
@@ -57,15 +57,12 @@ const Plan = ({ effects, losses = [], table, diff, commands, danger, skipped }: 
       {effects.filter((text) => !losses.includes(text) && !table?.sentences.includes(text))}
     </Paragraphs>
     {diff.map(({ sign, text }, index) => (
+      // biome-ignore lint/suspicious/noArrayIndexKey: texts may repeat, and have no state
       <Paragraphs key={index} bullet={diffBullets[sign]} style={sign === ' ' ? 'faint' : 'strong'}>
         {text}
       </Paragraphs>
     ))}
-    {commands.map((command, index) => (
-      <Paragraphs key={index} bullet={span(padToWidth(index === 0 ? 'request' : '', 8), 'faint')} style="faint">
-        {command}
-      </Paragraphs>
-    ))}
+    <Lines lines={labelledLines('request ', commands, useArea().columns, 'faint')} />
   </>
 );
 
@@ -79,6 +76,7 @@ function ServiceTable({ rows }: Pick<PlanTable, 'rows'>) {
   return (
     <Box flexDirection="column" paddingLeft={2} marginBottom={lines < 16 ? 0 : 1}>
       {all.map((row, index) => (
+        // biome-ignore lint/suspicious/noArrayIndexKey: texts may repeat, and have no state
         <Box key={index} gap={2}>
           {(['service', 'action', 'reason'] as const).map((cell) => (
             <Box key={cell} width={widths[cell]}>
@@ -109,6 +107,7 @@ const outputBullet = span('│ ', 'faint');
 /** Shows an action's timed steps, scrolled to the newest, and its result. */
 export function ActionProgressDialog({ progress, top, now }: ProgressProps) {
   const { lines } = useArea();
+  const { columns } = useDialogInside();
   if (progress === null) return <Panel title={[span('no action is running', 'faint')]} />;
 
   const { action, targets, steps, stage, startedAt, output = [] } = progress;
@@ -119,13 +118,9 @@ export function ActionProgressDialog({ progress, top, now }: ProgressProps) {
   const formatTime = (at: number) => padToWidth(`+${((at - startedAt) / 1000).toFixed(1)} s`, 8, 'right');
   return (
     <Dialog title={actionTitleSpans(action.label, targets)} top={top} maxLines={maxLines} footer={footer}>
-      {steps.map(({ at, text }, index) => (
-        <Paragraphs key={index} bullet={span(`${formatTime(at)}  `, 'faint')}>
-          {text}
-        </Paragraphs>
-      ))}
+      <Lines lines={steps.flatMap(({ at, text }) => labelledLines(`${formatTime(at)}  `, [text], columns))} />
       {isFull && <Paragraphs bullet={outputBullet}>{output}</Paragraphs>}
-      {!isFull && output.map((line, index) => <Line key={index} style="faint">{`│ ${line}`}</Line>)}
+      {!isFull && <Lines lines={output.map((line) => [outputBullet, span(sanitizeText(line), 'faint')])} />}
     </Dialog>
   );
 }

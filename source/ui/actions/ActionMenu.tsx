@@ -14,7 +14,7 @@ import type { LayerProps, MenuModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { suggestActions } from '../overview/suggestions.ts';
 import { listSelectionCommands } from '../trace/commands.ts';
-import { actionMenuItemsFor, filterActionMenuItems, profileAndStackMenuItems } from './action-menu-items.ts';
+import { actionMenuItemsFor, profileAndStackMenuItems } from './action-menu-items.ts';
 import type { ActionMenuItem, MenuCommand, MenuDrill, MenuEntry } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
@@ -27,13 +27,13 @@ function visibleActionMenuItems(layer: MenuLayer, { actions, view }: MenuModel):
     layer.of === 'profiles'
       ? profileAndStackMenuItems(actions.list(), view)
       : actionMenuItemsFor(actions.list(), layer.subjects, view);
-  return filterActionMenuItems(all, layer.filter);
+  return searchByWords(layer.filter, all, ({ action }) => ({ name: action.label, description: action.scope }));
 }
 
 type PlainEntry = Omit<MenuCommand, 'intent'>;
 
 const filterEntries = <Entry extends PlainEntry>(entries: readonly Entry[], typed: string): readonly Entry[] =>
-  typed === '' ? entries : searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
+  searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
 
 /** Returns the drills of the selected member, which follow the actions. They are planned only in the drill menu. */
 function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: MenuModel): readonly MenuDrill[] {
@@ -106,7 +106,14 @@ export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuMode
 
   const title = drawTitle(layer, model.view?.report.stack ?? '', innerWidth);
   return (
-    <Menu title={title} items={rows} index={layer.index} maxLines={maxLines} empty="no action matches">
+    <Menu
+      title={title}
+      typed={layer.filter}
+      items={rows}
+      index={layer.index}
+      maxLines={maxLines}
+      empty="no action matches"
+    >
       {layer.note !== null && <Line style="faint">{layer.note}</Line>}
       <Box height={hasRoomForDetails ? detailLineCount : 0} overflowY="hidden">
         <Paragraphs style="faint">{selectedText.trim()}</Paragraphs>
@@ -163,10 +170,9 @@ const shortenLabel = ({ label, scope }: ActionMenuItem['action']): string =>
   label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
 
 function drawTitle({ of, subjects, filter }: MenuLayer, stack: string, columns: number): Spans {
-  const names = subjects.map(({ name }) => name);
+  const names = of === 'profiles' ? [] : subjects.map(({ name }) => name);
   const subjectLabel = names.length > 1 ? `${names.length} marked: ${formatList(names)}` : (names[0] ?? stack);
   // A long subject must leave room for the typed text and the visible range.
-  const fittedLabel = truncateEnd(sanitizeText(subjectLabel), columns - 27 - filter.length);
-  const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', fittedLabel);
-  return [...title, span('  : ', 'strong'), span(sanitizeText(filter)), span('▏')];
+  const fittedLabel = truncateEnd(sanitizeText(subjectLabel), Math.max(12, columns - 28 - filter.length));
+  return [...titleSpans(of === 'profiles' ? 'Profiles' : 'Actions', fittedLabel), span('  : ', 'strong')];
 }

@@ -4,7 +4,6 @@ import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { relatedSystemNames } from '../../systems/by-system.ts';
 import type { Action, ActionScope, ActionTarget } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
-import { searchByWords } from '../../text/filter.ts';
 import type { ActionMenuItem, RowTarget } from './action-types.ts';
 
 const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack'];
@@ -141,9 +140,3 @@ export function listActionTargetPairs(
   }
   return [...pairs.values()];
 }
-
-/** Returns the items that match the typed text, best first. Empty text returns all items in their original order. */
-export const filterActionMenuItems = (items: readonly ActionMenuItem[], typed: string): readonly ActionMenuItem[] =>
-  typed === ''
-    ? items
-    : searchByWords(typed, items, ({ action }) => ({ name: action.label, description: action.scope }));

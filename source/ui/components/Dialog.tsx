@@ -20,12 +20,10 @@ export function useDialogInside(): AreaSize {
   return { columns: columns - 2 * padding, lines: lines - 2 };
 }
 
+type PanelProps = PropsWithChildren<Readonly<{ title: Spans; corner?: string }>>;
+
 /** A rule, a title, and children that do not scroll. If they do not fit, their end stays visible, with any prompt. */
-export function Panel({
-  title,
-  corner = '',
-  children,
-}: PropsWithChildren<Readonly<{ title: Spans; corner?: string }>>) {
+export function Panel({ title, corner = '', children }: PanelProps) {
   const inside = useDialogInside();
   return (
     <MouseArea targetAt={() => toLayerTarget()}>

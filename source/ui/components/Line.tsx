@@ -17,6 +17,10 @@ export function Line({ children, style, isSelected }: LineProps) {
   return <Text>{theme.encode(painted).trimEnd() || ' '}</Text>;
 }
 
+export const Lines = ({ lines }: { readonly lines: readonly Spans[] }) =>
+  // biome-ignore lint/suspicious/noArrayIndexKey: texts may repeat, and have no state
+  lines.map((line, index) => <Line key={index}>{line}</Line>);
+
 export const bullets = {
   note: span('· ', 'faint'),
   warning: span('▲ ', 'warning'),
@@ -35,6 +39,7 @@ export function Paragraphs({ children, bullet = span(''), style = 'plain' }: Par
   const { paint, encode } = use(ThemeContext);
   const columns = useArea().columns - widthOf(bullet.text);
   return [children ?? []].flat().map((text, index) => (
+    // biome-ignore lint/suspicious/noArrayIndexKey: texts may repeat, and have no state
     <Box key={index}>
       {bullet.text !== '' && <Text>{encode(paint[bullet.style](bullet.text))}</Text>}
       <Text>{encode(wrapText(sanitizeText(text, 2_000), columns).map(paint[style]).join('\n'))}</Text>
@@ -61,7 +66,7 @@ export const TypedConfirmation = ({ expected, purpose, typed, error }: Confirmat
 
 export const Choices = ({ labels, selected = 0 }: { readonly labels: readonly string[]; readonly selected?: number }) =>
   labels.map((label, index) => (
-    <MouseArea key={index} targetAt={() => toLayerTarget(index)}>
+    <MouseArea key={label} targetAt={() => toLayerTarget(index)}>
       <Line isSelected={index === selected}>{`${index === selected ? '›' : ' '} ${label}`}</Line>
     </MouseArea>
   ));

@@ -15,7 +15,8 @@ type ListProps = {
   /** Text shown when there are no rows. */
   readonly empty: string;
 };
-type DetailsProps = { readonly title?: Spans; readonly lines?: (area: AreaSize) => readonly Spans[] };
+/** `step` selects the page, if a key turns them. */
+type DetailsProps = Readonly<{ title?: Spans; step?: number; lines?: (area: AreaSize) => readonly Spans[] }>;
 
 /** The largest part of the screen's height that the list may take. */
 const maxListShare = 0.55;
@@ -56,9 +57,13 @@ function List({ title, table, selectedKey, filter, empty }: ListProps) {
   );
 }
 
-function Details({ title = [], lines }: DetailsProps) {
+function Details({ title = [], step, lines }: DetailsProps) {
   const inside = useFrameInside();
   const rows = lines?.(inside) ?? [];
-  const corner = rows.length > inside.lines ? [span(plural(rows.length - inside.lines, 'more line'), 'faint')] : [];
-  return <Frame title={title} corner={corner} edge="faint" rows={rows.slice(0, inside.lines)} />;
+  const pageCount = Math.max(1, Math.ceil(rows.length / Math.max(1, inside.lines)));
+  const page = (step ?? 0) % pageCount;
+  const hint =
+    step === undefined ? plural(rows.length - inside.lines, 'more line') : `page ${page + 1} of ${pageCount}: →`;
+  const shown = rows.slice(page * inside.lines, (page + 1) * inside.lines);
+  return <Frame title={title} corner={pageCount > 1 ? [span(hint, 'faint')] : []} edge="faint" rows={shown} />;
 }

@@ -1,12 +1,13 @@
 import { Box } from 'ink';
 import { type PropsWithChildren, use } from 'react';
 import { fitSpans, paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { sanitizeText, truncateStart } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
 import { clampIndex } from '../layers.ts';
 import { type AreaSize, ThemeContext } from './Area.tsx';
 import { Panel, useDialogInside, useHeight } from './Dialog.tsx';
 import { useKeyLayout } from './key-layout.ts';
-import { Line } from './Line.tsx';
+import { Paragraphs } from './Line.tsx';
 import { MouseArea, toLayerTarget } from './MouseArea.tsx';
 import { Rows } from './Rows.tsx';
 
@@ -15,6 +16,8 @@ export type MenuItem = readonly [label: Spans, note: Spans];
 
 type MenuProps = PropsWithChildren<{
   readonly title: Spans;
+  /** The search text, which follows the title. */
+  readonly typed?: string;
   readonly items: readonly MenuItem[];
   readonly index: number;
   /** Limits the items and the children together. */
@@ -30,7 +33,7 @@ export function useMenuInside(): AreaSize {
 }
 
 /** Shows the items around the selected one, which is at `index`, and its children below them. */
-export function Menu({ title, items, index, maxLines = Infinity, empty = '', children }: MenuProps) {
+export function Menu({ title, typed, items, index, maxLines = Infinity, empty = '', children }: MenuProps) {
   const theme = use(ThemeContext);
   const { columns, lines } = useMenuInside();
   const [detailsRef, detailLines] = useHeight();
@@ -41,9 +44,12 @@ export function Menu({ title, items, index, maxLines = Infinity, empty = '', chi
     .slice(top, top + height)
     .map((item, row) => paintItem(item, top + row === selected, columns, theme));
   useKeyLayout({ lines: items.length });
+  const corner = items.length > height ? `${top + 1}–${top + height} of ${items.length}` : '';
+  const room = columns - spansWidth(title) - corner.length - 2;
+  const input = typed === undefined ? [] : [span(`${truncateStart(sanitizeText(typed, Infinity), room)}▏`)];
   return (
-    <Panel title={title} corner={items.length > height ? `${top + 1}–${top + height} of ${items.length}` : ''}>
-      {items.length === 0 && <Line style="faint">{empty}</Line>}
+    <Panel title={[...title, ...input]} corner={corner}>
+      {items.length === 0 && <Paragraphs style="faint">{empty}</Paragraphs>}
       <MouseArea targetAt={(row) => toLayerTarget(top + row)}>
         <Rows lines={rows} />
       </MouseArea>

@@ -2,7 +2,7 @@ import type { ConnectionString } from '../../systems/contract/actions/console-ty
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { Panel, Rule } from '../components/Dialog.tsx';
-import { Line, Paragraphs, TextInput } from '../components/Line.tsx';
+import { Line, Lines, Paragraphs, TextInput } from '../components/Line.tsx';
 import { Menu, type MenuItem, useMenuInside } from '../components/Menu.tsx';
 import type { LayerOfKind } from '../layers.ts';
 
@@ -39,9 +39,7 @@ export function ConnectionStringsMenu({ layer, connections }: MenuProps) {
   return (
     <Menu title={title} items={rows} index={layer.index} empty={empty}>
       {shownDetails.length > 0 && <Rule />}
-      {shownDetails.map((line, index) => (
-        <Line key={index}>{line}</Line>
-      ))}
+      <Lines lines={shownDetails} />
     </Menu>
   );
 }
@@ -49,7 +47,7 @@ export function ConnectionStringsMenu({ layer, connections }: MenuProps) {
 export const PasswordDialog = ({ question, typed }: LayerOfKind<'password'>) => (
   <Panel title={titleSpans('Password', question.subject)}>
     <Paragraphs>{question.problem.message}</Paragraphs>
-    <Line style="faint">Kept only in memory. Esc skips; I asks again.</Line>
+    <Line style="faint">Kept only in memory. Esc skips; press I to come back.</Line>
     <TextInput value={'*'.repeat([...typed].length)} />
   </Panel>
 );

@@ -8,7 +8,7 @@ import { span, titleSpans } from '../../text/spans.ts';
 import { sanitizeText, wrapText } from '../../text/text.ts';
 import type { MenuCommand, RowTarget } from '../actions/action-types.ts';
 import { Dialog, useDialogInside } from '../components/Dialog.tsx';
-import { bullets, Choices, Line, Paragraphs } from '../components/Line.tsx';
+import { bullets, Choices, Lines, Paragraphs } from '../components/Line.tsx';
 import type { MenuModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 
@@ -72,9 +72,7 @@ export function ProjectCommandDialog({ command, target, top }: LayerOfKind<'proj
   return (
     <Dialog title={titleSpans(`Run ${command.name}`, target.name)} top={top} footer={<Choices labels={['run it']} />}>
       <Paragraphs bullet={bullets.note}>{introduction}</Paragraphs>
-      {commandLines.map((line, index) => (
-        <Line key={index}>{[span(`  ${line}`, 'strong')]}</Line>
-      ))}
+      <Lines lines={commandLines.map((line) => [span(`  ${line}`, 'strong')])} />
       <Paragraphs bullet={bullets.note}>{command.description ?? null}</Paragraphs>
     </Dialog>
   );

@@ -1,18 +1,12 @@
-import { replaceTopLayer, type UiState } from '../layers.ts';
+import { replaceTopLayer, type UiState, updateTopLayer } from '../layers.ts';
 
 /** Shows the result of copying a connection string until the next key press. */
-export function showCopyResult(state: UiState, message: string): UiState {
-  const top = state.layers.at(-1);
-  return top?.kind === 'connections' ? replaceTopLayer(state, { ...top, message }) : state;
-}
+export const showCopyResult = (state: UiState, message: string): UiState =>
+  updateTopLayer(state, 'connections', () => ({ message }));
 
 /** Marks the connection list as loaded and shows the error message, if there is one. */
-export function finishLoadingConnectionStrings(state: UiState, errorMessage: string | null): UiState {
-  const top = state.layers.at(-1);
-  return top?.kind === 'connections'
-    ? replaceTopLayer(state, { ...top, isLoading: false, message: errorMessage ?? top.message })
-    : state;
-}
+export const finishLoadingConnectionStrings = (state: UiState, errorMessage: string | null): UiState =>
+  updateTopLayer(state, 'connections', ({ message }) => ({ isLoading: false, message: errorMessage ?? message }));
 
 /** Shows a message below the header until the next key press. */
 export const withStatusMessage = (state: UiState, text: string, isError = false): UiState => ({

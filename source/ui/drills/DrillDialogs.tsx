@@ -80,11 +80,9 @@ export function HealDialog({ stage, message, top, drills, now }: HealProps) {
 }
 
 /** `wait` says what the exit is waiting for, once the user has confirmed it. */
-export function LeaveDialog({
-  drills,
-  actions,
-  wait,
-}: Pick<ScreenModel, 'drills' | 'actions'> & { wait: string | false }) {
+type LeaveProps = Pick<ScreenModel, 'drills' | 'actions'> & { readonly wait: string | false };
+
+export function LeaveDialog({ drills, actions, wait }: LeaveProps) {
   const isDrill = drillRunStatus(drills?.progress ?? null) === 'running';
   const activityName = isDrill ? drills?.progress?.plan.drill.id : actions?.progress?.action.label;
   const prompt = isDrill

@@ -31,6 +31,7 @@ export function DrillMenu({ layer, view, all }: MenuProps) {
   const plans = applyFilter(createTextFilter(layer.filter), all ?? [], searchText);
   const selected = selectedDrillPlan(layer.drill, plans);
   const dim = ({ missing }: DrillPlan) => missing.length > 0;
+  const step = layer.detailsStep ?? 0;
   useKeyLayout({ plans });
   return (
     <ListWithDetails
@@ -39,7 +40,7 @@ export function DrillMenu({ layer, view, all }: MenuProps) {
       selectedKey={selected?.drill.id}
       filter={layer.filter}
       empty={emptyText(view, all)}
-      details={selected ? { title: drillHeading(selected), lines: (room) => detailLines(selected, room) } : null}
+      details={selected ? { title: drillHeading(selected), step, lines: (room) => detailLines(selected, room) } : null}
     />
   );
 }

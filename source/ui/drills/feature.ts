@@ -17,6 +17,7 @@ import {
   setHealDialogStage,
   showDrillRefusal,
   startMenuAtMember,
+  stepDrillDetails,
   submitDrillConfirmation,
   toggleDrillScreen,
   toggleHealDialog,
@@ -37,6 +38,7 @@ export const drillsFeature: Feature = {
       isEnabled: ({ layers }) => layers.at(-1)?.kind === 'drills',
       reduce: (state, _, layout) => openDrillConfirmation(state, layout),
     },
+    'drill-details': { isAvailable: ({ drills }) => drills, reduce: stepDrillDetails },
     heal: { isAvailable: ({ drills }) => drills, reduce: toggleHealDialog },
   },
   scopes: {

@@ -3,16 +3,13 @@ import type { DrillController, DrillPlan, DrillProgress } from '../../systems/co
 import {
   clampIndex,
   closeTopLayer,
-  type DrillConfirmationError,
   type Layer,
-  type LayerOfKind,
   replaceTopLayer,
   type ScreenLayout,
   toggleLayer,
   type UiState,
+  updateTopLayer,
 } from '../layers.ts';
-
-type Confirm = LayerOfKind<'confirm'>;
 
 /** Returns whether a drill is running or is done and not yet dismissed; null if neither. */
 export function drillRunStatus(progress: DrillProgress | null): ScreenLayout['drill'] {
@@ -57,16 +54,13 @@ function withoutDrillLayers(state: UiState, top: Layer['kind'] | undefined): UiS
 }
 
 /** Puts the drills of a member first, if the drill menu is on top. */
-export function startMenuAtMember(state: UiState, member: string | undefined): UiState {
-  const top = state.layers.at(-1);
-  return top?.kind === 'drills' && member !== undefined ? replaceTopLayer(state, { ...top, member }) : state;
-}
+export const startMenuAtMember = (state: UiState, member: string | undefined): UiState =>
+  member === undefined ? state : updateTopLayer(state, 'drills', () => ({ member }));
 
 /** Opens the menu at a drill that the user has chosen elsewhere. `confirmChosenDrill` continues from there. */
 export function chooseDrill(state: UiState, layout: ScreenLayout, drill: string, member: string | undefined): UiState {
   const opened = startMenuAtMember(toggleDrillScreen(state, layout, drill), member);
-  const top = opened.layers.at(-1);
-  return top?.kind === 'drills' ? replaceTopLayer(opened, { ...top, isChosen: true }) : opened;
+  return updateTopLayer(opened, 'drills', () => ({ isChosen: true }));
 }
 
 /** Returns the same state unless a chosen drill is waiting and the plans have arrived. */
@@ -95,6 +89,9 @@ export function openDrillConfirmation(state: UiState, layout: ScreenLayout): UiS
   return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, top: 0, typed: '', error: null });
 }
 
+export const stepDrillDetails = (state: UiState): UiState =>
+  updateTopLayer(state, 'drills', ({ detailsStep = 0 }) => ({ detailsStep: detailsStep + 1 }));
+
 /** Moves the selection or scrolls in a drill layer. Returns null if the top layer is neither the menu nor a drill. */
 export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayout): UiState | null {
   const layer = state.layers.at(-1);
@@ -102,7 +99,7 @@ export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayou
     const selected = selectedDrillPlan(layer.drill, layout.plans);
     const index = selected === undefined ? 0 : layout.plans.indexOf(selected);
     const next = layout.plans[clampIndex(index + by, layout.plans.length - 1)];
-    return replaceTopLayer(state, { ...layer, drill: next?.drill.id ?? layer.drill });
+    return replaceTopLayer(state, { ...layer, drill: next?.drill.id ?? layer.drill, detailsStep: 0 });
   }
   if (layer?.kind !== 'drill') return null;
 
@@ -125,12 +122,12 @@ export function submitDrillConfirmation(
   if (plan === undefined) return { state: showDrillRefusal(state, 'the stack state is not known yet'), start: null };
   if (targetIds(plan) !== targetIds(top.plan)) {
     const error = { kind: 'moved', from: formatDrillTargets(top.plan) } as const;
-    return { state: withConfirmError(state, { ...top, plan, top: 0, typed: '' }, error), start: null };
+    return { state: replaceTopLayer(state, { ...top, plan, top: 0, typed: '', error }), start: null };
   }
   if (plan.missing.length > 0)
     return { state: replaceTopLayer(state, { ...top, plan, top: 0, error: null }), start: null };
   if (top.typed.trim() !== plan.confirm) {
-    return { state: withConfirmError(state, { ...top, plan }, { kind: 'wrong' }), start: null };
+    return { state: replaceTopLayer(state, { ...top, plan, error: { kind: 'wrong' } }), start: null };
   }
   // A fault is held in order to look at something else, so the view beneath the menu returns.
   if (plan.drill.isHeldByUser) return { state: withoutDrillLayers(state, undefined), start: plan };
@@ -138,13 +135,8 @@ export function submitDrillConfirmation(
 }
 
 /** Shows in the confirmation dialog why the drill did not start. */
-export function showDrillRefusal(state: UiState, text: string): UiState {
-  const top = state.layers.at(-1);
-  return top?.kind === 'confirm' ? withConfirmError(state, top, { kind: 'refused', text }) : state;
-}
-
-const withConfirmError = (state: UiState, layer: Confirm, error: DrillConfirmationError): UiState =>
-  replaceTopLayer(state, { ...layer, error });
+export const showDrillRefusal = (state: UiState, text: string): UiState =>
+  updateTopLayer(state, 'confirm', () => ({ error: { kind: 'refused', text } }));
 
 const targetIds = ({ breaks }: DrillPlan): string =>
   breaks.map(({ targets }) => targets.map(({ name, containerId }) => `${name} ${containerId}`).join()).join(';');

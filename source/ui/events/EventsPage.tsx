@@ -2,9 +2,10 @@ import { sortEventsByTime } from '../../base/events.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import type { Finding } from '../../model/finding.ts';
 import { textWithEvidence } from '../../stack/causes/explanations.ts';
-import { formatIncident } from '../../stack/incident-text.ts';
+import { formatIncident, formatIncidentBrief } from '../../stack/incident-text.ts';
 import { applyFilter, createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
 import { useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { type LazyLines, type LineRange, ScrollView } from '../components/ScrollView.tsx';
@@ -12,8 +13,14 @@ import { listVerdictReasons, reasonMarkSpans } from '../frame/Header.tsx';
 import { linkToIncidentGraphs, linkToReasonGraphs } from '../frame/links.ts';
 import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { incidentRowKey, selectedEventKey } from '../layers.ts';
-import { eventLines, eventSearchText, eventSpans, explainEventMarks, formatTimeOfDay } from '../overview/timeline.ts';
-import { incidentLines, incidentSpans } from './incident-lines.ts';
+import {
+  eventLines,
+  eventSearchText,
+  eventSpans,
+  explainEventMarks,
+  formatTimeOfDay,
+  incidentPrefix,
+} from '../overview/timeline.ts';
 
 /** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
 export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & ModelPart<'now' | 'doctor'>) {
@@ -32,7 +39,10 @@ export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & 
       return isExpanded ? eventLines(event, columns, view?.incidents) : [eventSpans(event, columns, view?.incidents)];
     const incident = incidents[index - events.length];
     if (incident === undefined) return [];
-    const drawn = isExpanded ? incidentLines(incident, columns) : [incidentSpans(incident, columns)];
+    const prefix = incidentPrefix(incident, columns);
+    const whole = hangingIndentSpans(prefix, formatIncident(incident), columns);
+    const brief = [...prefix, span(sanitizeText(formatIncidentBrief(incident)))];
+    const drawn = isExpanded || whole.length === 1 ? whole : [brief];
     return drawn.map((line) => linkToIncidentGraphs(line, view, incident));
   }
 

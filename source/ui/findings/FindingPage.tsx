@@ -2,8 +2,8 @@ import { describeCode, type Finding, fixOf, problemsOf } from '../../model/findi
 import { listContext } from '../../stack/causes/explanations.ts';
 import { groupByCause } from '../../stack/causes/groups.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
-import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
-import { padToWidth, sanitizeText } from '../../text/text.ts';
+import { labelledLines, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
 import { useArea } from '../components/Area.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
@@ -39,11 +39,8 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
 
   const width = body.columns - 4;
   function drawField(label: string, texts: readonly string[], style: Style = 'plain'): readonly Spans[] {
-    const lines = texts
-      .flatMap((text) => text.split('\n'))
-      .flatMap((text, index) =>
-        hangingIndentSpans([span(padToWidth(index === 0 ? label : '', labelColumns), 'faint')], text, width, style),
-      );
+    const paragraphs = texts.flatMap((text) => text.split('\n'));
+    const lines = labelledLines(label.padEnd(labelColumns), paragraphs, width, style);
     return lines.length === 0 || body.lines < 18 ? lines : [...lines, []];
   }
 

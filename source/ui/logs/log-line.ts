@@ -5,7 +5,7 @@ import type { StackView } from '../../model/view.ts';
 import { chooseServiceColour } from '../../systems/contract/pane.ts';
 import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
 import { paintLine, paintSelectedLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
+import { padToWidth, sanitizeText, shortenSimilarNames, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 import { levelLetters } from './level-letters.ts';
 import type { LogPainter } from './log-painter.ts';
@@ -22,13 +22,6 @@ export type LogGutter = {
   readonly colourOf: (source: number) => Style;
 };
 
-/** Truncates a long replica name but keeps its trailing number, the only part that distinguishes it. */
-function gutterName(source: LogSource, columns: number): string {
-  const name = sanitizeText(logSourceName(source));
-  const number = source.replica === undefined ? undefined : /[-_.]\d+$/.exec(name)?.[0];
-  return number === undefined ? name : truncateEnd(name.slice(0, -number.length), columns - number.length) + number;
-}
-
 function maxServiceColumns(screenColumns: number): number {
   if (screenColumns >= 100) return 16;
   return screenColumns >= 76 ? 11 : 9;
@@ -42,7 +35,9 @@ export function createLogGutter(
   view: StackView | null,
 ): LogGutter {
   const maxColumns = maxServiceColumns(columns);
-  const names = new Map(sources.map((source) => [source.index, gutterName(source, maxColumns)]));
+  const names = new Map(sources.map((source) => [source.index, sanitizeText(logSourceName(source))]));
+  const shortNames = shortenSimilarNames([...names.values()], maxColumns);
+  for (const [index, name] of names) names.set(index, shortNames.get(name) ?? name);
   const colours = new Map(sources.map((source) => [source.index, chooseServiceColour(logSourceName(source), view)]));
   const isSingleService = new Set(names.values()).size <= 1;
   const widest = Math.max(0, ...[...names.values()].map(widthOf));

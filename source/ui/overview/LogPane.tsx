@@ -7,7 +7,7 @@ import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { chooseServiceColour } from '../../systems/contract/pane.ts';
 import { type Spans, span } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, widthOf } from '../../text/text.ts';
+import { padToWidth, sanitizeText, shortenSimilarNames, widthOf } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import type { UiState } from '../layers.ts';
@@ -29,10 +29,14 @@ export function LogPane(props: LogPaneProps) {
   const containers = view === null ? [] : listAllContainers(view.snapshot);
   const names = containers.filter(({ name }) => container === null || name === container).map(displayName);
   const nameColumns = Math.min(useArea().columns >= 100 ? 16 : 11, Math.max(0, ...names.map(widthOf)));
+  const shortNames = shortenSimilarNames(names, nameColumns);
 
   const rows = excerpt.lines.map(({ at, service, level, text }) => [
     span(inside.columns >= 70 ? `${formatTimeOfDay(at)} ` : '', 'faint'),
-    span(`${padToWidth(sanitizeText(service), nameColumns)} `, chooseServiceColour(service, view)),
+    span(
+      `${padToWidth(sanitizeText(shortNames.get(service) ?? service), nameColumns)} `,
+      chooseServiceColour(service, view),
+    ),
     levelLetters[level ?? 'info'] ?? span(' '),
     span(` ${sanitizeText(text)}`, level === 'debug' ? 'faint' : 'plain'),
   ]);

@@ -17,7 +17,7 @@ import { applyFilter } from '../../text/filter.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
-import { sanitizeText } from '../../text/text.ts';
+import { sanitizeText, shortenSimilarNames } from '../../text/text.ts';
 import { describeWait, drawNotes, drawPorts } from './service-cells.ts';
 
 type Row = ContainerRow & {
@@ -241,14 +241,21 @@ const limitCell = (limit: number | null): TextSpan => span(formatBytes(limit), '
 const memoryCell = (used: number | null, { memoryLimitBytes: limit }: Row): TextSpan =>
   span(formatBytes(used), used !== null && limit && used / limit > 0.9 ? 'bad' : 'plain');
 
+function createNameColumn(rows: readonly Row[], view: Pick<StackView, 'snapshot'>): Column<Row> {
+  const max = 28;
+  const names = rows.map(({ shownName }) => shownName);
+  const shortNames = shortenSimilarNames(names, max);
+  const chooseStyle = (row: Row) => (row.isFailing ? 'bad' : chooseServiceColour(displayName(row), view));
+  return leftAlignedColumn('name', 'NAME', 10, 100, {
+    grows: { by: 'content', max },
+    cell: (row) => span(sanitizeText(shortNames.get(row.shownName) ?? row.shownName), chooseStyle(row)),
+    sort: (row) => row.shownName,
+  });
+}
+
 /** A column's two numbers are its width and its priority. A narrow pane drops the lowest priorities first. */
 const columnsFor = ({ snapshot, report, history }: StackView, rows: readonly Row[]): readonly Column<Row>[] => [
-  leftAlignedColumn('name', 'NAME', 10, 100, {
-    grows: { by: 'content', max: 28 },
-    cell: (row) =>
-      span(sanitizeText(row.shownName), row.isFailing ? 'bad' : chooseServiceColour(displayName(row), { snapshot })),
-    sort: (row) => row.shownName,
-  }),
+  createNameColumn(rows, { snapshot }),
   leftAlignedColumn('state', 'STATE', 11, 90, { cell: stateCell, sort: (row) => row.state }),
   ...(report.hosts === undefined ? [] : [hostColumn]),
   leftAlignedColumn('health', 'HEALTH', 9, rows.some(isUnready) ? 89 : 65, {

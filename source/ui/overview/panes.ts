@@ -67,19 +67,15 @@ export function panesInStack(view: StackView | null, focused: PaneId): Pages {
   const members = memberPanes.filter((pane) =>
     view === null ? !isOptionalPane({ number: Number(pane.label) }) : pane.present(view.report),
   );
-  const isSmall = view !== null && isSmallStack(view.report);
-  // Where the timeline's digit would be out of order, it shows the key that opens it in full.
-  const isInOrder = !isSmall && members.every(({ label }) => Number(label) < timelinePaneNumber);
-  const last = isInOrder ? timeline : { ...timeline, label: 'v' };
-  if (isSmall) {
+  if (view !== null && isSmallStack(view.report)) {
     const activity = view.report.containers.length > 0 ? activityPanesBelowLog : activityPanes;
-    return { shown: [...members, ...activity, last], other: [] };
+    return { shown: [...members, ...activity, timeline], other: [] };
   }
 
   const back = activityPanes.filter((pane) => view !== null && pane.present(view.report));
   // Without a database, the errors are the only activity, and need no page of their own.
-  if (back.length === 1) return { shown: [...members, ...back, last], other: [] };
-  const front = [...members, last];
+  if (back.length === 1) return { shown: [...members, ...back, timeline], other: [] };
+  const front = [...members, timeline];
   return isActivityPane(focused) && back.length > 0 ? { shown: back, other: front } : { shown: front, other: back };
 }
 

@@ -4,14 +4,13 @@ import { keyBindings } from '../../keys/bindings.ts';
 import { formatBindingKeys } from '../../keys/key-reference.ts';
 import { isLogBinding } from '../../keys/resolve.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from '../../keys/types.ts';
-import type { StackChoice } from '../../platform/platform.ts';
 import { membersIn } from '../../stack/clusters.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { memberKey } from '../../systems/contract/pane.ts';
 import { searchByWords } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import { nextSortOrder } from '../../text/table.ts';
-import { padToWidth, sanitizeText } from '../../text/text.ts';
+import { padToWidth, sanitizeText, shortenSimilarNames } from '../../text/text.ts';
 import { listActionTargetPairs } from '../actions/action-menu-items.ts';
 import { ThemeContext } from '../components/Area.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
@@ -19,7 +18,7 @@ import { Menu, type MenuItem } from '../components/Menu.tsx';
 import { listProjectCommands } from '../connections/project-commands.tsx';
 import { allContainerTargets, listedMemberTargets } from '../detail/targets.ts';
 import type { LayerProps, MenuModel } from '../frame/screen.ts';
-import { activeTableId, closeTopLayer, type LayerOfKind, type UiState } from '../layers.ts';
+import { activeTableId, closeTopLayer, type LayerOfKind, type StackListing, type UiState } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
 import { isBindingUnsupported, paneById } from '../overview/panes.ts';
 import { sessionTabs } from '../sessions/tabs.ts';
@@ -27,7 +26,7 @@ import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 import { listApplications, listClientCommands } from '../trace/commands.ts';
 
 /** A palette entry: the intent of a key binding, or an action on a target. */
-type Command = { readonly name: string; readonly help: string; readonly keys: string; readonly intent: KeyIntent };
+type Command = Readonly<{ name: string; description: string; keys?: string; intent: KeyIntent }>;
 
 /**
  * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
@@ -48,16 +47,11 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
 
   const commands = keyBindings.filter(isListed).map((binding) => ({
     name: binding.label,
-    help: binding.help,
+    description: binding.help,
     keys: formatBindingKeys(binding, isAscii),
     intent: binding.intent,
   }));
-  const projectCommands = listProjectCommands(model).map(({ name, description, intent }) => ({
-    name,
-    help: description,
-    keys: '',
-    intent,
-  }));
+  const projectCommands = listProjectCommands(model);
   if (typed === '') return [...projectCommands, ...commands];
 
   const all = [
@@ -68,7 +62,7 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
     ...actionCommands(model),
     ...clientCommands(model),
   ];
-  return searchByWords(typed, all, ({ name, help }) => ({ name, description: help }));
+  return searchByWords(typed, all, (command) => command);
 }
 
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
@@ -78,8 +72,7 @@ function drillCommands({ drills, view }: MenuModel): readonly Command[] {
   if (drills === null || view === null) return [];
   return listMenuDrills(view).map(({ id, label, does }) => ({
     name: sanitizeText(id),
-    help: sanitizeText(`${label}: ${does}`),
-    keys: '',
+    description: sanitizeText(`${label}: ${does}`),
     intent: { ui: 'break', drill: id },
   }));
 }
@@ -97,8 +90,7 @@ function memberCommands({ view }: MenuModel): readonly Command[] {
 
   return [...members, ...others].map(({ name, pane, key }) => ({
     name: sanitizeText(name),
-    help: 'Show its details',
-    keys: '',
+    description: 'Show its details',
     intent: { ui: 'show', pane, key },
   }));
 }
@@ -108,8 +100,7 @@ function actionCommands({ actions, view }: MenuModel): readonly Command[] {
   const subjects = [...allContainerTargets(view), ...listedMemberTargets(view)];
   return listActionTargetPairs(actions.list(), subjects, view).map(({ action, target }) => ({
     name: sanitizeText(`${action.label.toLowerCase()} ${target.name}`),
-    help: sanitizeText(action.description),
-    keys: '',
+    description: sanitizeText(action.description),
     intent: { ui: 'act', actions: [action.id], on: [target] },
   }));
 }
@@ -117,42 +108,38 @@ function actionCommands({ actions, view }: MenuModel): readonly Command[] {
 function clientCommands({ state, view, trace }: MenuModel): readonly Command[] {
   if (!state.canAttach || view === null) return [];
   return listApplications(view).flatMap((client) =>
-    listClientCommands(client, trace?.attachedClient === client).map(({ name, description, intent }) => ({
-      name: sanitizeText(`${name} ${client}`),
-      help: description,
-      keys: '',
-      intent,
+    listClientCommands(client, trace?.attachedClient === client).map((command) => ({
+      ...command,
+      name: sanitizeText(`${command.name} ${client}`),
     })),
   );
 }
 
-function stackChoices(typed: string, stacks: readonly StackChoice[] | string): readonly Command[] {
-  const all = (typeof stacks === 'string' ? [] : stacks).map(
-    ({ label, flags }): Command => ({ name: sanitizeText(label), help: '', keys: '', intent: { ui: 'switch', flags } }),
+function stackChoices(typed: string, stacks: StackListing): readonly Command[] {
+  const all = (stacks.state === 'listed' ? stacks.choices : []).map(
+    ({ label, flags }): Command => ({ name: sanitizeText(label), description: '', intent: { ui: 'switch', flags } }),
   );
-  return typed === '' ? all : searchByWords(typed, all, ({ name }) => ({ name }));
+  return searchByWords(typed, all, ({ name }) => ({ name }));
 }
 
 export function CommandPalette({ layer, ...model }: LayerProps<'palette'> & MenuModel) {
   const { filter, stacks } = layer;
   const choices =
     stacks === undefined ? paletteChoices(filter, model, use(ThemeContext).ascii) : stackChoices(filter, stacks);
-  const nameWidths = choices.slice(0, 40).map(({ name }) => name.length + 2);
+  const names = choices.map(({ name }) => name);
   const maxWidth = stacks === undefined ? 32 : 72;
-  const width = Math.min(maxWidth, Math.max(20, ...nameWidths));
-  const rows = choices.map(
-    ({ name, help, keys }): MenuItem => [[span(padToWidth(name, width)), span(help, 'faint')], [span(keys, 'faint')]],
-  );
+  const width = Math.min(maxWidth, Math.max(20, ...names.slice(0, 40).map(({ length }) => length + 2)));
+  const shortNames = shortenSimilarNames(names, width - 1);
+  const rows = choices.map(({ name, description, keys = '' }): MenuItem => {
+    return [[span(padToWidth(shortNames.get(name) ?? name, width)), span(description, 'faint')], [span(keys, 'faint')]];
+  });
 
-  const title = [
-    span(stacks === undefined ? ': ' : 'Switch to ', 'strong'),
-    span(sanitizeText(layer.filter)),
-    span('▏'),
-  ];
-  const noStack = typeof stacks === 'string' ? sanitizeText(stacks) : 'no other stack matches';
-  const empty = stacks === undefined ? 'no command matches' : noStack;
+  const title = [span(stacks === undefined ? ': ' : 'Switch to ', 'strong')];
+  let empty = stacks === undefined ? 'no command matches' : 'no other stack matches';
+  if (stacks?.state === 'loading') empty = 'loading …';
+  if (stacks?.state === 'failed') empty = stacks.message;
   useKeyLayout({ commands: choices.map(({ intent }) => intent) });
-  return <Menu title={title} items={rows} index={layer.index} maxLines={12} empty={empty} />;
+  return <Menu title={title} typed={filter} items={rows} index={layer.index} maxLines={12} empty={empty} />;
 }
 
 export function SortMenu({ layer, state }: { readonly layer: LayerOfKind<'sort'>; readonly state: UiState }) {

@@ -8,7 +8,7 @@ import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spa
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { ThemeContext } from '../components/Area.tsx';
 import { TextFrame, useFrameInside } from '../components/Frame.tsx';
-import { Line } from '../components/Line.tsx';
+import { Line, Lines } from '../components/Line.tsx';
 import { useScroll } from '../components/ScrollView.tsx';
 import { findRowTarget } from '../detail/targets.ts';
 import type { LayerProps, ModelPart } from '../frame/screen.ts';
@@ -40,9 +40,7 @@ export function HelpPage(props: HelpProps) {
   return (
     <TextFrame title={titleSpans('Keys')} corner={corner}>
       {lines.length === 0 && <Line style="faint">no key matches</Line>}
-      {lines.slice(from, to).map((line, row) => (
-        <Line key={from + row}>{line}</Line>
-      ))}
+      <Lines lines={lines.slice(from, to)} />
     </TextFrame>
   );
 }

@@ -2,7 +2,7 @@ import { toProblem } from '../../base/errors.ts';
 import { actionBusyReason } from '../actions/state-actions.ts';
 import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
-import { type LayerOfKind, replaceTopLayer, toggleLayer } from '../layers.ts';
+import { type StackListing, toggleLayer, updateTopLayer } from '../layers.ts';
 
 /** The command palette, which also serves as the picker of stacks. Enter closes it and runs the selected entry. */
 export const paletteFeature: Feature = {
@@ -13,23 +13,22 @@ export const paletteFeature: Feature = {
     },
     stacks: {
       isAvailable: ({ canSwitchStack }) => canSwitchStack,
-      reduce: (state) => toggleLayer(state, { kind: 'palette', index: 0, filter: '', stacks: 'loading' }),
+      reduce: (state) => toggleLayer(state, { kind: 'palette', index: 0, filter: '', stacks: { state: 'loading' } }),
     },
   },
   scopes: { palette: () => ['text', 'dialog', 'global'], dialog: () => ['dialog', 'list', 'global'] },
   createEffects({ state, setState, layout, dependencies: { stacks, drills, actions } }) {
-    function showStacks(list: NonNullable<LayerOfKind<'palette'>['stacks']>): void {
-      const top = state().layers.at(-1);
-      if (top?.kind === 'palette' && top.stacks !== undefined)
-        setState(replaceTopLayer(state(), { ...top, stacks: list }));
+    async function listStacks(): Promise<StackListing> {
+      const busyReason = drillBusyReason(drills) ?? actionBusyReason(actions);
+      if (busyReason !== null) return { state: 'failed', message: busyReason };
+      return { state: 'listed', choices: (await stacks?.list()) ?? [] };
     }
+    const showStacks = (listing: StackListing): void =>
+      setState(updateTopLayer(state(), 'palette', (layer) => (layer.stacks ? { stacks: listing } : {})));
     return {
       perform(intent) {
-        if (intent.ui === 'stacks') {
-          const busyReason = drillBusyReason(drills) ?? actionBusyReason(actions);
-          const listing = busyReason === null ? stacks?.list() : Promise.resolve(busyReason);
-          listing?.then(showStacks, (error: unknown) => showStacks(toProblem(error).message));
-        }
+        if (intent.ui === 'stacks')
+          listStacks().then(showStacks, (error) => showStacks({ state: 'failed', message: toProblem(error).message }));
         if (intent.ui === 'switch') {
           stacks?.restartOnExit(intent.flags);
           return { ui: 'quit' };

@@ -4,9 +4,9 @@ import type { KeyIntent } from '../../keys/types.ts';
 import type { QueryRow, SessionView } from '../../systems/contract/sessions.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
-import { replaceTopLayer, selectedRowKey, toggleLayer, type UiState } from '../layers.ts';
+import { selectedRowKey, toggleLayer, type UiState, updateTopLayer } from '../layers.ts';
 import type { SessionDetailLayer, SessionListLayer } from './session-types.ts';
-import { createSessionWatch } from './watch.ts';
+import { createSessionWatch, redrawOnUrgentResults } from './watch.ts';
 
 export const sessionViews: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys', 'statements'];
 const subsets: readonly SessionListLayer['onlyMatches'][] = ['all', 'running', 'waiting', 'blocking'];
@@ -31,11 +31,6 @@ function findQuery({ sessionsState: { rows, statements = [] }, key }: SessionDet
   return example && { ...example, system, member, query: text };
 }
 
-function updateListLayer(state: UiState, change: (layer: SessionListLayer) => Partial<SessionListLayer>): UiState {
-  const top = state.layers.at(-1);
-  return top?.kind === 'sessions' ? replaceTopLayer(state, { ...top, ...change(top) }) : state;
-}
-
 /**
  * Shows client activity in all databases. The layer `sessions` is the list, whose `view` is the open tab.
  * The layer `session` shows the details of one row.
@@ -51,7 +46,7 @@ export const sessionsFeature: Feature = {
       isAvailable,
       isEnabled: isListOnTop,
       reduce: (state, { by }) =>
-        updateListLayer({ ...state, isPaused: false }, ({ view }) => ({
+        updateTopLayer({ ...state, isPaused: false }, 'sessions', ({ view }) => ({
           view: cycle(sessionViews, view, by),
           session: null,
           filter: '',
@@ -60,7 +55,8 @@ export const sessionsFeature: Feature = {
     'session-only': {
       isAvailable,
       isEnabled: (state) => isListOnTop(state) && findListLayer(state)?.view === 'sessions',
-      reduce: (state) => updateListLayer(state, ({ onlyMatches }) => ({ onlyMatches: cycle(subsets, onlyMatches, 1) })),
+      reduce: (state) =>
+        updateTopLayer(state, 'sessions', ({ onlyMatches }) => ({ onlyMatches: cycle(subsets, onlyMatches, 1) })),
     },
     'session-open': { isAvailable, isEnabled: (state) => isListOnTop(state) || isPaneFocused(state) },
     'session-explain': { isAvailable, isEnabled: canExplain },
@@ -149,9 +145,12 @@ export const sessionsFeature: Feature = {
         openDetails(layer, ui === 'session-explain');
         return true;
       },
-      afterIntent: () => watch.update(),
-      useFrame: ({ shown }) => useEffect(() => watch.update(shown().showsActivity === true)),
-      start: watch.start,
+      afterIntent: watch.afterKey,
+      useFrame({ shown }) {
+        useEffect(() => watch.afterFrame(shown().showsActivity === true));
+        useEffect(() => watch.stop, [watch.stop]);
+      },
+      start: () => redrawOnUrgentResults(context),
     };
   },
 };

@@ -1,53 +1,46 @@
 import type { SessionsState, SessionView } from '../../systems/contract/sessions.ts';
 import type { FeatureContext } from '../feature.ts';
+import type { UiState } from '../layers.ts';
 
 const largeListRows = 100;
 const slowMs = 100;
 
-type SessionWatch = {
-  /** `showsActivity` is whether the last frame has a pane that needs the statements or the clients. */
-  update(showsActivity?: boolean): void;
-  start(): () => void;
-};
-
-/** Polls only the view that is open, even if a dialog covers it, or that the overview shows. */
-export function createSessionWatch({ dependencies: { sessions }, state, view, redraw }: FeatureContext): SessionWatch {
-  let watched: { readonly view: SessionView; readonly leave: () => void } | null = null;
-
-  const findOpenView = (): SessionView | undefined => state().layers.find((layer) => 'view' in layer)?.view;
+/** Polls at most one view: the open one, even if a dialog covers it, or else the statements while a pane needs them. */
+export function createSessionWatch({ dependencies: { sessions }, state }: FeatureContext) {
+  let polledView: SessionView | undefined;
+  let stopPolling: (() => void) | undefined;
   const isInBackground = (): boolean => state().pane === 'containers' && state().layers.length === 0;
 
+  function update(needsStatements: boolean): void {
+    const wanted = findOpenView(state()) ?? (needsStatements && state().past === null ? 'statements' : undefined);
+    if (wanted === polledView) return;
+    stopPolling?.();
+    polledView = wanted;
+    stopPolling = wanted && sessions?.watch(wanted, () => state().isPaused, isInBackground);
+  }
   return {
-    // Until the next frame says otherwise, statements stay watched, because a restart would lose their figures.
-    update(showsActivity = watched?.view === 'statements') {
-      const wanted = findOpenView() ?? (showsActivity && state().past === null ? 'statements' : undefined);
-      if (wanted === watched?.view) return;
-
-      watched?.leave();
-      watched =
-        wanted && sessions
-          ? { view: wanted, leave: sessions.watch(wanted, () => state().isPaused, isInBackground) }
-          : null;
-    },
-    start() {
-      let previousRows: number | undefined;
-      let previousNews = '';
-      const unsubscribe = sessions?.latest.subscribe(() => {
-        const rows = sessions.latest.get()?.rows.length;
-        // After their first result, the overview and a long list wait for the regular once-per-second frame.
-        const isShortList = findOpenView() !== undefined && Math.min(previousRows ?? 0, rows ?? 0) < largeListRows;
-        // An unattended screen has few regular frames.
-        const news = view()?.isIdle ? summarizeNews(sessions.latest.get()) : '';
-        if (isShortList || previousRows === undefined || news !== previousNews) redraw();
-        previousRows = rows;
-        previousNews = news;
-      });
-      return () => {
-        unsubscribe?.();
-        watched?.leave();
-      };
-    },
+    afterFrame: update,
+    /** Only the next frame tells which panes are shown. Stopping the statements until then would lose their figures. */
+    afterKey: () => update(polledView === 'statements'),
+    stop: () => stopPolling?.(),
   };
+}
+
+const findOpenView = ({ layers }: UiState): SessionView | undefined => layers.find((layer) => 'view' in layer)?.view;
+
+/** Redraws for a result that should not wait for the regular once-per-second frame. Returns the function that stops it. */
+export function redrawOnUrgentResults({ dependencies: { sessions }, state, view, redraw }: FeatureContext) {
+  let previous: SessionsState | null = null;
+  return sessions?.latest.subscribe(() => {
+    const latest = sessions.latest.get();
+    const isFirst = previous === null;
+    const rowCount = Math.min(previous?.rows.length ?? 0, latest?.rows.length ?? 0);
+    const isShortListOpen = findOpenView(state()) !== undefined && rowCount < largeListRows;
+    // An unattended screen has few regular frames.
+    const hasNews = view()?.isIdle === true && summarizeNews(latest) !== summarizeNews(previous);
+    previous = latest;
+    if (isFirst || isShortListOpen || hasNews) redraw();
+  });
 }
 
 /** Changes when a slow or blocked statement or an error appears. */

@@ -321,3 +321,13 @@ test('a drill that cannot be run is marked in the list', async () => {
   const text = await screen.until(/Failure drills ── 2 drills/);
   expect(text).toMatch(/switch over .*✖ no │/);
 });
+
+test("a small screen pages through a drill's details, and starts again at the next drill", async () => {
+  const screen = await openScreen({ size: [60, 15], drills: fakeDrills() });
+  screen.type('!');
+  expect(await screen.until(/page 1 of 3/)).not.toMatch(/healing/);
+  screen.type('\x1b[C');
+  await screen.until(/page 2 of 3.*healing/s);
+  screen.type('j');
+  await screen.until(/page 1 of 3.*summary/s);
+});

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { fakeActions } from './fake-actions.ts';
 import { fakeDrills } from './fake-drills.ts';
 import { openScreen } from './screen.ts';
 
@@ -46,4 +47,12 @@ test('text that arrives in one read with Esc and the colon is typed into the pal
   const screen = await openScreen({ drills: fakeDrills() });
   screen.type('\x1b:kill leader');
   await screen.until(/: kill leader▏/);
+});
+
+test.each([':', 'x', 'P'])('the end of a long search stays visible in the menu of %s', async (key) => {
+  const screen = await openScreen({ size: [60, 15], actions: fakeActions() });
+  screen.type(key);
+  await screen.until(/: ▏/);
+  screen.type(`\x1b[200~${'数a'.repeat(300)}end\x1b[201~`);
+  expect(await screen.until(/end▏/)).toMatch(/: ….*end▏/);
 });
