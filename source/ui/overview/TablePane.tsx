@@ -1,7 +1,7 @@
 import { memo, use } from 'react';
 import { levelMark, type PaneId } from '../../systems/contract/pane.ts';
 import { type FrameStyle, frameInnerSize } from '../../text/box.ts';
-import { joinSpans, type Spans, span, spansWidth, areSpansEqual } from '../../text/spans.ts';
+import { areSpansEqual, joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { markedRowSymbol } from '../actions/state-marks.ts';
 import { type AreaSize, ThemeContext } from '../components/Area.tsx';
