@@ -129,11 +129,15 @@ $traps; ENV='$ENV'; [ ! -r "\\$ENV" ] || . "\\$ENV"
 END
 export ENV=/proc/self/fd/9; fi`;
 
+/** Without adoption, a daemon passes straight to PID 1, as it does after `docker exec`. */
+const warnOfDaemons = `case $1 in *sh|busybox) (eval "$PAWS_TOP_END"; is_below_postgres) 2>/dev/null &&
+echo 'paws-top: PostgreSQL is PID 1, and restarts if a daemon that you start here fails; "init: true" prevents that'; esac`;
+
 /** Returns the command line that runs `argv` below a supervisor. Its first line has the token by which it is found. */
 export function superviseCommand({ shell, token, adoptsOrphans }: ConsoleUndo, argv: readonly string[]): string[] {
   const script = `# paws-top ${token}
 PAWS_TOP_END="PATH='$PATH' shell='${shell.join(' ')}' supervisor=$$; $1"; shift; trap : HUP INT QUIT
-${adoptsOrphans ? 'exec 8>&1 >&2' : installShellTraps}
+${adoptsOrphans ? 'exec 8>&1 >&2' : `${warnOfDaemons}\n${installShellTraps}`}
 (exec "$@" 8>&-); code=$?
 eval "$PAWS_TOP_END"; end_below $$ ${adoptsOrphans}
 ${adoptsOrphans ? 'needs_keeper && become_keeper "echo $code >&8"' : ''}

@@ -94,9 +94,10 @@ describe.each(selectRows<Tools>(['perl', 'bash', 'busybox']))('with %s', (tools)
     await expectHarmlessFailure();
   });
 
-  test('a shell without jobs keeps its exit status', async () => {
+  test('a shell warns if it cannot adopt daemons, and keeps its exit status', async () => {
     const terminal = openConsole(shell);
     await terminal.waitFor(prompt);
+    expect(terminal.screen().includes('PID 1')).toBe(tools !== 'perl');
     terminal.press('exit 5\r');
     expect((await terminal.exit).code).toBe(5);
     expect(await witness.listChanges()).toEqual([]);
