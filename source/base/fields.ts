@@ -34,3 +34,7 @@ export const omitNullish = <T extends object>(values: T) =>
   Object.fromEntries(Object.entries(values).filter(([, value]) => value != null)) as {
     readonly [Key in keyof T]?: NonNullable<T[Key]>;
   };
+
+/** Compares versions such as `3.0.2` or `3.0.2-1` numerically. */
+export const isOlderVersion = (version: string, than: string): boolean =>
+  version.localeCompare(than, 'en', { numeric: true }) < 0;

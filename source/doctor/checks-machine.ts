@@ -1,6 +1,6 @@
+import { isOlderVersion } from '../base/fields.ts';
 import { formatBytes, formatDuration, formatList, plural, sanitizeLine } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
-import { isOlderVersion } from '../base/version.ts';
 import type { Finding } from '../model/finding.ts';
 import type { EngineFacts } from '../platform/diagnostics.ts';
 import { cidrsOverlap, subnetsOfContainers } from '../platform/networks.ts';

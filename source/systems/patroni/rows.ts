@@ -4,8 +4,8 @@
  * `node.reading.value` and `node.postgres.value` keep the last answers, however old.
  */
 
+import { isOlderVersion } from '../../base/fields.ts';
 import { readingAgeMs } from '../../base/reading.ts';
-import { isOlderVersion } from '../../base/version.ts';
 import { commonRowFields, isKnownDown, rowErrorFields } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { patroniRiskyFixes } from '../advice/risky-fixes/patroni.ts';

@@ -1,8 +1,8 @@
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
+import { quoteForShell } from '../../base/shell.ts';
 import type { Fix } from '../../model/finding.ts';
 import { conditionOf } from '../../model/finding.ts';
 import { postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
-import { formatRepeatCommand } from './backup/restore-names.ts';
 import type {
   Blockage,
   BlockingSession,
@@ -247,4 +247,11 @@ export function findSessionToEnd(code: string, server: PostgresProbeResult | nul
   const blocker = blockers[conditionOf(code)];
   if (blocker == null || blocker.prepared !== undefined || blocker.state === 'waiting for a sync standby') return null;
   return classifySession(blocker) === 'client' ? String(blocker.pid) : null;
+}
+
+/** Without --database, a file of pg_dump would be refused, and a backup would also replace the databases that are whole. */
+export function formatRepeatCommand(incomplete: readonly string[]): string {
+  const [database, another] = incomplete.map(sanitizeLine);
+  const option = database === undefined || another !== undefined ? '' : ` --database ${quoteForShell(database)}`;
+  return `paws-top restore FILE${option}`;
 }

@@ -1,7 +1,7 @@
 /** Patroni's `etcd` section uses the v2 API. etcd has it off by default since 3.4, and lacks it since 3.6 (etcd's changelog). */
 
+import { isOlderVersion } from '../../../base/fields.ts';
 import { formatList } from '../../../base/format.ts';
-import { isOlderVersion } from '../../../base/version.ts';
 import { type Fix, toAdvice } from '../../../model/finding.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
 import { type ExaminedMember, formatMemberWithAddress } from '../../clients/connection.ts';

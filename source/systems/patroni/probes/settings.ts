@@ -1,5 +1,10 @@
-import { isUnknownRecord, numberOrNull, recordOrEmpty, type UnknownRecord } from '../../../base/fields.ts';
-import { isOlderVersion } from '../../../base/version.ts';
+import {
+  isOlderVersion,
+  isUnknownRecord,
+  numberOrNull,
+  recordOrEmpty,
+  type UnknownRecord,
+} from '../../../base/fields.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { PatroniSettings } from '../types.ts';
 

@@ -7,7 +7,7 @@ import type { SystemName } from '../../../base/topology.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
 import { fileFingerprint, readArchiveSql, readDumpChunks, type ScannedDump } from '../backup/restore-file.ts';
-import { formatRepeatCommand, newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
+import { newRestoreRunId, temporaryRestoreNames } from '../backup/restore-names.ts';
 import { type PsqlTarget, runPsql } from '../backup/restore-psql.ts';
 import { DumpRewriter } from '../backup/restore-rewrite.ts';
 import { selectFromDump } from '../backup/restore-selection.ts';
@@ -25,6 +25,7 @@ import {
   swapDatabasesSql,
   terminateSessionsSql,
 } from '../backup/restore-sql.ts';
+import { formatRepeatCommand } from '../client-problems.ts';
 import { incompleteRestoreMessage, listPartlyRestoredDatabases, restoreUndoStep } from './restore-undo.ts';
 
 /** Generous, because psql reads no input while an index on a large table is being built. */

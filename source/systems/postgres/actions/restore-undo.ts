@@ -9,8 +9,9 @@ import type { SystemName } from '../../../base/topology.ts';
 import type { SystemUndo } from '../../contract/actions/types.ts';
 import type { RunUndo } from '../../system.ts';
 import { removeRestoreLeftovers } from '../backup/restore-cleanup.ts';
-import { formatRepeatCommand, incompleteRestoreSetting } from '../backup/restore-names.ts';
+import { incompleteRestoreSetting } from '../backup/restore-names.ts';
 import { type PsqlTarget, queryJsonWithPsql } from '../backup/restore-psql.ts';
+import { formatRepeatCommand } from '../client-problems.ts';
 import { postgresExecTargets } from './primary.ts';
 
 /** `systemId` identifies the cluster later, even if the leader has changed. */

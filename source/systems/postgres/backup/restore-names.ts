@@ -1,6 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { sanitizeLine } from '../../../base/format.ts';
-import { quoteForShell } from '../../../base/shell.ts';
 
 export const newRestoreRunId = (): string => randomBytes(4).toString('hex');
 
@@ -32,10 +30,3 @@ export const isTemporaryRestoreName = (name: string): boolean => new RegExp(temp
 
 /** Marks a database that an in-place restore has not finished loading. The setting's value is the run id. */
 export const incompleteRestoreSetting = 'paws_top.incomplete_restore';
-
-/** Without --database, a file of pg_dump would be refused, and a backup would also replace the databases that are whole. */
-export function formatRepeatCommand(incomplete: readonly string[]): string {
-  const [database, another] = incomplete.map(sanitizeLine);
-  const option = database === undefined || another !== undefined ? '' : ` --database ${quoteForShell(database)}`;
-  return `paws-top restore FILE${option}`;
-}
