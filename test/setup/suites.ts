@@ -97,6 +97,7 @@ const smokeFiles = ['ui/terminal/leader-kill.e2e.test.ts'];
 export const filesOutsideGate = [
   'actions/lifecycle.e2e.test.ts',
   'actions/project/commands.integration.test.ts',
+  'actions/project/generated.integration.test.ts',
   'actions/project/migration.integration.test.ts',
   'actions/project/pulls.integration.test.ts',
   'actions/project/side-effects.integration.test.ts',

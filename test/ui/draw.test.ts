@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from 'node:util';
 import stringWidth from 'string-width';
 import { afterEach, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
@@ -143,6 +144,17 @@ function widthOf(line: string): number {
   return width;
 }
 
+function expectFullRows(lines: readonly string[], name: string, columns: number, rows: number): void {
+  const label = `${name} ${columns}×${rows}`;
+  expect(lines, label).toHaveLength(rows);
+  expect(
+    lines.filter((line) => widthOf(line) !== columns),
+    label,
+  ).toEqual([]);
+  // The canvas cuts what overflows, so the last row would then be a frame instead of the footer.
+  if (columns >= 60 && rows >= 15) expect(stripVTControlCharacters(lines.at(-1) ?? ''), label).toMatch(/^ [^│║╰╚]*\w/);
+}
+
 const theme = createTheme({ LANG: 'C.UTF-8' });
 const nothingElse = { layerViews, actions: null, connections: null, doctor: null, isExitPending: false };
 
@@ -163,9 +175,7 @@ for (const [what, view] of Object.entries(views)) {
           drills: null,
           logs: null,
         });
-        expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-        const wrong = lines.filter((line) => widthOf(line) !== columns);
-        expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
+        expectFullRows(lines, name, columns, rows);
       }
     }
   });
@@ -178,9 +188,7 @@ for (const [what, shown] of Object.entries(drillProgress)) {
       for (const [name, state] of Object.entries(drillStates)) {
         const model = { view: views.healthy ?? null, columns, rows, now, refreshing: true, readOnly: false, theme };
         const { lines } = drawScreen({ ...model, ...nothingElse, isExitPending: true, state, drills, logs: null });
-        expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-        const wrong = lines.filter((line) => widthOf(line) !== columns);
-        expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
+        expectFullRows(lines, name, columns, rows);
       }
     }
   });
@@ -210,9 +218,7 @@ test.each([15, 24, 60])('%i rows are full on all log screens', { timeout: 30_000
     for (const [name, state] of Object.entries(logStates)) {
       const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
       const drawn = drawScreen({ ...model, ...nothingElse, state, drills: null, logs: createLogsModel(logs) });
-      expect(drawn.lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-      const wrong = drawn.lines.filter((line) => widthOf(line) !== columns);
-      expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
+      expectFullRows(drawn.lines, name, columns, rows);
     }
   }
 });
@@ -266,9 +272,7 @@ test.each([15, 24, 60])('%i rows are full on all action screens', { timeout: 30_
         const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
         const known = { actions: { list: actions.list, progress }, isExitPending: true, drills: null, logs: null };
         const { lines } = drawScreen({ ...model, ...nothingElse, ...known, state });
-        expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
-        const wrong = lines.filter((line) => widthOf(line) !== columns);
-        expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
+        expectFullRows(lines, name, columns, rows);
       }
     }
   }

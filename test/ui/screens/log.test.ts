@@ -216,12 +216,11 @@ test('for any log content, every row is exactly the terminal width and contains 
   );
 });
 
-test('a service always gets the same colour, and members of one system get different colours', () => {
+test('the first eight services and the members of one system get different colours', () => {
   const colourOf = assignServiceColours(stackServices);
   expect(new Set(stackServices.slice(0, 8).map(colourOf)).size).toBe(8);
   const hues = (name: string) => [1, 2, 3].map((number) => colourOf(`${name}${number}`));
   for (const name of ['etcd', 'patroni', 'redis', 'sentinel']) expect(new Set(hues(name)).size).toBe(3);
-  expect(hues('redis')).toEqual(hues('redis'));
   const { paint } = createTheme({ LANG: 'C.UTF-8', NO_COLOR: '1' });
   expect(stackServices.map((name) => paint[colourOf(name)](name))).toEqual(stackServices);
 });
