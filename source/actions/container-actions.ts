@@ -3,7 +3,7 @@ import { formatList } from '../base/format.ts';
 import type { ContainerState } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
-import { healthyTimeoutMs } from '../systems/contract/actions/health.ts';
+import { healthyTimeoutMs, waitUntilHealthy } from '../systems/contract/actions/health.ts';
 import { createActionPreview } from '../systems/contract/actions/preview.ts';
 import { containerRowOfTarget, formatTargetNames } from '../systems/contract/actions/targets.ts';
 import type {
@@ -118,7 +118,8 @@ function resumingAction(verb: 'start' | 'unpause', pastParticiple: string): Pick
       }
 
       for (const target of targets) {
-        await waitUntilServing(running, target, since);
+        await waitUntilHealthy(running, target, since);
+        await waitUntilServing(running, target);
         log(`${target.name} is healthy`);
       }
       return `${formatTargetNames(targets)} ${pastParticiple} and healthy`;

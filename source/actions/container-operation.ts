@@ -3,10 +3,11 @@
  * picks a `choice` in the preview: `handover` switches over before the leader goes down, `anyway` accepts the downtime,
  * and `go` is offered when there is nothing to decide.
  */
+
 import { StackError } from '../base/errors.ts';
 import type { ContainerChange, StackChange } from '../model/guard.ts';
 import type { StackState } from '../model/view.ts';
-import { healthyTimeoutMs, waitUntilSystemStable } from '../systems/contract/actions/health.ts';
+import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/contract/actions/health.ts';
 import type { LeadershipOperations, MemberOutage } from '../systems/contract/actions/operations.ts';
 import {
   cancelChoice,
@@ -69,7 +70,9 @@ export async function previewContainerOperation(
   const noun = targets[0]?.container === '' ? 'member' : 'container';
   const subject = targets.length > 1 ? 'each container' : `the ${noun}`;
   const limit = operation.waitsForContainer ? '' : ` up to ${healthyTimeoutMs / 1_000} s`;
-  const waits = operation.isTemporary ? [`Waits${limit} for ${subject} to become healthy.`] : [];
+  const hasApplication = targets.some((target) => memberOfTarget(target, stackState) === null);
+  const port = hasApplication ? ", and then for an application's port" : '';
+  const waits = operation.isTemporary ? [`Waits${limit} for ${subject} to become healthy${port}.`] : [];
   const rows = ordered.map(({ name }) => ({ service: name, action: operation.verb, reason: 'as requested' }));
   const table = { rows, sentences: [] };
   return createActionPreview({ effects: [...effects, ...waits], losses, table, commands, choices });
@@ -165,6 +168,10 @@ export async function runContainerOperation(operation: ContainerOperation, runni
     completed.push(target);
     log(`${target.name} ${operation.pastParticiple}`);
   }
+
+  // An application restarts before its database, and may be unable to serve until that has restarted too.
+  if (operation.isTemporary && !operation.waitsForContainer)
+    for (const target of ordered) await waitUntilServing(running, target);
   return `${formatTargetNames(ordered)} ${operation.pastParticiple}`;
 }
 
@@ -193,7 +200,7 @@ async function runOnTarget(
     (other) => other !== target && memberOfTarget(other, before)?.system === member?.system,
   );
   if (operation.isTemporary && (member !== null || !operation.waitsForContainer))
-    await waitUntilServing(running, target, since);
+    await waitUntilHealthy(running, target, since);
 
   // Let the system recover after a restart, and before it loses another member, unless the user accepted downtime.
   const needsStableSystem = choice !== 'anyway' && (operation.isTemporary || hasMoreInSystem);

@@ -1,11 +1,10 @@
-import { waitUntilHealthy } from '../systems/contract/actions/health.ts';
 import { memberOfTarget } from '../systems/contract/actions/targets.ts';
 import type { ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
 import { createActionProgress } from './project/progress.ts';
 
-/** Waits until the target is healthy, and then for an application's port, as `up` does. @throws StackError */
-export async function waitUntilServing(running: ActionRunContext, target: ActionTarget, since: number): Promise<void> {
-  const state = await waitUntilHealthy(running, target, since);
+/** Waits for an application's port, as `up` does. Returns at once for a member. @throws StackError */
+export async function waitUntilServing(running: ActionRunContext, target: ActionTarget): Promise<void> {
+  const state = running.dependencies.stackState() ?? running.stackState;
   if (memberOfTarget(target, state) !== null) return;
 
   const { platform, containers } = running.dependencies;

@@ -10,7 +10,6 @@ export type LogSigns = {
   readonly phase: 'starting' | 'booting' | 'waiting' | 'ready' | 'error' | 'crashed' | 'unknown';
   /** The ports on which it has said that it listens. */
   readonly announcedPorts: readonly number[];
-  /** It logged requests, which have ended. Those that go on at a closed port are sent by it, or come over a Unix socket. */
   readonly hasAnswered: boolean;
   /** The time since it last logged something new, or else since the container started. */
   readonly quietMs: number;

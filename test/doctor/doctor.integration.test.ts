@@ -75,7 +75,7 @@ test('on a custom stack the doctor finds exposed ports, weak passwords, paused a
   checkSpeedGoal('doctor with a paused member', ms, 8_000); // each query to that member has to time out
   // A restarting container's own port is not a conflict, even between two starts.
   expect(found('machine.ports')).toEqual([]);
-  expect(diagnosis.findings.find(({ check }) => check === 'containers.drift')?.mend).toContain(`--file ${file} up`);
+  expect(diagnosis.findings.find(({ check }) => check === 'containers.drift')?.mend).toContain(`-f ${file} up`);
 });
 
 test('problems too destructive for the included stack are found on a misconfigured one', async () => {

@@ -5,7 +5,6 @@ import { findLastError } from '../../logs/last-error.ts';
 import type { LogSigns } from '../../model/service.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { withoutValues } from './error-list.ts';
-import { isOverdue, measureRun } from './recurrence.ts';
 import { parseResponseStatus } from './responses.ts';
 
 /** What nodemon, `node --watch`, Django, Puma's master, PM2, Deno and `dotnet watch` log when they outlive the program. */
@@ -95,13 +94,11 @@ export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv
   const error =
     phase === 'error' || phase === 'crashed' || isRetrying ? findError(lines.slice(attemptStart), attempt) : null;
   const lastNewLine = lines[attemptStart + findLastNewIndex(attempt)];
-  const answerTimes = lines.filter((_, index) => isAnswer(texts[index] ?? '')).map(({ at }) => at);
-  const isStillAnswering = phase === 'ready' && !isOverdue(measureRun(answerTimes), now);
 
   return {
     phase,
     announcedPorts: [...new Set(ports)],
-    hasAnswered: answerTimes.length > 0 && !isStillAnswering,
+    hasAnswered: readyLines.some(isAnswer),
     quietMs: Math.max(0, Math.round(now - (lastNewLine?.at ?? startedAt))),
     error: error && clip(withoutValues({ kind: 'unknown', text: redact(error), statement: null }), 300),
     server: serverPattern.exec([...argv, ...texts].join('\n'))?.[0].toLowerCase() ?? null,

@@ -189,13 +189,11 @@ test.for<[string, string]>([
   expect(judge({ loopback: [3000], log: [line] }).remarks[0]?.fix).toContain(option);
 });
 
-test.for<[string, string, number]>([
-  ['go on', 'running', 60_000],
-  ['have ended', 'failing', 70_000],
-])('with a closed port and logged requests that %s, a service is %s', ([, state, now]) => {
-  const lines = Array.from({ length: 60 }, (_, id) => ({ at: id * 1_000, text: `GET /orders/${id} 200` }));
+test('a closed port is a failure, even if the next of its rare requests is not yet due', () => {
+  const now = 605_000;
+  const lines = Array.from({ length: 61 }, (_, id) => ({ at: id * 10_000, text: `GET /orders/${id} 200` }));
   const log = readLogSigns(lines, { startedAt: 0, now, argv: [], redact: String });
-  expect(judge({ uptimeMs: now, observed: { log } }).state).toBe(state);
+  expect(judge({ uptimeMs: now, observed: { log } }).state).toBe('failing');
 });
 
 test('only a service that was seen to listen is said to listen no longer', () => {

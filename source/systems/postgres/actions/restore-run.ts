@@ -130,12 +130,14 @@ function adviseAfterFailure(
   const isDataGone = mode === 'in-place' && stage === 'swapped';
   const command = `${formatRepeatCommand(database === undefined ? [] : [database])} --in-place`;
   const isFileRejected = error.code === 'rejected.sql-error' && /: line \d+: ERROR/.test(error.message);
-  if (!isFileRejected) return isDataGone ? [`once the cause is gone, restore it again: ${command}`] : [];
+  if (!isFileRejected)
+    return isDataGone ? [`once the cause is gone, restore it again, on the same project and cluster: ${command}`] : [];
 
   const remedy = remedies.find(([pattern]) => pattern.test(error.message))?.[1];
   const advice = remedy === undefined ? [] : [remedy];
   if (dump.format === 'archive') advice.push('pg_restore --create --file=FILE writes the SQL that has this line');
-  if (isDataGone) advice.push(`correct the error, or choose another file, then run: ${command}`);
+  if (isDataGone)
+    advice.push(`correct the error, or choose another file, then run this on the same project and cluster: ${command}`);
   return advice;
 }
 
