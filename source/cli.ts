@@ -3,7 +3,12 @@ import process from 'node:process';
 import { debug } from './base/debug.ts';
 import { errorCodeOf, StackError, shellExitCodes, toProblem } from './base/errors.ts';
 import { isUtf8Locale } from './base/locale.ts';
-import { enableOptimizingCompiler, keepHeapSmall, stopYoungGenerationGrowth } from './base/low-memory.ts';
+import {
+  enableOptimizingCompiler,
+  keepHeapSmall,
+  releaseCompileCacheSoon,
+  stopYoungGenerationGrowth,
+} from './base/low-memory.ts';
 import type { ParsedArguments } from './commands/arguments.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
 import type { ScreenFlags } from './commands/flags.ts';
@@ -107,6 +112,7 @@ async function screen(flags: ScreenFlags, leftoverFaults: readonly JournalEntry[
 
   const onFirstFrame = (): void => {
     keepHeapSmall();
+    releaseCompileCacheSoon();
     monitor.start();
   };
 

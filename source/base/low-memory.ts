@@ -2,6 +2,7 @@
  * V8 settings for a process that runs for hours and does a little work each second. V8 reads each of these flags when
  * it needs it, so they can change at run time (checked on Node.js 22, 24 and 26). Changing its GC threads crashes V8.
  */
+import module from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 
 /**
@@ -15,6 +16,14 @@ export function enableOptimizingCompiler(): void {
 /** Loading modules grows the young generation to 16 MB, and it can stay that large in a flood of log lines. */
 export function stopYoungGenerationGrowth(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
+}
+
+/** The screen loads its modules in waves: for the first frame, for the polls, and for the inspections. */
+const cacheReleaseDelaysMs = [1_000, 4_000, 20_000];
+
+/** Node.js keeps a copy of each module's cached code until it is flushed (compile_cache.cc), 4 MB in all. Needs 22.10. */
+export function releaseCompileCacheSoon(): void {
+  for (const ms of cacheReleaseDelaysMs) setTimeout(() => module.flushCompileCache?.(), ms).unref();
 }
 
 let keepsHeapSmall = false;
