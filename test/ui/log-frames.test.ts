@@ -38,7 +38,7 @@ test('status queries are sent only after log frames', async () => {
   expect(requests()).toBe(before);
 });
 
-test('lines that arrive in quick succession are drawn in one frame, 120 ms after the previous one', async () => {
+test('lines that arrive in quick succession are drawn in one frame, 150 ms after the previous one', async () => {
   const { logs, screen, requests } = await opened();
   screen.type('l');
   await screen.until(/line 0\./);
@@ -50,7 +50,7 @@ test('lines that arrive in quick succession are drawn in one frame, 120 ms after
   await expect.poll(() => isQuerySent() && requests() === screen.replies(), { timeout: 3_000 }).toBe(true);
   const timers = screen.timers();
   for (let number = 2; number < 50; number += 1) logs.addLines([line(number)]);
-  screen.advanceTime(119);
+  screen.advanceTime(149);
   expect(screen.timers()).toBe(timers + 1);
   screen.advanceTime(1);
   await screen.until(/line 49\./);
