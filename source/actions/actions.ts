@@ -119,7 +119,7 @@ export function createActionController(options: ActionControllerOptions): Action
         const context = await checkPreconditions(dependencies, action, startOptions, { findBlocker, updateProgress });
         hasStarted = true;
         logEvent(title, subject, 'warning', 'action.started');
-        for (const line of preview.redactedCommands ?? preview.commands)
+        for (const line of findChosenCommands(startOptions) ?? preview.redactedCommands ?? preview.commands)
           logEvent(line, subject, 'info', 'action.command');
         return action.run({ ...context, choice, log, showOutput, signal }).catch(async (error: unknown) => {
           if (error instanceof StackError && outdatedCodes.includes(error.code))
@@ -157,7 +157,7 @@ export function createActionController(options: ActionControllerOptions): Action
       progress.publish({
         action: { id, label, danger },
         targets,
-        commands: preview.commands,
+        commands: findChosenCommands(startOptions) ?? preview.commands,
         startedAt: now(),
         steps: [],
         stage: 'running',
@@ -220,3 +220,6 @@ async function checkPreconditions(
     throw new StackError('internal', `unknown choice "${choice}"`);
   return context;
 }
+
+const findChosenCommands = ({ preview, choice }: StartOptions): readonly string[] | undefined =>
+  preview.choices.find(({ id }) => id === choice)?.commands;

@@ -13,6 +13,7 @@ import type { FeatureContext, FeatureEffects } from './feature.ts';
 import { type ScreenProps, useScreen } from './frame/use-screen.ts';
 import { createInputQueue, type InputQueue } from './input-queue.ts';
 import { withoutLogMessage } from './logs/state-logs.ts';
+import { isTooSmall } from './overview/layout.ts';
 import { lacksCapabilityFor } from './overview/panes.ts';
 import { Screen } from './Screen.tsx';
 import { insertText, reduceUiState } from './state.ts';
@@ -82,7 +83,9 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
   useInput((input, key) => {
     for (const chord of parseChords(input, key)) {
       if (isQuitNowKey(chord)) press(chord);
-      else enqueue(() => press(chord));
+      // A dialog that the notice of a small terminal hides must not be confirmed.
+      else if (!isTooSmall(model)) enqueue(() => press(chord));
+      else if (chord === 'q' && !state().shouldQuit) perform({ ui: 'quit-now' });
     }
   });
   useMouse(mouse, context, enqueue);

@@ -12,7 +12,7 @@ import { Footer } from './frame/Footer.tsx';
 import { Header, listReasonLines, selectHeaderStatus } from './frame/Header.tsx';
 import type { LazyUiParts, ScreenModel } from './frame/screen.ts';
 import { splitLayers, topologyPane } from './layers.ts';
-import { frameStyleFor, minTerminalSize } from './overview/layout.ts';
+import { frameStyleFor, isTooSmall, minTerminalSize } from './overview/layout.ts';
 import { PaneGrid } from './overview/PaneGrid.tsx';
 import { panesInStack } from './overview/panes.ts';
 import { TablePane } from './overview/TablePane.tsx';
@@ -24,12 +24,11 @@ export function Screen({ model, isDraft = false }: ModelProps & { readonly isDra
   const { columns, rows, theme, view, state } = model;
   const { shown, other } = panesInStack(view, state.pane);
   useKeyLayout({ panes: shown.map(({ id }) => id), otherPanes: other.map(({ id }) => id) });
-  const isTooSmall = columns < minTerminalSize.columns || rows < minTerminalSize.rows;
   return (
     <ThemeContext value={theme}>
       <FrameStyleContext value={frameStyleFor(model)}>
         <Canvas columns={columns} lines={rows} isDraft={isDraft}>
-          {isTooSmall ? <TooSmallNotice /> : <MainLayout model={model} />}
+          {isTooSmall(model) ? <TooSmallNotice /> : <MainLayout model={model} />}
         </Canvas>
       </FrameStyleContext>
     </ThemeContext>

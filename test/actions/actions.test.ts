@@ -84,6 +84,17 @@ test('the timeline shows the request, each step and the result of an action', as
   expect(endedActions).toEqual(['act patroni2']);
 });
 
+test('only the commands of the chosen option are put on the timeline', async () => {
+  const { actions, action, release, timeline, start } = setUpAction();
+  const choices = [{ id: 'go', label: 'cancel', commands: ['POST /cancel'] }];
+  const preview = createActionPreview({ effects: [], commands: ['POST /cancel', 'POST /end'], choices });
+  Object.assign(action, { preview: async () => preview });
+  await start();
+  release.resolve('done');
+  expect((await waitForEnd(actions))?.commands).toEqual(['POST /cancel']);
+  expect(timeline.join()).not.toContain('/end');
+});
+
 test('only the redacted form of user input is put on the timeline', async () => {
   const { actions, action, release, timeline, start } = setUpAction();
   const preview = createActionPreview({ effects: [], commands: ['POST /act hush'], redactedCommands: ['POST /act …'] });

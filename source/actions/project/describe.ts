@@ -79,7 +79,7 @@ function explainChange({ kind, service, differences }: PlannedChange, names: str
   return {
     replace,
     remove,
-    create: `needs ${names}`,
+    create: `${names} not yet created`,
     start: 'not running',
     resume: 'paused',
     restart: 'follows a dependency',

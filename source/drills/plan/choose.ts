@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { findMeasuredSystem, membersOf } from '../../ledger/measured-systems.ts';
 import type { StackState } from '../../model/view.ts';
-import { isImitation, isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
+import { isNetworkDegradation } from '../../systems/contract/drills/fault-kinds.ts';
 import type { Drill } from '../../systems/contract/drills/types.ts';
 import { systems } from '../../systems/systems.ts';
 import { findInapplicableReason } from './applicability.ts';
@@ -20,13 +20,6 @@ export const listKnownDrills = (state: StackState): readonly Drill[] => [
 /** Returns the drills for which the stack has every system that they target or measure, and the platform every fault. */
 export const applicableDrills = (state: StackState): readonly Drill[] =>
   listKnownDrills(state).filter((drill) => findInapplicableReason(drill, state) === null);
-
-/**
- * Returns the drills for the screen's menu. Imitations, which fake a failover on a single server, are left out if the
- * stack runs a Compose profile, because another profile can add replicas for a real one.
- */
-export const listMenuDrills = (state: StackState): readonly Drill[] =>
-  applicableDrills(state).filter((drill) => state.snapshot.profile === null || !isImitation(drill));
 
 /** Finds a drill by name; `slow-network:redis2` aims a network drill at that member. @throws StackError `usage` */
 export function findDrill(drillName: string, state: StackState): Drill {

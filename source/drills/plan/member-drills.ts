@@ -5,7 +5,7 @@ import type { StackState } from '../../model/view.ts';
 import type { Drill } from '../../systems/contract/drills/types.ts';
 import { findInapplicableReason } from './applicability.ts';
 import { buildExpectation } from './catalogue.ts';
-import { listMenuDrills } from './choose.ts';
+import { applicableDrills } from './choose.ts';
 import { resolveDrillTargets, systemOfMemberName } from './targets.ts';
 
 /** The same as the default `--timeout` of `paws-top break`. */
@@ -40,12 +40,12 @@ function listHeldFaults(member: string, state: StackState): readonly Drill[] {
 export function listMemberDrills(member: string, state: StackState): readonly Drill[] {
   const targetsMember = ({ breaks }: Drill): boolean =>
     breaks.some(({ target }) => resolveDrillTargets(target, state).some(({ name }) => name === member));
-  return [...listMenuDrills(state).filter(targetsMember), ...listHeldFaults(member, state)];
+  return [...applicableDrills(state).filter(targetsMember), ...listHeldFaults(member, state)];
 }
 
 /** Returns the whole menu, which begins with the drills of `member`. */
 export function listDrillsStartingAt(member: string | undefined, state: StackState): readonly Drill[] {
   const first = member === undefined ? [] : listMemberDrills(member, state);
   const ids = new Set(first.map(({ id }) => id));
-  return [...first, ...listMenuDrills(state).filter(({ id }) => !ids.has(id))];
+  return [...first, ...applicableDrills(state).filter(({ id }) => !ids.has(id))];
 }

@@ -18,6 +18,8 @@ export type PaneLayout = {
 };
 
 export const minTerminalSize = { columns: 60, rows: 15 } as const;
+export const isTooSmall = ({ columns, rows }: Readonly<{ columns: number; rows: number }>): boolean =>
+  columns < minTerminalSize.columns || rows < minTerminalSize.rows;
 
 /** Chooses the border style of panes for a terminal size. */
 export const frameStyleFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): FrameStyle =>

@@ -1,5 +1,5 @@
 import { use } from 'react';
-import { listMenuDrills } from '../../drills/plan/choose.ts';
+import { applicableDrills } from '../../drills/plan/choose.ts';
 import { keyBindings } from '../../keys/bindings.ts';
 import { formatBindingKeys } from '../../keys/key-reference.ts';
 import { isLogBinding } from '../../keys/resolve.ts';
@@ -70,7 +70,7 @@ const unlisted: ReadonlySet<KeyIntent['ui']> = new Set(['move', 'node-step', 'pa
 
 function drillCommands({ drills, view }: MenuModel): readonly Command[] {
   if (drills === null || view === null) return [];
-  return listMenuDrills(view).map(({ id, label, does }) => ({
+  return applicableDrills(view).map(({ id, label, does }) => ({
     name: sanitizeText(id),
     description: sanitizeText(`${label}: ${does}`),
     intent: { ui: 'break', drill: id },

@@ -49,7 +49,7 @@ describe.each(['2.26', '5'])('with the recorded answers of Compose %s', (version
     expect(scaled.effects).toEqual(expect.arrayContaining([...scaled.table.sentences]));
     expect((await replay('stopped and removed')).table.rows).toEqual([
       { service: 'db', action: 'start', reason: 'not running' },
-      { service: 'web', action: 'create, start', reason: 'needs shop-web-1' },
+      { service: 'web', action: 'create, start', reason: 'shop-web-1 not yet created' },
     ]);
   });
 

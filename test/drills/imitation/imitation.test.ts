@@ -7,7 +7,7 @@ import { parseDrillFile } from '../../../source/drills/file/drill-file.ts';
 import { prepareImitationHold, startProbeFor } from '../../../source/drills/imitation/await-recovery.ts';
 import { judgeDrill } from '../../../source/drills/judge/judge.ts';
 import { findInapplicableReason } from '../../../source/drills/plan/applicability.ts';
-import { applicableDrills, findDrill, listMenuDrills } from '../../../source/drills/plan/choose.ts';
+import { applicableDrills, findDrill } from '../../../source/drills/plan/choose.ts';
 import { emptyDrillFacts } from '../../../source/drills/plan/facts.ts';
 import { planDrill } from '../../../source/drills/plan/plan.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
@@ -18,7 +18,6 @@ import { isImitation } from '../../../source/systems/contract/drills/fault-kinds
 import type { Drill } from '../../../source/systems/contract/drills/types.ts';
 import { listPostgresConnections } from '../../../source/systems/postgres/drills/open-connections.ts';
 import { injectedEvidence } from '../../helpers/judge.ts';
-import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { primary, snapshotOf, standby } from '../../systems/postgres/servers.ts';
 import { stackStateOf, stackStateWith } from '../stack-state.ts';
 
@@ -42,9 +41,9 @@ describe('where imitations are offered', () => {
     expect(listImitations(stackStateWith())).toEqual([]);
   });
 
-  test("the screen lists them, except on the included stack's minimal profile", () => {
-    expect(listMenuDrills(single).filter(isImitation)).toHaveLength(2);
-    expect(listMenuDrills(stackStateOf(healthySnapshot({ profile: 'minimal' }))).filter(isImitation)).toEqual([]);
+  test('an active profile does not hide them', () => {
+    const withTools = { ...single.snapshot, profile: 'tools' };
+    expect(applicableDrills({ ...single, snapshot: withTools }).filter(isImitation)).toHaveLength(2);
   });
 
   test('Kubernetes has no black hole', () => {

@@ -8,6 +8,19 @@ import { openScreen, viewOf } from './screen.ts';
 
 const started = (calls: readonly string[]) => calls.filter((what) => what.startsWith('start'));
 
+test('a dialog cannot be confirmed while a small terminal hides it', async () => {
+  const actions = fakeActions();
+  const screen = await openScreen({ actions });
+  screen.type('3r');
+  await screen.until(/› restart it/);
+  await screen.resize(50, 12);
+  await screen.until(/requires 60×15/);
+  screen.type('\r');
+  await screen.resize(80, 24);
+  await screen.until(/› restart it/);
+  expect(started(actions.calls)).toEqual([]);
+});
+
 test('an action can be chosen from the menu, confirmed, followed, left running, reopened and dismissed', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });

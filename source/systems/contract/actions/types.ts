@@ -47,6 +47,8 @@ export type ActionChoice = {
   readonly isDestructive?: true;
   /** The choice runs nothing, but opens the action's dialog again with this input. */
   readonly input?: string;
+  /** What it sends, without secrets, if that is only a part of the preview's commands. */
+  readonly commands?: readonly string[];
 };
 
 export type DiffLine = { readonly sign: '+' | '-' | ' '; readonly text: string };

@@ -54,6 +54,8 @@ export const createEndSessionAction = (system: PostgresSystem): Action => ({
     const user = sanitizeLine(stringOrEmpty(row.user));
     const database = sanitizeLine(stringOrEmpty(row.database));
     const applicationNote = application === '' ? '' : `, as "${application}"`;
+    const cancelSql = `select ${signalFunctions.cancel}(${input})`;
+    const endSql = `select ${signalFunctions.end}(${input})`;
     return createActionPreview({
       effects: [
         `${user} is connected to ${database}${applicationNote} (since ${stringOrEmpty(row.since)} UTC).`,
@@ -62,13 +64,10 @@ export const createEndSessionAction = (system: PostgresSystem): Action => ({
           : [`Cancelling makes this query fail: ${sanitizeLine(redactSql(runningQuery, true))}`]),
         'Ending the session rolls back its open transaction, and the client must reconnect.',
       ],
-      commands: [
-        ...(runningQuery === null ? [] : [`select ${signalFunctions.cancel}(${input})   -- cancel`]),
-        `select ${signalFunctions.end}(${input})   -- end`,
-      ],
+      commands: [...(runningQuery === null ? [] : [`${cancelSql}   -- cancel`]), `${endSql}   -- end`],
       choices: [
-        ...(runningQuery === null ? [] : [{ id: 'cancel', label: 'cancel its query' }]),
-        { id: 'end', label: 'end the session' },
+        ...(runningQuery === null ? [] : [{ id: 'cancel', label: 'cancel its query', commands: [cancelSql] }]),
+        { id: 'end', label: 'end the session', commands: [endSql] },
         { ...cancelChoice, label: 'do nothing' },
       ],
     });
