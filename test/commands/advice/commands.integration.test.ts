@@ -23,6 +23,7 @@ const placeholders: Readonly<Record<string, string>> = {
   MEMBER: 'db1',
   ID: 'abc',
   URL: `http://127.0.0.1:${await freePort()}`,
+  ADDRESS: '127.0.0.1',
   NUMBER: '1',
   PASSWORD: 'secret',
 };
@@ -75,10 +76,12 @@ test('Redis and Sentinel accept every command', async () => {
   const ports = await startRedis({ node: login, sentinel: login, hasTls: false, masterHost: '127.0.0.1' });
   const reply = (port: number, command: string) =>
     outputOf(`redis-cli -p ${port} ${command}`, { REDISCLI_AUTH: 'secret' });
-  for (const command of commandsLike(/(?<!what )CONFIG (SET [\w-]+ ("[^"]*"|\w+)|REWRITE)/g)) {
+  for (const command of commandsLike(/(?<!what |SENTINEL )CONFIG (SET [\w-]+ ("[^"]*"|\w+)|REWRITE)/g)) {
     expect.soft(reply(ports.replica, command), command).toBe('OK\n');
   }
-  for (const command of commandsLike(/SENTINEL (RESET( NAME)?(?! \$)|SET NAME( [a-z-]+ (\d+|NUMBER|…))+)(?=[ ,.])/g)) {
+  for (const command of commandsLike(
+    /SENTINEL (CONFIG SET [\w-]+ \w+|RESET( NAME)?(?! \$)|SET NAME( [a-z-]+ (\d+|NUMBER|…))+)(?=[ ,.])/g,
+  )) {
     expect.soft(reply(ports.sentinel, command), command).toMatch(/^(OK|1)\n$/);
   }
 });
