@@ -22,6 +22,7 @@ import { join, normalize } from 'node:path';
 import { build } from 'esbuild';
 import { bundledPackages, checkDeclaredPackages, findPackageFolder } from './bundled-packages.mjs';
 import { formatLicences } from './licences.mjs';
+import { removeRedundantImports } from './redundant-imports.mjs';
 import { replacePlugin } from './replacements.mjs';
 import { buildStatusScript } from './status-script.mjs';
 
@@ -171,6 +172,7 @@ const [results] = await Promise.all([Promise.all(bundles), buildTestModule(), bu
   process.exit(1),
 );
 const metafiles = results.map(({ metafile }) => metafile);
+removeRedundantImports(metafiles[0]);
 // dist/ is not cleared first, because a running process may load chunks. The metafile has slashes on Windows too.
 const outputs = metafiles.flatMap((metafile) => Object.keys(metafile.outputs));
 const written = new Set(['dist/cli.js', ...outputs].map(normalize));
