@@ -117,13 +117,16 @@ async function* withUnixLineEndings(chunks: AsyncIterable<Buffer>): AsyncGenerat
 async function* freeingUsedChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let collectGarbage: NodeJS.GCFunction | undefined;
   let bytes = 0;
+  let collections = 0;
   for await (const chunk of chunks) {
     yield chunk;
     bytes += chunk.length;
     if (bytes < collectEveryBytes) continue;
     bytes = 0;
     collectGarbage ??= exposeGarbageCollector();
-    collectGarbage({ type: 'minor' });
+    collections += 1;
+    // An archive's chunks wait for pg_restore long enough to reach the old generation.
+    collectGarbage({ type: collections % 16 === 0 ? 'major' : 'minor' });
   }
 }
 
