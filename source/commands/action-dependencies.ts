@@ -1,4 +1,5 @@
 import { StackError } from '../base/errors.ts';
+import { openActionJournal } from '../journal/action-journal.ts';
 import { createNoFileError, nameUnchosenProject } from '../platform/compose/project/advice.ts';
 import { openProjectEngine } from '../platform/compose/project/config.ts';
 import { findComposeProject } from '../platform/compose/project/find.ts';
@@ -6,7 +7,6 @@ import { connectPlatform } from '../platform/connect.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
-import { openActionJournal } from './action-journal.ts';
 import { filterConnectionsByCluster } from './cluster-connections.ts';
 import { createHealDependencies } from './stack/heal-dependencies.ts';
 

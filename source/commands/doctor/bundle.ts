@@ -9,6 +9,7 @@ import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { recordOrEmpty } from '../../base/fields.ts';
 import { formatBytes, sanitizeLine } from '../../base/format.ts';
 import { pause, whenAborted } from '../../base/wait.ts';
+import { sampleReport } from '../../evidence/sample-report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import { describeFileError } from '../../monitor/recording/recorder-file.ts';
@@ -17,7 +18,6 @@ import { systemNames } from '../../systems/by-system.ts';
 import type { Diagnosis } from '../../systems/contract/diagnosis/check.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { describeSystem, readDebugLog } from '../debug/start.ts';
-import { sampleReport } from '../status/status.ts';
 
 type BundleFile = { readonly name: string; readonly description: string; readonly content: Buffer };
 type Recording = { readonly content: Buffer; readonly snapshot: Snapshot | undefined };

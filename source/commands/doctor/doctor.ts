@@ -1,5 +1,6 @@
 import { shellExitCodes } from '../../base/errors.ts';
 import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
+import { sampleReport } from '../../evidence/sample-report.ts';
 import type { Diagnosis } from '../../systems/contract/diagnosis/check.ts';
 import {
   type Colour,
@@ -10,7 +11,6 @@ import {
   wrapWords,
 } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { sampleReport } from '../status/status.ts';
 import { runDoctorChecks } from './run-checks.ts';
 
 /** 69 is EX_UNAVAILABLE from sysexits.h. */

@@ -12,11 +12,11 @@ import {
   takeDown,
 } from '../../actions/project/take-down.ts';
 import { plural } from '../../base/format.ts';
+import { lockStack } from '../../journal/action-journal.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { lockStack } from '../action-journal.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';

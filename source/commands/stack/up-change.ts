@@ -23,10 +23,10 @@ import {
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList } from '../../base/format.ts';
+import { lockStack } from '../../journal/action-journal.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { lockStack } from '../action-journal.ts';
 import { askToConfirm, hasTerminal, printPlan, requireConsent } from './confirm.ts';
 import type { UpOptions } from './options.ts';
 

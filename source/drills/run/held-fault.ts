@@ -2,6 +2,7 @@
 import { type ErrorCode, StackError, toProblem } from '../../base/errors.ts';
 import { pause, retryOnce, waitUntil, whenAborted } from '../../base/wait.ts';
 import { type Journal, openJournal } from '../../journal/journal.ts';
+import { lockStack } from '../../journal/stack-lock.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
 import type { DrillMonitor, DrillPlan } from '../../systems/contract/drills/types.ts';
@@ -16,7 +17,6 @@ import { waitUntilReady } from '../plan/readiness.ts';
 import type { DrillRunner, DrillRunnerOptions } from '../runner.ts';
 import { createRunId, requireState } from './run.ts';
 import { type DrillSafetyNet, startSafetyNet } from './safety-net.ts';
-import { lockStack } from './stack-lock.ts';
 
 export type HoldOptions = DrillRunnerOptions & {
   readonly plan: DrillPlan;

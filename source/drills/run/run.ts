@@ -10,6 +10,7 @@ import type { HealthCheckedApp } from '../../base/app.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { preferShortPauses } from '../../base/low-memory.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
+import { lockStack } from '../../journal/stack-lock.ts';
 import { openLedgers } from '../../ledger/ledgers.ts';
 import type { Ledger } from '../../model/drills/ledger.ts';
 import type { DrillReport } from '../../model/drills/report.ts';
@@ -35,7 +36,6 @@ import { healFaults, injectAndMeasure } from './inject-and-observe.ts';
 import { journalLedgerCleanup, stopAndCleanLedgers } from './ledger-cleanup.ts';
 import { startSafetyNet } from './safety-net.ts';
 import { type DrillRunOptions, type DrillSession, maxAttempts, type Writer, type WritingSession } from './session.ts';
-import { lockStack } from './stack-lock.ts';
 import { buildUnusedWorkloadReport } from './unused-workload.ts';
 
 /** The timeout for one write attempt. It is similar to that of a typical client. */

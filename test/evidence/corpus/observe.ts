@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { openMonitor } from '../../../source/commands/open-monitor.ts';
-import { sampleReport } from '../../../source/commands/status/status.ts';
+import { sampleReport } from '../../../source/evidence/sample-report.ts';
 import { problemsOf } from '../../../source/model/finding.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { connectPlatform } from '../../../source/platform/connect.ts';

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { type FileLock, tryLock } from '../../source/base/process/lock.ts';
-import { openActionJournal } from '../../source/commands/action-journal.ts';
+import { openActionJournal } from '../../source/journal/action-journal.ts';
 import type { ApplyUndo } from '../../source/journal/heal.ts';
 import { openJournal } from '../../source/journal/journal.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { stackStateDir } from '../../source/platform/state-dir.ts';
-import { tempStateEnv } from '../journal/journal-entries.ts';
+import { tempStateEnv } from './journal-entries.ts';
 
 const journalIn = (env: NodeJS.ProcessEnv, applyUndo: ApplyUndo = async () => null) =>
   openActionJournal({

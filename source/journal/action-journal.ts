@@ -4,13 +4,13 @@ import { ignoreError } from '../base/debug.ts';
 import { StackError, toProblem } from '../base/errors.ts';
 import { currentProcessIdentity } from '../base/process/identity.ts';
 import { type FileLock, findLockHolder, tryLock } from '../base/process/lock.ts';
-import { type HealOptions, healJournals, isAbandonedEntry } from '../journal/heal.ts';
-import { isEntryOnEngine, openJournal } from '../journal/journal.ts';
-import { isAttachmentEntry, listUndoCommands } from '../journal/journal-entry.ts';
-import { startWatchdog } from '../journal/watchdog.ts';
 import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { JournalEntry } from '../systems/contract/drills/types.ts';
+import { type HealOptions, healJournals, isAbandonedEntry } from './heal.ts';
+import { isEntryOnEngine, openJournal } from './journal.ts';
+import { isAttachmentEntry, listUndoCommands } from './journal-entry.ts';
+import { startWatchdog } from './watchdog.ts';
 
 type ActionJournalOptions = {
   readonly env: NodeJS.ProcessEnv;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { lockStack } from '../../../source/drills/run/stack-lock.ts';
+import { lockStack } from '../../source/journal/stack-lock.ts';
 
 /** Without `containers`, it is the whole project. */
 type Scope = { readonly project: string; readonly containers?: readonly string[] };

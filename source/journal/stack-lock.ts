@@ -1,11 +1,14 @@
 import { join } from 'node:path';
-import { StackError } from '../../base/errors.ts';
-import { type FileLock, tryLock } from '../../base/process/lock.ts';
-import { stackStateDir, writeInStateDir } from '../../platform/state-dir.ts';
-import { plainStackName } from '../../systems/find/choose-stack.ts';
-import type { DrillSession } from './session.ts';
+import { StackError } from '../base/errors.ts';
+import { type FileLock, tryLock } from '../base/process/lock.ts';
+import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
+import { plainStackName } from '../systems/find/choose-stack.ts';
 
-type LockedStack = Pick<DrillSession['context'], 'env' | 'project' | 'containers'>;
+type LockedStack = {
+  readonly env: NodeJS.ProcessEnv;
+  readonly project: string;
+  readonly containers?: readonly string[] | undefined;
+};
 
 /** Locks the stack, or only the context's containers. Returns the release. @throws StackError `precondition` */
 export async function lockStack({ context }: { readonly context: LockedStack }): Promise<() => unknown> {
