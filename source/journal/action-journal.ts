@@ -1,15 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { join } from 'node:path';
-import { ignoreError } from '../base/debug.ts';
 import { StackError, toProblem } from '../base/errors.ts';
 import { currentProcessIdentity } from '../base/process/identity.ts';
-import { type FileLock, findLockHolder, tryLock } from '../base/process/lock.ts';
-import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
+import { findLockHolder } from '../base/process/lock.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { JournalEntry } from '../systems/contract/drills/types.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from './heal.ts';
 import { isEntryOnEngine, openJournal } from './journal.ts';
 import { isAttachmentEntry, listUndoCommands } from './journal-entry.ts';
+import { isHeldForChange, lockFolderOf, lockStack } from './stack-lock.ts';
 import { startWatchdog } from './watchdog.ts';
 
 type ActionJournalOptions = {
@@ -53,7 +51,8 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
           ? `a fault has not been undone yet (${entry.what}): run paws-top heal`
           : `process ${entry.owner.pid} is changing the stack (${entry.what}): wait for it to finish`,
       );
-      const isHolderAccountedFor = heldLocks.has(lockFolder) || pending.some(({ owner }) => owner.pid === holder?.pid);
+      const isHolderAccountedFor =
+        isHeldForChange(lockFolder) || pending.some(({ owner }) => owner.pid === holder?.pid);
 
       const changes = await Promise.all(messages);
       if (holder !== null && !isHolderAccountedFor)
@@ -62,7 +61,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
     },
     /** Undoes what earlier actions could not, so that a new action does not save a leftover setting as the original. */
     async undoLeftovers() {
-      if (!heldLocks.has(lockFolder) && (await findLockHolder(lockFolder)) !== null) return; // `journalUndo` will report who holds the lock
+      if (!isHeldForChange(lockFolder) && (await findLockHolder(lockFolder)) !== null) return; // `journalUndo` will report who holds the lock
 
       // An entry that runs a user's command is left to `paws-top heal`, because this action's preview did not show it.
       const isLeftover = (entry: JournalEntry): boolean =>
@@ -131,44 +130,3 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
 const actionMarker = 'action';
 /** How long other processes leave an entry alone while its owner is alive. No action takes nearly this long. */
 const defaultMaxMs = 3_600_000;
-
-const lockFolderOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'drilling');
-
-/** Changes can nest, as with a switchover within `up`. They share the lock, and the last one releases it. */
-const heldLocks = new Map<string, { readonly lock: Promise<FileLock>; readonly user: object | null; depth: number }>();
-
-/**
- * Takes the lock that drills and actions share. An action's journal shares it only with itself, and a command, which has
- * no `user`, with all of its parts. @throws StackError `precondition` if something else has it
- */
-export async function lockStack(
-  env: NodeJS.ProcessEnv,
-  project: string,
-  user: object | null = null,
-): Promise<FileLock> {
-  const lockFolder = lockFolderOf(env, project);
-  const held = heldLocks.get(lockFolder) ?? { lock: acquireLock(lockFolder), user, depth: 0 };
-  if (held.user !== null && held.user !== user) return acquireLock(lockFolder);
-
-  heldLocks.set(lockFolder, held);
-  held.depth += 1;
-  const lock = await held.lock.catch((error: unknown) => {
-    heldLocks.delete(lockFolder);
-    throw error;
-  });
-  return {
-    async release() {
-      held.depth -= 1;
-      if (held.depth > 0) return;
-      heldLocks.delete(lockFolder);
-      await lock.release().catch(ignoreError('release the lock'));
-    },
-  };
-}
-
-async function acquireLock(lockFolder: string): Promise<FileLock> {
-  const lock = await writeInStateDir(lockFolder, () => tryLock(lockFolder));
-  if ('release' in lock) return lock;
-  const message = `process ${lock.heldBy.pid} is running a drill or changing the stack: wait for it to finish`;
-  throw new StackError('precondition.busy', message);
-}

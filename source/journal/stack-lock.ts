@@ -1,4 +1,7 @@
+/** The lock that lets only one drill, action or command change a stack at a time. */
+
 import { join } from 'node:path';
+import { ignoreError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { type FileLock, tryLock } from '../base/process/lock.ts';
 import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
@@ -10,27 +13,62 @@ type LockedStack = {
   readonly containers?: readonly string[] | undefined;
 };
 
-/** Locks the stack, or only the context's containers. Returns the release. @throws StackError `precondition` */
-export async function lockStack({ context }: { readonly context: LockedStack }): Promise<() => unknown> {
-  const { env, project, containers } = context;
+export const lockFolderOf = (env: NodeJS.ProcessEnv, project: string): string =>
+  join(stackStateDir(env, project), 'drilling');
+
+/** Locks the stack, or only the given containers, and never nests. Returns the release. @throws StackError `precondition` */
+export async function lockForFaults({ env, project, containers }: LockedStack): Promise<() => unknown> {
   // The name of the plain stack changes with its networks, so another process may know it by another one.
   const names = new Set(containers === undefined ? [project] : [plainStackName, project]);
   const locks: FileLock[] = [];
   const release = () => Promise.all(locks.map((lock) => lock.release()));
 
   try {
-    for (const name of names) {
-      const folder = join(stackStateDir(env, name), 'drilling');
-      const lock = await writeInStateDir(folder, () => tryLock(folder, containers));
-      if ('heldBy' in lock) {
-        const message = `process ${lock.heldBy.pid} is running a drill or changing the stack; wait for it to finish`;
-        throw new StackError('precondition.busy', message);
-      }
-      locks.push(lock);
-    }
+    for (const name of names) locks.push(await acquireLock(lockFolderOf(env, name), containers));
     return release;
   } catch (error) {
     await release();
     throw error;
   }
+}
+
+/** Changes can nest, as with a switchover within `up`. They share the lock, and the last one releases it. */
+const heldLocks = new Map<string, { readonly lock: Promise<FileLock>; readonly user: object | null; depth: number }>();
+
+export const isHeldForChange = (lockFolder: string): boolean => heldLocks.has(lockFolder);
+
+/**
+ * Locks the stack for a change. An action's journal shares it only with itself, and a command, which has
+ * no `user`, with all of its parts. @throws StackError `precondition` if something else has it
+ */
+export async function lockStack(
+  env: NodeJS.ProcessEnv,
+  project: string,
+  user: object | null = null,
+): Promise<FileLock> {
+  const lockFolder = lockFolderOf(env, project);
+  const held = heldLocks.get(lockFolder) ?? { lock: acquireLock(lockFolder), user, depth: 0 };
+  if (held.user !== null && held.user !== user) return acquireLock(lockFolder);
+
+  heldLocks.set(lockFolder, held);
+  held.depth += 1;
+  const lock = await held.lock.catch((error: unknown) => {
+    heldLocks.delete(lockFolder);
+    throw error;
+  });
+  return {
+    async release() {
+      held.depth -= 1;
+      if (held.depth > 0) return;
+      heldLocks.delete(lockFolder);
+      await lock.release().catch(ignoreError('release the lock'));
+    },
+  };
+}
+
+async function acquireLock(lockFolder: string, containers?: readonly string[]): Promise<FileLock> {
+  const lock = await writeInStateDir(lockFolder, () => tryLock(lockFolder, containers));
+  if ('release' in lock) return lock;
+  const message = `process ${lock.heldBy.pid} is running a drill or changing the stack; wait for it to finish`;
+  throw new StackError('precondition.busy', message);
 }

@@ -2,7 +2,7 @@
 
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { lockStack } from '../../source/journal/action-journal.ts';
+import { lockStack } from '../../source/journal/stack-lock.ts';
 import { after, createProject, job, type OwnProject, server, variable } from '../actions/project/own-project.ts';
 import { database, dockerfile, sql } from '../actions/project/shop.ts';
 import { withActions } from '../helpers/action-driver.ts';

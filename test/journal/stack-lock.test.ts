@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { lockStack } from '../../source/journal/stack-lock.ts';
+import { lockForFaults } from '../../source/journal/stack-lock.ts';
 
 /** Without `containers`, it is the whole project. */
 type Scope = { readonly project: string; readonly containers?: readonly string[] };
@@ -11,7 +11,7 @@ type Scope = { readonly project: string; readonly containers?: readonly string[]
 function createLocker() {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-lock-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  return (scope: Scope) => lockStack({ context: { ...scope, env: { XDG_STATE_HOME: folder } } });
+  return (scope: Scope) => lockForFaults({ ...scope, env: { XDG_STATE_HOME: folder } });
 }
 
 test.each([

@@ -12,7 +12,7 @@ import {
   takeDown,
 } from '../../actions/project/take-down.ts';
 import { plural } from '../../base/format.ts';
-import { lockStack } from '../../journal/action-journal.ts';
+import { lockStack } from '../../journal/stack-lock.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
 import { connectPlatform } from '../../platform/connect.ts';

@@ -23,7 +23,7 @@ import {
 import { waitForStack } from '../../actions/project/up/stack-wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList } from '../../base/format.ts';
-import { lockStack } from '../../journal/action-journal.ts';
+import { lockStack } from '../../journal/stack-lock.ts';
 import { servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { ContainerDetails } from '../../platform/container.ts';

@@ -2,7 +2,7 @@
 import { type ErrorCode, StackError, toProblem } from '../../base/errors.ts';
 import { pause, retryOnce, waitUntil, whenAborted } from '../../base/wait.ts';
 import { type Journal, openJournal } from '../../journal/journal.ts';
-import { lockStack } from '../../journal/stack-lock.ts';
+import { lockForFaults } from '../../journal/stack-lock.ts';
 import type { DrillReason } from '../../model/drills/report.ts';
 import type { StackState } from '../../model/view.ts';
 import type { DrillMonitor, DrillPlan } from '../../systems/contract/drills/types.ts';
@@ -74,7 +74,7 @@ async function waitForLock(options: HoldOptions): Promise<() => unknown> {
   const deadline = performance.now() + lockWaitMs;
   for (;;) {
     try {
-      return await lockStack(options);
+      return await lockForFaults(options.context);
     } catch (error) {
       const isBusy = error instanceof StackError && error.code === 'precondition.busy';
       if (!isBusy || performance.now() >= deadline || options.signal.aborted) throw error;

@@ -10,7 +10,7 @@ import type { HealthCheckedApp } from '../../base/app.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { preferShortPauses } from '../../base/low-memory.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
-import { lockStack } from '../../journal/stack-lock.ts';
+import { lockForFaults } from '../../journal/stack-lock.ts';
 import { openLedgers } from '../../ledger/ledgers.ts';
 import type { Ledger } from '../../model/drills/ledger.ts';
 import type { DrillReport } from '../../model/drills/report.ts';
@@ -91,7 +91,7 @@ async function performDrill(session: DrillSession): Promise<DrillReport> {
   const { plan, context, recorder, perSecond, signal, onClose } = session;
   const { platform, project } = context;
   await session.refreshFacts();
-  onClose(await lockStack(session));
+  onClose(await lockForFaults(session.context));
   // A drill that is already blocked must not write to the databases.
   if (plan.missing.length > 0) return buildNotRunReport(identityOf(session), unmetPreconditionsOf(plan));
 

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { lockStack } from '../../../source/journal/action-journal.ts';
+import { lockStack } from '../../../source/journal/stack-lock.ts';
 import { cli, openTerminal } from '../../helpers/pty.ts';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { expectChange, projectOf } from './expect-change.ts';
