@@ -16,7 +16,7 @@ import { withoutLogMessage } from './logs/state-logs.ts';
 import { isTooSmall } from './overview/layout.ts';
 import { lacksCapabilityFor } from './overview/panes.ts';
 import { Screen } from './Screen.tsx';
-import { insertText, reduceUiState } from './state.ts';
+import { insertText, isChangingStack, reduceUiState } from './state.ts';
 import { activeKeyScopes, isIntentEnabled } from './state-keys.ts';
 import { focusMouseTarget, reduceClick, reduceWheel } from './state-mouse.ts';
 import type { RowWriter } from './terminal/row-writer.ts';
@@ -85,7 +85,7 @@ export function App({ mouse, writer, onQuit, onFirstFrame, ...props }: AppProps)
       if (isQuitNowKey(chord)) press(chord);
       // A dialog that the notice of a small terminal hides must not be confirmed.
       else if (!isTooSmall(model)) enqueue(() => press(chord));
-      else if (chord === 'q' && !state().shouldQuit) perform({ ui: 'quit-now' });
+      else if (chord === 'q' && !state().shouldQuit && !isChangingStack(layout())) perform({ ui: 'quit-now' });
     }
   });
   useMouse(mouse, context, enqueue);

@@ -1,12 +1,15 @@
 /** The whole screen, as a tree. It has no state: the same model always gives the same frame. */
+
 import { Box, type DOMElement } from 'ink';
 import { useRef } from 'react';
+import { actionRunStatus } from './actions/state-actions.ts';
 import { Area, type AreaSize, FrameStyleContext, ThemeContext, useArea } from './components/Area.tsx';
 import { Canvas } from './components/Canvas.tsx';
 import { useKeyLayout } from './components/key-layout.ts';
 import { Line } from './components/Line.tsx';
 import { findMouseTarget } from './components/MouseArea.tsx';
 import { StatusLines } from './components/Rows.tsx';
+import { drillRunStatus } from './drills/state-drills.ts';
 import { listNotices } from './frame/activity-header.ts';
 import { Footer } from './frame/Footer.tsx';
 import { Header, listReasonLines, selectHeaderStatus } from './frame/Header.tsx';
@@ -17,6 +20,7 @@ import { PaneGrid } from './overview/PaneGrid.tsx';
 import { panesInStack } from './overview/panes.ts';
 import { TablePane } from './overview/TablePane.tsx';
 import { type OverviewProps, useOverview } from './overview/use-overview.ts';
+import { isChangingStack } from './state.ts';
 
 type ModelProps = { readonly model: ScreenModel };
 
@@ -28,7 +32,7 @@ export function Screen({ model, isDraft = false }: ModelProps & { readonly isDra
     <ThemeContext value={theme}>
       <FrameStyleContext value={frameStyleFor(model)}>
         <Canvas columns={columns} lines={rows} isDraft={isDraft}>
-          {isTooSmall(model) ? <TooSmallNotice /> : <MainLayout model={model} />}
+          {isTooSmall(model) ? <TooSmallNotice model={model} /> : <MainLayout model={model} />}
         </Canvas>
       </FrameStyleContext>
     </ThemeContext>
@@ -94,13 +98,18 @@ function Overview({ bands, panes, log, keyLayout, LogPane }: OverviewProps & Pic
   );
 }
 
-function TooSmallNotice() {
+function TooSmallNotice({ model }: ModelProps) {
+  const drill = drillRunStatus(model.drills?.progress ?? null);
+  const action = actionRunStatus(model.actions?.progress ?? null);
+  const advice = isChangingStack({ drill, action })
+    ? 'resize it; Ctrl+C aborts the run'
+    : 'resize it or press q to quit';
   const { columns, lines } = useArea();
   return (
     <Box flexDirection="column" flexGrow={1} alignItems="center" justifyContent="center">
       <Line>{`paws-top requires ${minTerminalSize.columns}×${minTerminalSize.rows}`}</Line>
       <Line>{`this terminal is ${columns}×${lines}`}</Line>
-      <Line>resize it or press q to quit</Line>
+      <Line>{advice}</Line>
     </Box>
   );
 }

@@ -136,10 +136,12 @@ function quit(state: UiState, layout: ScreenLayout): UiState {
   if (top !== undefined) return closeTopLayer(state);
   if (state.zoomed) return { ...state, zoomed: false };
 
-  return layout.drill === 'running' || layout.action === 'running'
-    ? toggleLayer(state, { kind: 'leave' })
-    : { ...state, shouldQuit: true };
+  return isChangingStack(layout) ? toggleLayer(state, { kind: 'leave' }) : { ...state, shouldQuit: true };
 }
+
+/** Quitting would interrupt that, so it needs a confirmation. */
+export const isChangingStack = ({ drill, action }: Pick<ScreenLayout, 'drill' | 'action'>): boolean =>
+  drill === 'running' || action === 'running';
 
 /** Esc undoes one thing, the first that applies: typing, the filter or search, the pause, the top layer, marks, the zoom, the topology, or the choice of one log. */
 function back(state: UiState, layout: ScreenLayout): UiState {

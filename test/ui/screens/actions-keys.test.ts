@@ -21,6 +21,24 @@ test('a dialog cannot be confirmed while a small terminal hides it', async () =>
   expect(started(actions.calls)).toEqual([]);
 });
 
+test('in a small terminal, q quits only once the action has finished', async () => {
+  const actions = fakeActions();
+  actions.setProgress(progress());
+  const screen = await openScreen({ actions });
+  await screen.resize(50, 12);
+  await screen.until(/Ctrl\+C/);
+  screen.type('q');
+  await screen.resize(51, 12);
+  await screen.until(/51×12/);
+  expect(actions.calls).toEqual([]);
+
+  actions.setProgress(progress({ stage: 'done', endedAt: progress().startedAt + 1_000, result: 'done' }));
+  await screen.until(/press q/);
+  screen.type('q');
+  actions.resolveStop();
+  expect(await screen.ended).toBe(0);
+});
+
 test('an action can be chosen from the menu, confirmed, followed, left running, reopened and dismissed', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions });
