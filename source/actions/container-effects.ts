@@ -23,7 +23,7 @@ export function describeOutageEffects(
 
   const effects = impacts.flatMap((impact) => impact.effects);
   if (nonMembers.length > 0) effects.push(`Clients cannot use ${formatList(nonMembers)} during the downtime.`);
-  if (targets.length > 1) effects.push('The containers go down one at a time: least critical first, the leader last.');
+  if (targets.length > 1) effects.push('The containers go down one at a time, and a leader after the other members.');
   const losses = impacts.filter(({ isHarmless }) => !isHarmless).flatMap((impact) => impact.effects);
   return { effects, losses, choices: listChoices(outage, impacts) };
 }

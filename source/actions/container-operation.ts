@@ -25,7 +25,7 @@ import type {
 } from '../systems/contract/actions/types.ts';
 import { describeOutageEffects } from './container-effects.ts';
 import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
-import { waitUntilServing } from './service-wait.ts';
+import { findAwaitedApplication, waitUntilServing } from './service-wait.ts';
 
 /** An operation that takes containers down, or restarts them, one at a time. */
 export type ContainerOperation = MemberOutage & {
@@ -52,7 +52,8 @@ export async function previewContainerOperation(
 
   const systems = await loadSystemOperations();
   const { effects, losses, choices } = describeOutageEffects(operation, targets, stackState, systems);
-  const ordered = sortForShutdown(targets, stackState, createLeadershipLookup(systems));
+  const leaderLast = sortForShutdown(targets, stackState, createLeadershipLookup(systems));
+  const ordered = deferApplications(operation, leaderLast, stackState);
   const names = listMemberNames(ordered, stackState);
   // Targets that stay down cannot take over (`without`). Those that restart do so `before` the leader, and still can.
   const exclusions = operation.isTemporary ? { without: [], before: names } : { without: names, before: [] };
@@ -70,8 +71,8 @@ export async function previewContainerOperation(
   const noun = targets[0]?.container === '' ? 'member' : 'container';
   const subject = targets.length > 1 ? 'each container' : `the ${noun}`;
   const limit = operation.waitsForContainer ? '' : ` up to ${healthyTimeoutMs / 1_000} s`;
-  const hasApplication = targets.some((target) => memberOfTarget(target, stackState) === null);
-  const port = hasApplication ? ", and then for an application's port" : '';
+  const awaited = await Promise.all(targets.map((target) => findAwaitedApplication(context, target)));
+  const port = awaited.some(Boolean) ? ", and then for an application's port" : '';
   const waits = operation.isTemporary ? [`Waits${limit} for ${subject} to become healthy${port}.`] : [];
   const rows = ordered.map(({ name }) => ({ service: name, action: operation.verb, reason: 'as requested' }));
   const table = { rows, sentences: [] };
@@ -139,6 +140,19 @@ export async function orderForShutdown({
   return sortForShutdown(targets, dependencies.stackState() ?? stackState, createLeadershipLookup(systems));
 }
 
+const isRestart = ({ verb }: ContainerOperation): boolean => verb === 'restart';
+
+/** Applications restart after the members, because they may be unable to serve until their database has restarted. */
+function deferApplications(
+  operation: ContainerOperation,
+  targets: readonly ActionTarget[],
+  state: StackState,
+): readonly ActionTarget[] {
+  if (!isRestart(operation)) return targets;
+  const rank = (target: ActionTarget): number => (memberOfTarget(target, state) === null ? 1 : 0);
+  return targets.toSorted((a, b) => rank(a) - rank(b));
+}
+
 /** Applies the operation to one target at a time, least disruptive first. An abort stops it between targets. */
 export async function runContainerOperation(operation: ContainerOperation, running: ActionRunContext): Promise<string> {
   const { choice, signal, log } = running;
@@ -146,7 +160,7 @@ export async function runContainerOperation(operation: ContainerOperation, runni
 
   const completed: ActionTarget[] = [];
   const systems = await loadSystemOperations();
-  const ordered = await orderForShutdown(running);
+  const ordered = deferApplications(operation, await orderForShutdown(running), running.stackState);
   for (const target of ordered) {
     const remaining = ordered.filter((other) => !completed.includes(other));
     if (signal.aborted) throw abortedError(operation, completed, remaining);
@@ -169,9 +183,6 @@ export async function runContainerOperation(operation: ContainerOperation, runni
     log(`${target.name} ${operation.pastParticiple}`);
   }
 
-  // An application restarts before its database, and may be unable to serve until that has restarted too.
-  if (operation.isTemporary && !operation.waitsForContainer)
-    for (const target of ordered) await waitUntilServing(running, target);
   return `${formatTargetNames(ordered)} ${operation.pastParticiple}`;
 }
 
@@ -201,6 +212,7 @@ async function runOnTarget(
   );
   if (operation.isTemporary && (member !== null || !operation.waitsForContainer))
     await waitUntilHealthy(running, target, since);
+  if (isRestart(operation)) await waitUntilServing(running, target);
 
   // Let the system recover after a restart, and before it loses another member, unless the user accepted downtime.
   const needsStableSystem = choice !== 'anyway' && (operation.isTemporary || hasMoreInSystem);

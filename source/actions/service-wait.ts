@@ -1,17 +1,28 @@
+import type { ContainerDetails } from '../platform/container.ts';
 import { memberOfTarget } from '../systems/contract/actions/targets.ts';
-import type { ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
+import type { ActionContext, ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
 import { createActionProgress } from './project/progress.ts';
+
+/** Returns the target's container, if it has an application whose port can be awaited. @throws StackError */
+export async function findAwaitedApplication(
+  { dependencies, stackState }: ActionContext,
+  target: ActionTarget,
+): Promise<ContainerDetails | null> {
+  if (memberOfTarget(target, dependencies.stackState() ?? stackState) !== null) return null;
+
+  const containers = await dependencies.containers();
+  const details = containers.find(({ container }) => container.name === target.container);
+  // An orchestrator may replace the container meanwhile, which the wait would take for a failure.
+  return details === undefined || details.origin.isReplaceable ? null : details;
+}
 
 /** Waits for an application's port, as `up` does. Returns at once for a member. @throws StackError */
 export async function waitUntilServing(running: ActionRunContext, target: ActionTarget): Promise<void> {
+  const details = await findAwaitedApplication(running, target);
+  if (details === null) return;
+
+  const { platform } = running.dependencies;
   const state = running.dependencies.stackState() ?? running.stackState;
-  if (memberOfTarget(target, state) !== null) return;
-
-  const { platform, containers } = running.dependencies;
-  const details = (await containers()).find(({ container }) => container.name === target.container);
-  // An orchestrator may replace the container meanwhile, which the wait would take for a failure.
-  if (details === undefined || details.origin.isReplaceable) return;
-
   const { waitForContainers } = await import('./project/readiness.ts');
   const awaited = { ...details.container, mustComplete: false };
   const isAccepted = async (): Promise<boolean> => state.snapshot.accepted?.includes('containers.not-serving') === true;

@@ -32,6 +32,15 @@ test('several containers restart one by one, with the sync standby last among th
   expect(given.logged).toMatchSnapshot();
 });
 
+test('an application restarts after its database, as the preview shows', async () => {
+  const { calls, runContext } = setUp();
+  const given = runContext([serviceTarget('backend'), serviceTarget('patroni3')]);
+  const { table } = await findAction('container.restart').preview(given);
+  await findAction('container.restart').run(given);
+  expect(table?.rows.map(({ service }) => service)).toEqual(['patroni3', 'backend']);
+  expect(calls).toEqual(['restart paws-patroni3-1', 'restart paws-backend-1']);
+});
+
 test('the next restart waits until the previous container is healthy again', async () => {
   const restarted = Promise.withResolvers<void>();
   const fake = setUp({ restart: async () => restarted.resolve() });
