@@ -37,6 +37,8 @@ const serverPattern =
 /** The logs of HTTP clients name the server. An access log has a URL only as the referrer, after the status. */
 const outgoingPattern = /:\/\/.*HTTP\//;
 
+/** A server may still finish its last requests for this long after it has closed its port. */
+const drainMs = 5_000;
 const maxLineLength = 500;
 /** A watcher or a package manager adds about this many lines of its own after the error. */
 const maxLinesAfterError = 6;
@@ -72,12 +74,15 @@ type Run = {
   /** By the engine's clock. */
   readonly startedAt: number;
   readonly now: number;
+  /** Since when it is known to serve no port, if it was never seen to serve one. */
+  readonly unservedSince?: number | undefined;
   readonly argv: readonly string[];
   readonly redact: (text: string) => string;
 };
 
 /** `lines` are the last ones of one run of a container. */
-export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv, redact }: Run): LogSigns {
+export function readLogSigns(lines: readonly TimedLine[], run: Run): LogSigns {
+  const { startedAt, now, unservedSince = Infinity, argv, redact } = run;
   const texts = lines.map(toText);
   const hasReloader = argv.includes('--reload') || texts.some((text) => reloaderPattern.test(text));
   const phases = texts.map((text) => classifyLine(text, hasReloader));
@@ -94,11 +99,12 @@ export function readLogSigns(lines: readonly TimedLine[], { startedAt, now, argv
   const error =
     phase === 'error' || phase === 'crashed' || isRetrying ? findError(lines.slice(attemptStart), attempt) : null;
   const lastNewLine = lines[attemptStart + findLastNewIndex(attempt)];
+  const lastAnswer = lines[texts.findLastIndex(isAnswer)];
 
   return {
     phase,
     announcedPorts: [...new Set(ports)],
-    hasAnswered: readyLines.some(isAnswer),
+    hasAnswered: lastAnswer !== undefined && lastAnswer.at < unservedSince + drainMs,
     quietMs: Math.max(0, Math.round(now - (lastNewLine?.at ?? startedAt))),
     error: error && clip(withoutValues({ kind: 'unknown', text: redact(error), statement: null }), 300),
     server: serverPattern.exec([...argv, ...texts].join('\n'))?.[0].toLowerCase() ?? null,

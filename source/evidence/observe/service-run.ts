@@ -51,6 +51,8 @@ export class ServiceRun {
   #socketCount: number | null = null;
   #memoryBytes: number | null = null;
   #closedAt: number | null = null;
+  /** The time of the first look at its sockets, until it is seen to serve a port. */
+  #unservedSince: number | undefined;
   #isServed = false;
 
   /** Notes the signs that cost nothing: new lines, and a jump in memory where the sockets cannot be counted. */
@@ -100,7 +102,8 @@ export class ServiceRun {
     const readSigns = (from: number, until: number): LogSigns | null => {
       const own = lines?.filter(({ at }) => at >= from && at <= until) ?? [];
       const redact = (text: string): string => createLogRedactor(details.env)(text);
-      return own.length === 0 ? null : readLogSigns(own, { startedAt: from, now, argv: details.argv, redact });
+      const run = { startedAt: from, now, unservedSince: this.#unservedSince, argv: details.argv, redact };
+      return own.length === 0 ? null : readLogSigns(own, run);
     };
 
     // The engine notes the time of a start after the program has begun, and may stamp a line just after its exit.
@@ -134,6 +137,8 @@ export class ServiceRun {
     if (isServedNow) this.#closedAt = null;
     else if (this.#isServed) this.#closedAt = now;
     this.#isServed = isServedNow;
+    const wasEverServed = isServedNow || this.#closedAt !== null;
+    this.#unservedSince = wasEverServed ? undefined : (this.#unservedSince ?? now);
   }
 
   async #readListeners(service: ObservedService, { platform }: RunContext): Promise<Listeners | null> {

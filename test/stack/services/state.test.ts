@@ -189,6 +189,15 @@ test.for<[string, string]>([
   expect(judge({ loopback: [3000], log: [line] }).remarks[0]?.fix).toContain(option);
 });
 
+test.for<[string, string, number]>([
+  ['go on', 'running', 50_000],
+  ['end with it', 'failing', 58_000],
+])('with a closed port and logged requests that %s, a service is %s', ([, state, unservedSince]) => {
+  const lines = Array.from({ length: 60 }, (_, id) => ({ at: id * 1_000, text: `GET /orders/${id} 200` }));
+  const log = readLogSigns(lines, { startedAt: 0, now: 60_000, unservedSince, argv: [], redact: String });
+  expect(judge({ uptimeMs: 60_000, observed: { log } }).state).toBe(state);
+});
+
 test('a closed port is a failure, even if the next of its rare requests is not yet due', () => {
   const now = 605_000;
   const lines = Array.from({ length: 61 }, (_, id) => ({ at: id * 10_000, text: `GET /orders/${id} 200` }));
