@@ -306,6 +306,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     details: [
       'The journal lists the faults and temporary changes that have not been undone yet. An entry is removed only after paws-top has confirmed that the change is undone.',
       'If an undo fails, heal prints the ID of its entry. Use --forget if the server is gone, or if you have undone the change yourself.',
+      'It also removes what a killed paws-top has left, such as a console. That is no fault, so a failure to remove it is printed, but does not change the exit code.',
     ],
     exitCodes: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top heal'],
