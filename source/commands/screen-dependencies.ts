@@ -1,4 +1,5 @@
 import { ignoreError } from '../base/debug.ts';
+import { fallbackOnStackError } from '../base/errors.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
 import { readComposeFlags, setComposeFlags, startAddressPrefix } from '../config/startup.ts';
@@ -59,6 +60,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   const hasAlertReceivers = flags.notify.some((channel) => channel !== notify);
   const stopAlerts = hasAlertReceivers ? await startAlerts(options) : null;
   schedulePastEventsLoad(options);
+  warnIfIncludedStackStandsIn(options);
   if (flags.host === undefined) suggestAddressesIfNothingIsFound(options);
 
   return {
@@ -153,6 +155,18 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
     if ((monitor.store.get()?.events.length ?? 0) === 0) return;
     unsubscribe();
     setTimeout(() => void loadPastEvents().catch(ignoreError('load past events')), firstRenderMs).unref();
+  });
+}
+
+/** The included stack, which has a profile, is shown in place of a folder's project that is down. */
+function warnIfIncludedStackStandsIn({ flags, env, monitor }: ScreenDependenciesOptions): void {
+  const unsubscribe = monitor.store.subscribe(async () => {
+    const { stack, profile } = monitor.store.get()?.snapshot ?? {};
+    if (!stack || !profile) return;
+
+    unsubscribe();
+    const { warnIfOtherProject } = await import('./target/other-project.ts');
+    await warnIfOtherProject({ flags, env }, stack).catch(fallbackOnStackError(null));
   });
 }
 

@@ -1,10 +1,12 @@
-import { StackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { hasJournalEntries } from '../../journal/leftovers.ts';
+import type { Monitor } from '../../monitor/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { printLiveStatus } from './status.ts';
 
 /** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */
-export async function statusCommand({ flags, stdout, stderr, env, openMonitor }: CommandDependencies): Promise<number> {
+export async function statusCommand(dependencies: CommandDependencies): Promise<number> {
+  const { flags, stdout, stderr, openMonitor } = dependencies;
   const isTerminal = 'isTTY' in stdout.stream && stdout.stream.isTTY === true;
   const printOptions = {
     ...stdout,
@@ -23,9 +25,18 @@ export async function statusCommand({ flags, stdout, stderr, env, openMonitor }:
   const waitMs = flags.wait ? flags.timeout : null;
   const monitor = await openMonitor(false);
   const code = await printLiveStatus({ ...printOptions, monitor, waitMs });
-  if (flags.line) return code;
+  if (!flags.line) await printHints(dependencies, monitor);
+  return code;
+}
 
-  const stack = monitor.store.get()?.snapshot.stack;
+/** Hints go to stderr, because they are no part of the report. */
+async function printHints({ flags, stderr, env }: CommandDependencies, monitor: Monitor): Promise<void> {
+  const { stack, profile } = monitor.store.get()?.snapshot ?? {};
+  // The included stack, which has a profile, stands in for a folder's project that is down.
+  if (stack && profile) {
+    const { warnIfOtherProject } = await import('../target/other-project.ts');
+    await warnIfOtherProject({ flags, env }, stack).catch(fallbackOnStackError(null));
+  }
   if (stack && hasJournalEntries(env, stack)) {
     const { describeAttachments } = await import('../../journal/attachments.ts');
     for (const note of await describeAttachments(env, stack)) stderr.write(`paws-top: ${note}\n`);
@@ -43,5 +54,4 @@ export async function statusCommand({ flags, stdout, stderr, env, openMonitor }:
     const { suggestAddresses } = await import('../../platform/static/env-addresses.ts');
     stderr.write(`paws-top: ${await suggestAddresses(env)}\n`);
   }
-  return code;
 }

@@ -1,10 +1,13 @@
 // @module-tag slow
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import type { Diagnosis } from '../../../source/systems/contract/diagnosis/check.ts';
+import { createTemporaryFolder } from '../../';
 import { runCli } from '../../helpers/cli.ts';
-import { now } from '../../helpers/pty.ts';
+import { now, openTerminal } from '../../helpers/pty.ts';
 import {
   containerOf,
   engineEvents,
@@ -44,6 +47,19 @@ test('status --json reports the healthy full stack', () => {
 
   const readings = [etcd, patroni, redis, sentinel].flatMap((system) => system?.members.map((row) => row.reading));
   expect(readings).toEqual(Array(12).fill('ok'));
+});
+
+test("status and the screen warn if the included stack stands in for the folder's project", async () => {
+  const cwd = createTemporaryFolder();
+  const file = join(cwd, 'compose.yaml');
+  writeFileSync(file, 'services: { db: { image: redis } }');
+  const options = { cwd, env: { PAWS_PROJECT: undefined } };
+  expect((await runCli(['status'], options)).stderr).toContain(file);
+  expect((await runCli(['status', ...projectArgs], options)).stderr).not.toContain(file);
+
+  const terminal = openTerminal({ ...options, columns: 200, rows: 70 });
+  onTestFinished(() => terminal.close());
+  await expect.poll(() => terminal.text()).toContain(file);
 });
 
 test('the doctor reads everything and finds no problem, and neither it nor status prints a password', async () => {
