@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import type { Diagnosis } from '../../../source/systems/contract/diagnosis/check.ts';
-import { createTemporaryFolder } from '../../';
+import { createTemporaryFolder } from '../../drills/measure/harness.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { now, openTerminal } from '../../helpers/pty.ts';
 import {
@@ -59,7 +59,7 @@ test("status and the screen warn if the included stack stands in for the folder'
 
   const terminal = openTerminal({ ...options, columns: 200, rows: 70 });
   onTestFinished(() => terminal.close());
-  await expect.poll(() => terminal.text()).toContain(file);
+  await expect.poll(() => terminal.screen()).toContain(file);
 });
 
 test('the doctor reads everything and finds no problem, and neither it nor status prints a password', async () => {
