@@ -43,7 +43,8 @@ export function assessEtcd(
   const peers = latestMemberList(nodes);
   const copies = nodes.filter((node) => findOriginal(node, nodes, peers) !== null);
   const voters = nodes.filter((node) => isVoter(node, peers));
-  const unknownVoters = (peers ?? []).filter((peer) => !peer.learner && findMemberForEtcdPeer(peer, nodes) === null);
+  const unknownPeers = (peers ?? []).filter((peer) => !isMonitored(peer, nodes, peers));
+  const unknownVoters = unknownPeers.filter((peer) => !peer.learner);
   const size = voters.length + unknownVoters.length;
   const needed = majorityOf(size);
 
@@ -70,11 +71,7 @@ export function assessEtcd(
     ...alarms.map((raised) => alarmReason(raised, nodes, peers)),
     ...nodeReasons(nodes, reportedLeader, state, canLose),
     ...disagreementReasons(nodes, peers),
-    ...unknownVoters.map(({ name, memberId }) => {
-      const text = `etcd lists ${name || memberId} as a voter, but no container in this stack matches it`;
-      const fix = etcdRiskyFixes.removeVoter.advise({ memberId, needed, answering: healthy });
-      return createReason('etcd.unknown-voter', 'degraded', null, text, fix);
-    }),
+    ...unknownPeerReasons(unknownPeers, nodes, quorum),
     ...conditionReasons(nodes, rows, peers),
   ];
 
@@ -105,6 +102,37 @@ export function findMemberForEtcdPeer<M extends EtcdMember>(peer: EtcdPeer, node
 
   const addresses = [peer.name, ...peer.peerUrls, ...peer.clientUrls];
   return addresses.map((address) => findMemberByAddress(nodes, address)).find((node) => node !== null) ?? null;
+}
+
+function isMonitored(peer: EtcdPeer, nodes: readonly EtcdNode[], peers: MemberList): boolean {
+  const node = findMemberForEtcdPeer(peer, nodes);
+  if (node === null) return false;
+
+  // An address also matches by its host alone, which the entry may share with another member.
+  const id = node.reading.value?.memberId;
+  const isOtherMember = id !== peer.memberId && peers?.some(({ memberId }) => memberId === id);
+  return !isOtherMember || findOriginal(node, nodes, peers) !== null;
+}
+
+function unknownPeerReasons(
+  peers: readonly EtcdPeer[],
+  nodes: readonly EtcdNode[],
+  { needed, healthy }: EtcdReport['quorum'],
+): readonly Finding[] {
+  const isByAddress = nodes.every(({ container }) => container === '');
+  const problem = isByAddress ? 'it is not monitored, and may be down' : 'no container in this stack matches it';
+  // A learner is registered before its container is created.
+  const reported = peers.filter(({ learner }) => isByAddress || !learner);
+  return reported.map(({ name, memberId, learner }) => {
+    const role = learner ? 'learner' : 'voter';
+    const text = `etcd lists ${sanitizeLine(name) || memberId} as a ${role}, but ${problem}`;
+    // A member has no name until it first starts.
+    const mayRun = isByAddress && name !== '';
+    const fix = mayRun
+      ? 'If it runs, restart paws-top, or add it to the members in .paws-top.yaml. To see its address, run: etcdctl member list'
+      : etcdRiskyFixes.removeVoter.advise({ memberId, needed, answering: healthy });
+    return createReason(learner ? 'etcd.unknown-learner' : 'etcd.unknown-voter', 'degraded', null, text, fix);
+  });
 }
 
 function isVoter(node: EtcdNode, peers: MemberList): boolean {

@@ -29,3 +29,18 @@ test('two members with default configuration are separate clusters, although the
   ]);
   expect(verdict.level).toBe('ok');
 });
+
+test.each([
+  ['voter', 'http://10.9.9.9:2380', 4],
+  ['voter', 'http://etcd1:12380', 4],
+  ['learner', 'http://10.9.9.9:2380', 3],
+])('by address, a new %s at %s that is not monitored degrades the verdict', (role, url, size) => {
+  const added = { memberId: 'abc', name: 'new', learner: role === 'learner', clientUrls: [], peerUrls: [url] };
+  const changes = ['etcd1', 'etcd2', 'etcd3'].map((name) =>
+    withMemberStatus('etcd', name, ({ roster }) => ({ roster: [...(roster ?? []), added] })),
+  );
+  const grown = withChanges(healthySnapshot(), ...changes);
+  const report = assessSnapshot({ ...grown, etcd: (grown.etcd ?? []).map((member) => ({ ...member, container: '' })) });
+  expect(report.verdict).toMatchObject({ level: 'degraded', reasons: [{ code: `etcd.unknown-${role}` }] });
+  expect(report.etcd?.quorum.size).toBe(size);
+});
