@@ -12,6 +12,7 @@ import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { classifyErrorCounter, isSetupError } from '../../systems/advice/client-errors/classify.ts';
 import { listLoggingServers, listServers } from '../../systems/advice/client-errors/servers.ts';
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
+import { takeOwnRefusal } from '../../systems/clients/own-statements.ts';
 import { LogSource, logWindowMs, type ReadLog } from '../observe/log-source.ts';
 import { ClassifiedLog } from './classified-log.ts';
 import { createErrorList, type ErrorGroup, isRecurring, toErrorRows } from './error-list.ts';
@@ -203,6 +204,10 @@ export class ErrorCollector {
     const { skewMs } = log.source;
     const servers = this.#snapshot === null ? [] : listServers(this.#snapshot, null);
     for (const occurrence of occurrences) {
+      // A fault of the server matters whoever meets it.
+      const mayBeOwn = occurrence.severity === 'FATAL' && occurrence.kind !== 'server-fault';
+      if (mayBeOwn && takeOwnRefusal(occurrence.text, occurrence.at - skewMs)) continue;
+
       const member = side === 'server' ? name : (findMemberByAddress(servers, occurrence.address)?.name ?? null);
       const client = side === 'client' ? name : this.#nameClient(occurrence.clientAddress);
       const origin = { side, member, client, container: details.container.name, skewMs, redact };

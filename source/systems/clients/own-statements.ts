@@ -1,4 +1,4 @@
-/** Recognises paws-top's own statements in a server's statistics and log, which do not name the client. */
+/** Recognises paws-top's own statements and logins in a server's statistics and log, which do not name the client. */
 
 /** Begins each statement that only watches. pg_stat_statements may keep it. */
 export const ownStatementTag = '/* paws-top */ ';
@@ -29,4 +29,22 @@ export function isOwnStatement(text: string): boolean {
     if (sent.signatures.includes(signature)) return true;
   }
   return false;
+}
+
+const maxRefusals = 300;
+/** Allows for the answer's way to us, and for an error in the estimate of the engine's clock. */
+const refusalWindowMs = 2_000;
+const refusals: Readonly<{ text: string; at: number }>[] = [];
+
+/** PostgreSQL logs a refused login with the text that it sends to the client. */
+export function rememberOwnRefusal(text: string): void {
+  refusals.push({ text, at: Date.now() });
+  if (refusals.length > maxRefusals) refusals.shift();
+}
+
+/** Whether a logged error is a refusal of this process. Each explains one line, so a client's equal errors remain. */
+export function takeOwnRefusal(text: string, at: number): boolean {
+  const index = refusals.findIndex((refusal) => refusal.text === text && Math.abs(refusal.at - at) <= refusalWindowMs);
+  if (index >= 0) refusals.splice(index, 1);
+  return index >= 0;
 }

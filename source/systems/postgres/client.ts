@@ -17,7 +17,7 @@ import type { Endpoint } from '../../platform/platform.ts';
 import type { ProbeConnection } from '../clients/connection.ts';
 import { type ConnectionPurpose, ConnectionSlot, loginRequest } from '../clients/connection-budget.ts';
 import { createProbeError, errorMessageOf, missingPasswordError, systemErrorCodeOf } from '../clients/failures.ts';
-import { ownStatementTag, rememberOwnStatement } from '../clients/own-statements.ts';
+import { ownStatementTag, rememberOwnRefusal, rememberOwnStatement } from '../clients/own-statements.ts';
 import { loginOwnerOf, trackLogin } from '../find/login-backoff.ts';
 import { guardAuthentication } from './login/authentication.ts';
 import { describeLoginAttempt, describeSession, describeStatement } from './login/describe.ts';
@@ -310,6 +310,8 @@ class PostgresConnection {
     });
 
     await client.connect().catch((error: unknown) => {
+      // A refusal of the application's login is evidence about the application.
+      if (!this.#login.isApplicationLogin) rememberOwnRefusal(errorMessageOf(error));
       throw firstRefusal ?? error;
     });
     if (firstRefusal !== undefined) throw firstRefusal;

@@ -1,8 +1,11 @@
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { ErrorCollector } from '../../../source/evidence/classify/collector.ts';
+import { openPostgresClient } from '../../../source/systems/postgres/client.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import * as h from '../../helpers/snapshots.ts';
+import { startServer } from '../../systems/fake-server.ts';
+import { primary, snapshotOf } from '../../systems/postgres/servers.ts';
 
 const message = 'Error: connect ECONNREFUSED 172.28.2.1:5432';
 const web = { ...details('web'), container: h.container('web', null) };
@@ -33,4 +36,31 @@ test('a log is read back to when a member stopped, although that was long ago', 
   const healthy = await collect(finishedAt, []);
   expect((await afterStop.readLog(web)).lines).toHaveLength(1);
   expect((await healthy.readLog(web)).lines).toEqual([]);
+});
+
+test.each([0, 2])('our own refused login is left out, and %i equal errors of clients are kept', async (count) => {
+  const text = 'sorry, too many clients already';
+  const fields = `SFATAL\0C53300\0M${text}\0\0`;
+  const response = Buffer.concat([Buffer.from([69, 0, 0, 0, 4 + fields.length]), Buffer.from(fields)]);
+  const { port } = await startServer((socket) => socket.once('data', () => socket.end(response)));
+  const endpoint = { via: 'address', host: '127.0.0.1', port, ssl: { mode: 'disable', hostNames: [] } } as const;
+  const client = openPostgresClient(endpoint, { credentials: { username: 'app', password: null }, database: 'shop' });
+  onTestFinished(() => client.close());
+  await expect(client.ready()).rejects.toMatchObject({ code: '53300' });
+
+  const lines = Array.from(
+    { length: count + 1 },
+    (_, index) => `${new Date(Date.now() - 10 + index).toISOString()} [${index}] FATAL:  ${text}\n`,
+  );
+  const db = { ...details('db'), container: h.container('db', 'postgres') };
+  const engine = fakeEngine([db], undefined, async () => ({
+    stream: Readable.from([Buffer.from(lines.join(''))]),
+    framed: false,
+    timestampsEachPart: false,
+  }));
+  const collector = new ErrorCollector(Date.now, null);
+  onTestFinished(() => collector.stop());
+  collector.follow(snapshotOf(primary('db')), await engine.connect(), [db]);
+  await collector.read();
+  expect(collector.listRows(undefined)).toMatchObject(count === 0 ? [] : [{ member: 'db', count }]);
 });
