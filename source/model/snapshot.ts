@@ -80,6 +80,8 @@ export type Snapshot = {
   readonly evidence?: Evidence;
   /** Results of the heartbeat writes; absent if none are sent. */
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
+  /** The last single test write to each leader. Only commands without a heartbeat send them, so they are never recorded. */
+  readonly testWrites?: readonly (HeartbeatState & { readonly system: SystemName })[];
 } & BySystem<MembersOrNone>;
 
 /** With `--cluster`, any system that is left out is null, also in a recording. */

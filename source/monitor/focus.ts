@@ -35,7 +35,7 @@ function selectPlainDatabase(snapshot: Snapshot, name: string): Snapshot | null 
   return omitContainers(snapshot, unlinked);
 }
 
-/** Drops the members of unselected clusters, because subscriptions and test writes support one cluster per system. */
+/** Drops the members of unselected clusters, because subscriptions and the heartbeat support one cluster per system. */
 export const restrictAccessToCluster = (stack: DiscoveredStack, cluster?: string | null): DiscoveredStack => ({
   ...stack,
   access: stack.access.filter(({ member }) => member.cluster === undefined || member.cluster === cluster),

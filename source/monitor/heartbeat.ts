@@ -4,6 +4,7 @@ import type { Member } from '../base/topology.ts';
 import type { DiscoveredStack, MemberAccess } from '../model/access.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
+import { clustersIn } from '../stack/clusters.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { TunnelProblemCheck } from './members/poller.ts';
@@ -24,12 +25,13 @@ export function createHeartbeatController(
 ) {
   let opening: Promise<Heartbeat> | null = null;
   let opened: Heartbeat | null = null;
-  /** The members that may be written to. `currentTargets` are those of them that the writer is given. */
+  /** The members that may be written to, those of them that the writer may use, and those that it is given. */
   let access: readonly MemberAccess[] = [];
+  let selectedAccess: readonly MemberAccess[] = [];
   let currentTargets: readonly MemberAccess[] = [];
   let isClosed = false;
   /** The results of the single writes of `sendTestWrites`. They are reported only while there is no writer. */
-  let testWrites: Snapshot['heartbeat'] = {};
+  const testWrites = new Map<string, NonNullable<Snapshot['testWrites']>[number]>();
 
   async function open(load: NonNullable<HeartbeatOptions['open']>): Promise<Heartbeat> {
     const openHeartbeat = await load();
@@ -42,9 +44,11 @@ export function createHeartbeatController(
   }
 
   return {
-    follow(stack: DiscoveredStack): void {
+    follow(stack: DiscoveredStack, selected: DiscoveredStack): void {
       if (options === null || isClosed) return;
-      access = options.writesToAnyStack || stack.shipped === true ? stack.access : [];
+      const mayWrite = options.writesToAnyStack || stack.shipped === true;
+      access = mayWrite ? stack.access : [];
+      selectedAccess = mayWrite ? selected.access : [];
     },
     /** Targets only the first cluster of each system, because rows missing from another one would count as data loss. */
     updateTargets(report: Report): void {
@@ -52,7 +56,7 @@ export function createHeartbeatController(
 
       const isInReport = ({ system, name }: Member) =>
         report[system]?.members.some((row) => row.name === name) === true;
-      const targets = access.filter((target) => isInReport(target.member) && tunnelProblemOf(target) === null);
+      const targets = selectedAccess.filter((target) => isInReport(target.member) && tunnelProblemOf(target) === null);
       const isUnchanged = (target: MemberAccess, index: number) => target === currentTargets[index];
       if (targets.length === currentTargets.length && targets.every(isUnchanged)) return;
 
@@ -62,26 +66,23 @@ export function createHeartbeatController(
       if (targets.length > 0 && options.open !== null) opening ??= open(options.open);
       opened?.setMembers(targets);
     },
-    read: (): Pick<Snapshot, 'heartbeat'> => {
-      const heartbeat = opened?.read() ?? testWrites ?? {};
+    read: (): Pick<Snapshot, 'heartbeat' | 'testWrites'> => {
+      if (opened === null) return testWrites.size === 0 ? {} : { testWrites: [...testWrites.values()] };
+      const heartbeat = opened.read();
       return Object.keys(heartbeat).length === 0 ? {} : { heartbeat };
     },
     async sendTestWrites(report: Report | null): Promise<void> {
-      const isLeader = ({ system, name }: Member): boolean => {
-        const { leader, writes }: System = systems[system];
-        const systemReport = report?.[system] ?? null;
-        return systemReport !== null && writes?.testWrite !== undefined && leader?.(systemReport) === name;
-      };
-
-      const targets = access.filter(({ member }) => isLeader(member));
+      const targets = access.filter(({ member }) => report !== null && takesTestWrite(member, report));
       if (options === null || targets.length === 0) return;
 
       const sendWrite = await options.loadTestWrite();
-      const writeTo = async (target: MemberAccess) => [target.member.system, await sendWrite(target)] as const;
-      const results = await Promise.all(targets.map(writeTo));
-      // If a write could not be sent, keep the result of the previous one, which may be a failure.
-      const sent = results.filter(([, state]) => state !== null);
-      testWrites = { ...testWrites, ...Object.fromEntries(sent) };
+      async function writeTo(target: MemberAccess): Promise<void> {
+        const { system, name } = target.member;
+        const state = await sendWrite(target);
+        // If a write could not be sent, keep the result of the previous one, which may be a failure.
+        if (state !== null) testWrites.set(`${system} ${name}`, { ...state, system });
+      }
+      await Promise.all(targets.map(writeTo));
     },
     async close(): Promise<void> {
       isClosed = true;
@@ -89,6 +90,14 @@ export function createHeartbeatController(
       await heartbeat?.close();
     },
   };
+}
+
+function takesTestWrite({ system, name }: Member, report: Report): boolean {
+  const { leader, standaloneMembers, writes }: System = systems[system];
+  if (writes?.testWrite === undefined) return false;
+  return clustersIn(report, system).some(
+    (cluster) => leader?.(cluster.report) === name || standaloneMembers?.(cluster.report).includes(name),
+  );
 }
 
 export type Heartbeat = {

@@ -330,7 +330,7 @@ class StackMonitor {
 
     const selected = restrictAccessToCluster(discovered, this.#options.cluster);
     this.#pushes.follow(selected.access);
-    this.#heartbeat.follow(selected);
+    this.#heartbeat.follow(discovered, selected);
     this.#isStackChosen ||= !isWithoutContainers(discovered.topology);
     if (this.#watch !== null) this.#followFiles(discovered);
     if (discovered.rediscoverAfterMs === undefined || this.#watch === null) return;

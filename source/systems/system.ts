@@ -132,6 +132,8 @@ type Assessable<S extends SystemTypes> = {
   canLoseAtBest?(report: S['report']): number | null;
   /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */
   leader?(report: S['report']): string | null;
+  /** Lists the members that take writes of their own, although they are in one report with others. */
+  standaloneMembers?(report: S['report']): readonly string[];
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
   readonly hasLeaderChanged?: (snapshot: Snapshot) => boolean;
 };

@@ -72,6 +72,8 @@ async function findAnswer(question: VerdictQuestion, options: Options): Promise<
   const stack = question.project ?? (await selectStack(askerEnv, question.folder));
   const before = monitor.store.get();
   if (before === null || before.report.stack !== stack) return null;
+  // The heartbeat reaches only one cluster of each system.
+  if (flags.heartbeat && before.report.clusters !== undefined) return null;
 
   const isOld = Math.abs(Date.now() - before.snapshot.at) > maxAgeMs;
   if (isOld || before.isIdle || isWaitingForAnswers(before.snapshot)) await monitor.refresh({ membersOnly: true });

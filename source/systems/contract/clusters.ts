@@ -1,3 +1,4 @@
+import type { HeartbeatState } from '../../base/heartbeat.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 
@@ -31,3 +32,16 @@ export function dropOtherClustersHeartbeat(
   const { [system]: _, ...others } = heartbeat;
   return { heartbeat: others };
 }
+
+export const findTestWrite = (
+  { testWrites }: Snapshot,
+  system: SystemName,
+  member: string | undefined,
+): HeartbeatState | undefined => testWrites?.find((write) => write.system === system && write.member === member);
+
+/** Returns the state of a cluster's heartbeat, or else that of the single test write to its leader. */
+export const findWriteState = (
+  snapshot: Snapshot,
+  system: SystemName,
+  leader: string | undefined,
+): HeartbeatState | undefined => snapshot.heartbeat?.[system] ?? findTestWrite(snapshot, system, leader);

@@ -20,6 +20,7 @@ import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole }
 import { type FailoverWait, findFailureTime, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
+import { findWriteState } from '../contract/clusters.ts';
 import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { assessDcs, type DcsAssessment } from './dcs/assess.ts';
 import {
@@ -78,7 +79,7 @@ export function assessPatroni(
     timeline: cluster.timeline,
     paused: cluster.paused,
     syncMode: cluster.syncMode,
-    ...unwrittenMsField(snapshot.heartbeat?.patroni, snapshot.at),
+    ...unwrittenMsField(findWriteState(snapshot, 'patroni', leader?.name), snapshot.at),
     canLose: outlook.canLose,
     members: cluster.members,
   };
@@ -113,7 +114,7 @@ function readClusterState(
   // All members report the same settings, but some may not have been queried for them yet.
   const settings = [leader, ...reporters].map((node) => node?.status?.settings).find((read) => read != null) ?? null;
 
-  const heartbeat = snapshot.heartbeat?.patroni;
+  const heartbeat = findWriteState(snapshot, 'patroni', leader?.name);
   const writability =
     leader === null ? null : verifyWithHeartbeat(assessWritability(leader, nodes), leader, heartbeat, snapshot.at);
   const wronglyRejectsWrites = writability?.value === false && !writability.isStandby;

@@ -23,6 +23,7 @@ import {
 import { addMemberAvailability, isKnownDown } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { type PrimaryUse, postgresRiskyFixes } from '../advice/risky-fixes/postgres.ts';
+import { findWriteState } from '../contract/clusters.ts';
 import { joinHostPort } from '../find/ports.ts';
 import { findPostgresClientProblems, formatClientName } from './client-problems.ts';
 import { findUpstreamMember } from './clusters.ts';
@@ -53,7 +54,7 @@ function assessWrites(
 ): { blocker: Problem | null; acceptsWrites: boolean | null } {
   if (!primary?.status) return { blocker: null, acceptsWrites: null };
 
-  const unacknowledged = describeUnacknowledgedWrites(snapshot.heartbeat?.postgres, snapshot.at);
+  const unacknowledged = describeUnacknowledgedWrites(findWriteState(snapshot, 'postgres', primary.name), snapshot.at);
   const blocker =
     findShutdown(primary.status, snapshot.clients) ??
     findWriteBlocker(primary.status, nodes) ??
@@ -125,7 +126,7 @@ export function assessPostgres(
     writable: isPrimaryLost ? false : acceptsWrites,
     timeline: primary?.reading.value?.timeline ?? null,
     ...management,
-    ...unwrittenMsField(snapshot.heartbeat?.postgres, snapshot.at),
+    ...unwrittenMsField(findWriteState(snapshot, 'postgres', primary?.name), snapshot.at),
     canLose,
     members,
   };
@@ -394,13 +395,13 @@ function failureTolerance(
   return Math.max(0, Math.min(candidates.length, 1 + spareVotes, spareSyncStandbys));
 }
 
-/** Counts the available votes beyond a majority, according to a candidate's manager. Negative without a majority. */
+/** Counts the votes beyond those that a promotion needs, according to a candidate's manager. Negative if some are missing. */
 function countSpareVotes(
   manager: PostgresServerStatus['manager'] | undefined,
   standbys: readonly PostgresNode[],
   servers: readonly PostgresNode[],
 ): number {
-  const voters = manager?.failover?.voters ?? 0;
+  const { voters = 0, nearbyVoters } = manager?.failover ?? {};
   const { witnesses = [] } = manager ?? {};
   // A witness has data of its own, so it is usually in another cluster.
   const otherVoters = witnesses.map(({ host, port }) => findMemberByAddress(servers, joinHostPort(host, port)));
@@ -409,7 +410,13 @@ function countSpareVotes(
   const silentCount = new Set(silent.map((node) => node?.name)).size;
   // An operator needs no votes, and a candidate always has its own.
   const voting = Math.max(1, voters - silentCount);
-  return voting - majorityOf(voters);
+  const beyondMajority = voting - majorityOf(voters);
+  if (nearbyVoters === undefined) return beyondMajority;
+
+  const nearby = nearbyVoters.map(({ host, port }) => findMemberByAddress(servers, joinHostPort(host, port)));
+  // As above, a voter that is not monitored is assumed to run.
+  const available = nearby.filter((node) => node === null || node.presence === 'current');
+  return Math.min(beyondMajority, available.length - 1);
 }
 
 const lagWarningBytes = 16 * 2 ** 20;

@@ -197,6 +197,8 @@ export type ManagerStatus = {
 export type AutomaticFailover = {
   /** A promotion needs the majority of this many servers, not counting the primary. */
   readonly voters: number;
+  /** It also needs one of these, which are in the primary's location. Absent if all voters are. */
+  readonly nearbyVoters?: readonly ServerAddress[];
   /** The steps from the primary's death to the promotion. */
   readonly steps: readonly PredictionStep[];
   /** Extends a drill's recovery deadline, because the manager's settings make it wait on purpose. */

@@ -5,7 +5,7 @@
  */
 
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
-import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
+import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
@@ -15,6 +15,7 @@ import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole }
 import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { redisRiskyFixes } from '../advice/risky-fixes/redis.ts';
+import { findTestWrite, findWriteState } from '../contract/clusters.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import {
   buildRedisRow,
@@ -55,7 +56,7 @@ export function assessRedis(
     masterName: sentinels?.masterName ?? null,
     master: liveMaster?.name ?? null,
     ...(provider !== undefined && { provider }),
-    ...unwrittenMsField(snapshot.heartbeat?.redis, snapshot.at),
+    ...unwrittenMsField(findWriteState(snapshot, 'redis', liveMaster?.name), snapshot.at),
     canLose,
     ...(canLoseAtBest > canLose && { canLoseAtBest }),
     members: all.map((node) => ({
@@ -176,10 +177,9 @@ function collectReasons(
   }
 
   reasons.push(...loadingReasons(all, master));
-  if (liveMaster !== null) {
-    reasons.push(...writeRefusalReasons(liveMaster));
-    if (liveMaster.status?.full === undefined) reasons.push(...unacknowledgedWriteReasons(liveMaster, snapshot));
-  }
+  if (liveMaster !== null)
+    reasons.push(...writeReasons(liveMaster, findWriteState(snapshot, 'redis', liveMaster.name), snapshot.at));
+  reasons.push(...standalone.flatMap((node) => standaloneWriteReasons(node, snapshot)));
   reasons.push(...uncheckedReasons(all));
 
   // Without Sentinels, a second master is an independent server, and not a successor.
@@ -220,8 +220,17 @@ function isMissingMaster(node: RedisNode, { all, replicatedNames, masters, expec
 const isActiveActive = (masters: readonly RedisNode[]): boolean =>
   masters.length > 0 && masters.every(({ status }) => status?.active === true);
 
-function unacknowledgedWriteReasons(master: RedisNode, { heartbeat, at }: Snapshot): readonly Finding[] {
-  const problem = describeUnacknowledgedWrites(heartbeat?.redis, at);
+/** Among several standalone servers, none is essential. A node that has yet to join a Redis Cluster takes no writes. */
+function standaloneWriteReasons(node: RedisNode, snapshot: Snapshot): readonly Finding[] {
+  if (node.status?.role !== 'master' || node.status.full === 'cluster') return [];
+  const reasons = writeReasons(node, findTestWrite(snapshot, 'redis', node.name), snapshot.at);
+  return reasons.map((reason) => ({ ...reason, level: 'degraded' }));
+}
+
+function writeReasons(master: RedisNode, write: HeartbeatState | undefined, at: number): readonly Finding[] {
+  if (master.status?.full !== undefined) return writeRefusalReasons(master);
+
+  const problem = describeUnacknowledgedWrites(write, at);
   if (problem === null) return [];
   const text = `${nameWithRole(master.name, 'master')} ${problem.text}`;
   return [createReason('redis.writes-unacknowledged', problem.level, master.name, text)];

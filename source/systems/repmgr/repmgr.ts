@@ -34,7 +34,7 @@ const privilegesQuery = `select has_schema_privilege(space.oid, 'usage') and has
  */
 const nodesQuery = {
   name: 'paws-top-repmgr',
-  text: `select node_id as id, upstream_node_id as upstream, type, active, priority, conninfo, config_file, node_id = repmgr.get_local_node_id() as is_local,
+  text: `select node_id as id, upstream_node_id as upstream, type, active, priority, location, conninfo, config_file, node_id = repmgr.get_local_node_id() as is_local,
     repmgr.repmgrd_is_running() as is_running, repmgr.repmgrd_is_paused() as is_paused, repmgr.get_repmgrd_pid() as pid
   from repmgr.nodes order by node_id`,
 };
@@ -44,6 +44,7 @@ type NodeRow = {
   readonly type: 'primary' | 'standby' | 'witness';
   readonly active: boolean;
   readonly priority: number;
+  readonly location: string;
   readonly conninfo: string;
   readonly config_file: string;
   readonly is_local: boolean | null;
@@ -149,7 +150,11 @@ function toAddress({ conninfo }: NodeRow): { readonly host: string; readonly por
 }
 
 /** `local` is unknown if repmgrd has not run since PostgreSQL started. A text in place of `settings` says why they are unknown. */
-function toStatus(nodes: readonly NodeRow[], local: NodeRow | undefined, settings: Settings | string | null): Status {
+export function toStatus(
+  nodes: readonly NodeRow[],
+  local: NodeRow | undefined,
+  settings: Settings | string | null,
+): Status {
   const witnesses = nodes.filter(({ type, active }) => type === 'witness' && active).map(toAddress);
   const common = {
     servers: nodes.filter(({ type }) => type !== 'witness').map(toAddress),
@@ -170,14 +175,21 @@ function toStatus(nodes: readonly NodeRow[], local: NodeRow | undefined, setting
   const isCascaded = ({ upstream }: NodeRow) => nodes.some(({ id, type }) => id === upstream && type === 'standby');
   if (local.type === 'standby' && isCascaded(local)) return { ...common, failover: null };
 
-  const voters = nodes.filter((node) => node.active && node.type !== 'primary' && !isCascaded(node)).length;
+  const voters = nodes.filter((node) => node.active && node.type !== 'primary' && !isCascaded(node));
+  // A standby that sees no node in the primary's location, itself included, assumes a network split (do_election).
+  const { location } = nodes.find(({ id }) => id === local.upstream) ?? local;
+  const nearbyVoters = voters.filter((node) => node.location === location).map(toAddress);
+  const votes = { voters: voters.length, ...(nearbyVoters.length < voters.length && { nearbyVoters }) };
+  const isPrimaryAlone = local.type === 'standby' && typeof settings !== 'string' && nearbyVoters.length === 0;
   return {
     ...common,
     ...(typeof settings === 'string'
       ? { failover: null, unchecked: settings }
-      : { failover: { voters, steps: failoverSteps(settings, local.conninfo) }, programs: settings.programs ?? [] }),
+      : { failover: { ...votes, steps: failoverSteps(settings, local.conninfo) }, programs: settings.programs ?? [] }),
     address: { setting: 'conninfo', host: parseConnectionString(local.conninfo).host },
     // The last obstacle that applies is the one reported.
+    ...(isPrimaryAlone &&
+      blocked(`the primary's location ${location} has no standby or witness`, 'Register a witness in that location')),
     ...(!local.active && blocked('it is registered as inactive', 'Run: repmgr standby register --force')),
     ...(local.is_paused && blocked('repmgrd is paused', 'Run: repmgr service unpause')),
     ...(!local.is_running && stopped),

@@ -16,7 +16,7 @@ test('up is not done until a test write is acknowledged', async () => {
     store: { get: () => ({ snapshot, report: assessSnapshot(snapshot) }) },
     async sendTestWrites() {
       const patroni = beats.shift();
-      if (patroni !== undefined) snapshot = { ...snapshot, heartbeat: { patroni } };
+      if (patroni !== undefined) snapshot = { ...snapshot, testWrites: [{ ...patroni, system: 'patroni' }] };
     },
   } as unknown as Monitor;
   expect((await checkStackReadiness(monitor)).done).toBe(false);

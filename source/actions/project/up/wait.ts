@@ -28,9 +28,9 @@ export async function checkStackReadiness(monitor: Monitor): ReturnType<Readines
 
   // Fail immediately on an invalid project file, because waiting will not fix it.
   assertValidProjectFiles(view.snapshot);
-  // A test write confirms a verdict that is ok. Once one has been sent, the snapshot has a `heartbeat`, and it is
+  // A test write confirms a verdict that is ok. Once one has been sent, the snapshot has `testWrites`, and it is
   // repeated whatever the verdict: a failed one keeps the verdict from being ok until another succeeds.
-  if (view.report.verdict.level === 'ok' || view.snapshot.heartbeat !== undefined) await monitor.sendTestWrites();
+  if (view.report.verdict.level === 'ok' || view.snapshot.testWrites !== undefined) await monitor.sendTestWrites();
   const { report } = monitor.store.get() ?? view;
   return { done: report.verdict.level === 'ok', lines: report.verdict.reasons.map(({ text }) => text) };
 }
