@@ -4,6 +4,7 @@ import type { Reading } from '../base/reading.ts';
 import type { ProbedMember } from '../model/by-system.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { addMemberAvailability, diagnoseMember } from '../model/presence.ts';
+import { restatesFailedPoll } from '../stack/causes/kinds.ts';
 import { listProbeKeys, systemNames } from '../systems/by-system.ts';
 import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
@@ -43,10 +44,6 @@ function findMemberProblems({ stackState }: DoctorFacts): readonly CheckFinding[
   }
   return problems;
 }
-
-/** The verdict says more if the poll has failed for a leader, for the database behind a manager, or for all members. */
-const restatesFailedPoll = ({ code }: Finding): boolean =>
-  /\.(?:leader-down|postgres-(?:refused|unavailable)|state-unknown)$/.test(code);
 
 type Advice = Pick<Finding, 'text' | 'fix'>;
 

@@ -11,6 +11,7 @@ import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/c
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { systemByName } from '../systems/systems.ts';
+import { type JudgedContainer, judgeContainers } from './judged-containers.ts';
 import { explainOutage } from './same-problem.ts';
 
 const driftAdvice =
@@ -27,8 +28,8 @@ export const containerChecks: readonly DoctorCheck[] = [
     fix: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
     find: (facts) =>
-      facts.containers
-        .flatMap((details) => findStopped(details, facts))
+      judgeContainers(facts)
+        .flatMap((judged) => findStopped(judged, facts))
         .map((finding) => explainOutage(finding, facts)),
   },
   {
@@ -38,7 +39,10 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'A paused member accepts connections but never answers, so its clients hang until they time out.',
     fix: 'docker unpause NAME',
     source: 'moby issue 37809; verified by experiment',
-    find: (facts) => facts.containers.flatMap(findPaused).map((finding) => explainOutage(finding, facts)),
+    find: (facts) =>
+      judgeContainers(facts)
+        .flatMap(findPaused)
+        .map((finding) => explainOutage(finding, facts)),
   },
   {
     id: 'containers.unhealthy',
@@ -47,8 +51,8 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'A container that fails its health check is running but may not be serving requests.',
     fix: healthLogCommand('NAME'),
     source: 'docs.docker.com/reference/dockerfile/#healthcheck',
-    find: ({ containers, stackState }) =>
-      containers.flatMap((details) => findUnhealthy(details, stackState?.snapshot.at ?? null)),
+    find: (facts) =>
+      judgeContainers(facts).flatMap((judged) => findUnhealthy(judged, facts.stackState?.snapshot.at ?? null)),
   },
   {
     id: 'containers.out-of-memory',
@@ -118,7 +122,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     what: 'containers match the compose file',
     why: 'The next `up` will recreate every container whose configuration has changed, possibly when you do not expect it.',
     fix: `${driftAdvice}\npaws-top up`,
-    customStackFix: `${driftAdvice}\ndocker compose up --detach`,
+    customStackFix: driftAdvice,
     source: 'docs.docker.com/reference/cli/docker/compose (--dry-run); docker/compose pkg/compose/hash.go',
     find: findConfigDrift,
   },
@@ -128,7 +132,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     what: 'containers run the current version of their image',
     why: 'Changes and fixes in an image take effect only when its containers are recreated.',
     fix: 'paws-top up',
-    customStackFix: 'docker compose up --detach',
+    customStackFix: 'Recreate the containers from their Compose files. That discards whatever is not on a volume.',
     source: 'docs.docker.com/reference/cli/docker/compose/up',
     find: ({ engine, compose }) =>
       (engine?.staleImages ?? []).map(({ image, why }) =>
@@ -153,8 +157,8 @@ function findConfigDrift({ engine, compose }: DoctorFacts): readonly Finding[] {
   return [createFinding('containers.drift', 'warning', null, text, evidence, fix)];
 }
 
-function findPaused({ container: { name, state } }: ContainerDetails): readonly Finding[] {
-  if (state !== 'paused') return [];
+function findPaused({ container: { name }, problem }: JudgedContainer): readonly Finding[] {
+  if (problem !== 'paused') return [];
   const evidence = whereToInspect('paused', name);
   const fix = `docker unpause ${name}`;
   return [createFinding('containers.not-running', 'bad', name, 'the container is paused', evidence, fix)];
@@ -194,20 +198,19 @@ const exitCodeDescriptions: Readonly<Record<number, string>> = {
   143: 'the container was stopped',
 };
 
-function findStopped(details: ContainerDetails, { lastLogLines, stackState }: DoctorFacts): readonly Finding[] {
-  const { container, startError, oomKilled } = details;
-  const { name, state, exitCode } = container;
+function findStopped(judged: JudgedContainer, { lastLogLines, stackState }: DoctorFacts): readonly Finding[] {
+  const { container, problem, startError, oomKilled } = judged;
+  const { name, exitCode } = container;
   const evidence = whereToInspect('state', name);
   const hasFailed = startError !== undefined || isErrorExit(exitCode);
   const fix = hasFailed ? adviseOnFailure(container.service ?? name, startError) : `docker start ${name}`;
-  if (state === 'created') {
-    const problem = startError === undefined ? 'was created but never started' : `failed to start: ${startError}`;
-    return [createFinding('containers.not-running', 'bad', name, `the container ${problem}`, evidence, fix)];
+  if (problem === 'created') {
+    const outcome = startError === undefined ? 'was created but never started' : `failed to start: ${startError}`;
+    return [createFinding('containers.not-running', 'bad', name, `the container ${outcome}`, evidence, fix)];
   }
 
-  // Another check reports OOM kills. A one-off task that exited with 0 is fine.
-  const isFinishedTask = exitCode === 0 && recogniseContainerRole(details) === null;
-  if ((state !== 'exited' && state !== 'dead') || oomKilled || isFinishedTask) return [];
+  // Another check reports OOM kills.
+  if ((problem !== 'exited' && problem !== 'dead') || oomKilled) return [];
 
   const summary = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
   const exitEvidence = `${evidence}.ExitCode`;
@@ -222,16 +225,14 @@ function findStopped(details: ContainerDetails, { lastLogLines, stackState }: Do
 /** The included stack's health checks pass within a minute; a custom stack's first start may take longer. */
 const maxStartingMs = 300_000;
 
-function findUnhealthy({ container }: ContainerDetails, now: number | null): readonly Finding[] {
-  const { name, state, health, startedAt } = container;
-  if (state !== 'running') return [];
-
+function findUnhealthy({ container, problem }: JudgedContainer, now: number | null): readonly Finding[] {
+  const { name, startedAt } = container;
   const fix = healthLogCommand(name);
   const evidence = whereToInspect('health', name);
-  if (health === 'unhealthy')
+  if (problem === 'unhealthy')
     return [createFinding('containers.unhealthy', 'bad', name, 'the health check is failing', evidence, fix)];
 
-  if (health !== 'starting' || now === null || startedAt === null) return [];
+  if (problem !== 'starting' || now === null || startedAt === null) return [];
   const age = now - startedAt;
   if (age < maxStartingMs) return [];
 

@@ -1,14 +1,12 @@
 import { clip, plural } from '../base/format.ts';
 import { findLastError } from '../logs/last-error.ts';
 import type { Finding } from '../model/finding.ts';
-import type { ContainerRow, Report } from '../model/report.ts';
-import { assignReplicaNames } from '../platform/replicas.ts';
-import { formatContainerLabel } from '../stack/container-rules.ts';
 import { findCopySource } from '../systems/advice/copy-source.ts';
 import { isCrashLooping } from '../systems/advice/facts-logs.ts';
 import { findCrashCause, knownCrashCauses } from '../systems/advice/restart-causes.ts';
 import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
+import { type JudgedContainer, judgeContainers } from './judged-containers.ts';
 import { explainOutage } from './same-problem.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
@@ -28,19 +26,15 @@ export const crashLoopChecks: readonly DoctorCheck[] = [
  * A container's `lastLogLines` are undefined if its log was not requested, and null if it could not be read. They also
  * exist for stopped containers and broken replicas, which other checks report.
  */
-function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts): readonly Finding[] {
-  return assignReplicaNames(containers).flatMap(({ container }) => {
-    const { name, service, replica, restarts, startedAt } = container;
+function findRestartLoops(facts: DoctorFacts): readonly Finding[] {
+  const { lastLogLines, stackState } = facts;
+  return judgeContainers(facts).flatMap((judged) => {
+    const { name, service, replica, restarts, exitCode } = judged.container;
     const lines = lastLogLines[name];
-    if (lines === undefined || !isCrashLooping(container, stackState?.snapshot.at ?? startedAt ?? 0)) return [];
-    // A worker may be restarted by design, and an application may have got over its crashes.
-    const row = stackState?.report.containers.find((candidate) => candidate.name === name);
-    if (row?.role === null && stackState?.snapshot.evidence?.services && !isRestartProblem(row, stackState.report))
-      return [];
+    if (lines === undefined || !isLooping(judged, facts)) return [];
 
     const crash = findCrashCause(lines ?? [], knownCrashCauses, findCopySource(stackState?.report, name));
-    const polled = stackState?.snapshot.containers.find((candidate) => candidate.name === name);
-    const cause = crash?.cause ?? describeExit(polled?.exitCode ?? container.exitCode);
+    const cause = crash?.cause ?? describeExit(exitCode);
     const line = crash?.line ?? findLastError(lines ?? []) ?? lines?.at(-1);
     const noLogText =
       lines === null ? 'cannot read the container’s log' : 'the container logged nothing before it exited';
@@ -52,11 +46,13 @@ function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts)
   });
 }
 
-const isRestartProblem = (row: ContainerRow, { verdict }: Report): boolean =>
-  verdict.reasons.some(
-    ({ code, member, members = [member] }) =>
-      code === 'containers.not-running' && members.includes(formatContainerLabel(row)),
-  );
+/** The judge sees a loop between two crashes only from the exits that an inspection has observed, and a member has none. */
+function isLooping({ container, problem }: JudgedContainer, { stackState }: DoctorFacts): boolean {
+  const isObserved = container.role === null && stackState?.snapshot.evidence?.services !== undefined;
+  if (problem === 'restarting') return true;
+  if (isObserved || container.state !== 'running') return false;
+  return isCrashLooping(container, stackState?.snapshot.at ?? container.startedAt ?? 0);
+}
 
 /** The exit codes of a shell that cannot run its command (POSIX, Shell Command Language, 2.8.2). */
 const shellExitDescriptions: Readonly<Record<number, string>> = {

@@ -37,7 +37,7 @@ export function suggestFixForReason(reason: Finding, { report, findings, allowsA
   const isStopped = row.state === 'exited' || row.state === 'created';
   const wouldFailAgain = Boolean(reason.evidence?.length) || isErrorExit(row.exitCode);
   if (isStopped && wouldFailAgain) return adviseOnFailure(row.replica ?? row.service ?? row.name);
-  return suggestContainerFix(row, allowsActions, isShippedStack(report));
+  return suggestContainerFix(row, allowsActions);
 }
 
 /** Suggests a fix for an engine problem. Returns null if the engine is connected but its containers cannot be read. */
@@ -65,12 +65,8 @@ function findContainer({ system, member }: Subject, report: Report): ContainerRo
   return report.containers.find((row) => row.name === name || row.replica === name || row.service === name);
 }
 
-/** Recognizes the included stack by the images of its remaining containers. */
-const isShippedStack = ({ containers }: Report): boolean =>
-  containers.some(({ image }) => /(^|\/)paws-top\//.test(image));
-
-function suggestContainerFix(row: ContainerRow, allowsActions: boolean, isShipped: boolean): string | null {
-  const { name, service, state, health } = row;
+function suggestContainerFix(row: ContainerRow, allowsActions: boolean): string | null {
+  const { name, state, health } = row;
   const withShortcut = (key: string, command: string) =>
     allowsActions ? `press ${key} on its row, or run ${command}` : command;
   // `docker start` ignores dependencies, and starts nothing that waits for a job.
@@ -82,10 +78,6 @@ function suggestContainerFix(row: ContainerRow, allowsActions: boolean, isShippe
     case 'exited':
     case 'dead':
       return withShortcut('S', `docker start ${name}`);
-    case 'missing': {
-      const command = isShipped ? 'paws-top up' : `docker compose up --detach ${service ?? name}`;
-      return `run ${command} to recreate it`;
-    }
     case 'restarting':
       return 'press l to see why it exits';
     default:

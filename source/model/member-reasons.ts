@@ -1,6 +1,6 @@
 import { formatList, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../base/levels.ts';
-import type { Container, SystemName } from '../base/topology.ts';
+import type { SystemName } from '../base/topology.ts';
 import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
@@ -80,7 +80,7 @@ export function memberProblemReasons<M extends AnyMember>(
           custom.level,
           member.name,
           text + custom.ending,
-          adviceOf(custom) ?? adviseIfMissing(member.containerInfo),
+          adviceOf(custom) ?? member.fixIfMissing,
         ),
       );
       continue;
@@ -97,7 +97,7 @@ export function memberProblemReasons<M extends AnyMember>(
         isUnknown ? 'unknown' : 'degraded',
         member.name,
         text + ending,
-        adviseIfMissing(member.containerInfo) ?? adviseOnRejection(member),
+        member.fixIfMissing ?? adviseOnRejection(member),
       ),
     );
   }
@@ -133,15 +133,6 @@ export function proxyProblemReasons<M extends AnyMember>(
         ? { level: 'down', ending: '; its clients cannot connect' }
         : null,
   });
-}
-
-/** The general fixes say to read the log and to start the container, and a missing one has neither. */
-export function adviseIfMissing(container: Container | null): string | undefined {
-  if (container?.state !== 'missing') return undefined;
-  const { hasController, service } = container;
-  if (hasController) return 'Its orchestrator should create it again. If it does not, read the events: paws-top events';
-  if (service === null) return 'Create its container again.';
-  return `Create it again: docker compose up --detach --no-recreate ${sanitizeLine(service)} (for the included stack: paws-top up)`;
 }
 
 /** A server that rejects our address needs neither the password nor the port that the general fixes name. */

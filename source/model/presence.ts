@@ -1,6 +1,7 @@
 import { type ErrorFields, errorCodeOf } from '../base/errors.ts';
 import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
 import { type Reading, readingAgeMs } from '../base/reading.ts';
+import { quoteForShell } from '../base/shell.ts';
 import type { Container } from '../base/topology.ts';
 import type { ProbedMember } from './by-system.ts';
 import type { MemberRowBase } from './report.ts';
@@ -22,6 +23,7 @@ export type MemberWithAvailability<P extends ProbedMember<unknown>> = P & {
   readonly status: NonNullable<P['reading']['value']> | null;
   /** The time since the last response; null if there has been none. */
   readonly silentMs: number | null;
+  readonly fixIfMissing?: string | undefined;
 };
 
 export function addMemberAvailability<P extends ProbedMember<unknown>>(
@@ -34,8 +36,32 @@ export function addMemberAvailability<P extends ProbedMember<unknown>>(
     const presence = classifyAvailability(member.reading, containerInfo);
     const isTrusted = presence === 'current' || presence === 'late';
     const status = (isTrusted ? member.reading.value : null) as MemberWithAvailability<P>['status'];
-    return { ...member, containerInfo, presence, status, silentMs: readingAgeMs(member.reading, snapshot.at) };
+    const silentMs = readingAgeMs(member.reading, snapshot.at);
+    const fixIfMissing = adviseIfMissing(containerInfo, snapshot);
+    return { ...member, containerInfo, presence, status, silentMs, fixIfMissing };
   });
+}
+
+/** The general fixes say to read the log and to start the container, and a missing one has neither. */
+export function adviseIfMissing(container: Container | null, snapshot: Snapshot): string | undefined {
+  if (container?.state !== 'missing') return undefined;
+  const { hasController, service } = container;
+  if (hasController) return 'Its orchestrator should create it again. If it does not, read the events: paws-top events';
+
+  const command = findUpCommand(snapshot);
+  if (service === null || command === null) return 'Create its container again.';
+  // The included stack is started by profile, and has no `--service`.
+  const selection = snapshot.project?.isShipped ? '' : ` --service ${toArgument(service)}`;
+  return `Create it again: ${command}${selection}`;
+}
+
+const toArgument = (name: string): string => quoteForShell(sanitizeLine(name));
+
+/** Returns the command that applies this stack's files and keeps its profile; null if the files are unknown. */
+export function findUpCommand({ project, stack, profile }: Snapshot): string | null {
+  if (!project?.isShipped) return project?.upCommand === undefined ? null : sanitizeLine(project.upCommand);
+  const command = profile === null ? 'paws-top up' : `paws-top up ${toArgument(profile)}`;
+  return `${command} --project ${toArgument(stack)}`;
 }
 
 /** Determines a member's availability from its reading and its container. `container` is null if it is unknown. */

@@ -4,8 +4,8 @@ import { emptyReading } from '../base/reading.ts';
 import { displayName } from '../base/replicas.ts';
 import type { ServiceFacts } from '../base/topology.ts';
 import type { Finding } from '../model/finding.ts';
-import { adviseIfMissing, createReason } from '../model/member-reasons.ts';
-import { rowErrorFields } from '../model/presence.ts';
+import { createReason } from '../model/member-reasons.ts';
+import { adviseIfMissing, rowErrorFields } from '../model/presence.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { ServiceState } from '../model/service.ts';
 import type { Snapshot } from '../model/snapshot.ts';
@@ -25,7 +25,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
   return {
     rows: judged.map(({ input, state }) => containerRow(input.container, state, snapshot.at)),
     reasons: [
-      ...toReasons(remarks, upCommandOf(snapshot)),
+      ...toReasons(remarks, snapshot),
       ...findNoticeReasons(snapshot.containers),
       ...snapshot.containers.flatMap(findMisroutedPortReasons),
     ],
@@ -78,10 +78,10 @@ export const formatContainerLabel = (
 type Remark = ServiceRemark & { readonly container: SnapshotContainer };
 
 /** More than three containers with the same problem and fix share one reason. */
-function toReasons(remarks: readonly Remark[], upCommand: string): readonly Finding[] {
+function toReasons(remarks: readonly Remark[], snapshot: Snapshot): readonly Finding[] {
   return [...Map.groupBy(remarks, ({ text, fix }) => `${text}\n${fix}`).values()].flatMap((group) => {
     const [first] = group;
-    if (first === undefined || group.length <= 3) return group.map((remark) => toReason(remark, upCommand));
+    if (first === undefined || group.length <= 3) return group.map((remark) => toReason(remark, snapshot));
 
     const labels = group.map(({ container }) => formatContainerLabel(container));
     const text = sanitizeLine(`each of ${labels.length} containers (${formatList(labels)}) ${first.text}`);
@@ -89,8 +89,8 @@ function toReasons(remarks: readonly Remark[], upCommand: string): readonly Find
   });
 }
 
-function toReason(remark: Remark, upCommand: string): Finding {
-  const { code, level, text, container, fix = adviseOnContainer(container, upCommand) } = remark;
+function toReason(remark: Remark, snapshot: Snapshot): Finding {
+  const { code, level, text, container, fix = adviseOnContainer(container, snapshot) } = remark;
   const label = formatContainerLabel(container);
   return { ...createReason(code, level, label, sanitizeLine(`${label} ${text}`), fix), ...quoteError(remark) };
 }
@@ -98,9 +98,9 @@ function toReason(remark: Remark, upCommand: string): Finding {
 const quoteError = ({ container, loggedError }: Remark): Pick<Finding, 'evidence'> =>
   loggedError ? { evidence: [`${formatContainerLabel(container)} logs: ${sanitizeLine(loggedError)}`] } : {};
 
-function adviseOnContainer(container: SnapshotContainer, upCommand: string): string | undefined {
-  if (!container.isJob || container.state !== 'exited') return adviseIfMissing(container);
-  return `Correct the cause, then run the job and what waits for it: ${upCommand}`;
+function adviseOnContainer(container: SnapshotContainer, snapshot: Snapshot): string | undefined {
+  if (!container.isJob || container.state !== 'exited') return adviseIfMissing(container, snapshot);
+  return `Correct the cause, then run the job and what waits for it: ${upCommandOf(snapshot)}`;
 }
 
 function containerRow(container: SnapshotContainer, serviceState: ServiceState, now: number): ContainerRow {

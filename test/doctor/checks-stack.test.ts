@@ -95,7 +95,7 @@ test('without Sentinels, a missing masterauth is only a warning and replica prio
   const facts = healthyFacts();
   facts.sentinel = [];
   if (facts.stackState) facts.stackState.snapshot.sentinel = null;
-  for (const node of facts.redis) Object.assign(node.config, { 'replica-priority': '0' });
+  for (const { member } of facts.redis) recordedStatusOf(facts, 'redis', member).neverMaster = true;
   recordedMember(facts.redis, 'redis1').masterauthSet = false;
   const diagnosis = evaluateChecks(facts as DoctorFacts, stackChecks, { at: 0, tookMs: 0 });
   const levels = diagnosis.findings.map(({ check, level }) => [check, level]);

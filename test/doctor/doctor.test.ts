@@ -123,16 +123,6 @@ test('a hint prefers the doctor’s finding for the same member, matched by memb
   expect(hints(member, true, withContainerFields('etcd1', { state: 'paused' }))[0]).toBe('the command (D)');
 });
 
-test('the hint for a missing container is paws-top up for the included stack, and docker compose up otherwise', () => {
-  const foreign: Modifier = (snapshot) => ({
-    ...snapshot,
-    containers: snapshot.containers.map((each) => ({ ...each, image: 'redis' })),
-  });
-  const gone = withContainerFields('redis2', { state: 'missing' });
-  expect(hints([], true, gone)[0]).toContain('paws-top up');
-  expect(hints([], true, gone, foreign)[0]).toContain('docker compose up --detach redis2');
-});
-
 test('the hint suggests starting the engine if there is none, and otherwise starting a stack', () => {
   const emptyStack: Modifier = (snapshot) => ({
     ...snapshot,

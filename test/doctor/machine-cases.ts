@@ -86,12 +86,19 @@ function withContainer(service: string, change: (each: ContainerDetails) => Part
   return { ...healthyMachine, containers: changed };
 }
 
-const inState = (service: string, container: Partial<ContainerDetails['container']>, more = {}): DoctorFacts =>
-  withContainer(service, (each) => ({
+/** Changes a container both as the monitor and as the doctor see it. */
+export const inState = (
+  service: string,
+  container: Partial<Snapshot['containers'][number]>,
+  more = {},
+): DoctorFacts => ({
+  ...withContainer(service, (each) => ({
     ...(container.state === undefined || container.state === 'paused' ? {} : { pid: null }),
     ...more,
     container: { ...each.container, ...container },
-  }));
+  })),
+  stackState: withSnapshotChanges(withContainerFields(service, container)).stackState,
+});
 
 const withEnv = (env: Readonly<Record<string, string>>, argv?: readonly string[]): DoctorFacts =>
   withContainer('patroni1', (each) => ({ env: { ...each.env, ...env }, ...(argv === undefined ? {} : { argv }) }));

@@ -55,7 +55,15 @@ const breakReplicaLink = (facts: DraftFacts, lines: string[]) => {
   facts.lastLogLines[row?.container ?? ''] = lines;
 };
 
-const unusedSlot = (name: string) => ({ name, active: false, walStatus: 'extended', heldBytes: null, since: null });
+const unusedSlot = (name: string) => ({
+  name,
+  active: false,
+  walStatus: 'extended',
+  heldBytes: null,
+  since: null,
+  database: null,
+  plugin: null,
+});
 
 /** A replica whose link has since recovered, on a machine that is too busy to answer. */
 export const recoveredSlowReplica = alteredFacts((facts) => {
@@ -215,11 +223,14 @@ export const stackCases: readonly DoctorCase[] = [
       recordedMember(patroni, replica).pendingRestart = {};
     },
   ),
-  doctorCase('patroni.paused', 'the configuration sets pause', ['bad', null, /maintenance mode/], (facts) =>
-    changePatroniConfig(facts, { pause: true }),
-  ),
+  doctorCase('patroni.paused', 'the configuration sets pause', ['bad', null, /maintenance mode/], (facts) => {
+    for (const { member } of facts.patroni)
+      Object.assign(recordedStatusOf(facts, 'patroni', member).cluster ?? {}, { paused: true });
+    recomputeReport(facts);
+  }),
   doctorCase('patroni.paused', 'a member reports the pause', ['bad', null, /maintenance mode/], (facts) => {
     recordedStatusOf(facts, 'patroni', replica).paused = true;
+    recomputeReport(facts);
   }),
   doctorCase(
     'patroni.nofailover',
@@ -307,8 +318,9 @@ export const stackCases: readonly DoctorCase[] = [
     'every replica has priority 0',
     ['bad', null, /replica-priority .*0 .*redis\d and redis\d$/],
     (facts) => {
-      for (const { member, config } of facts.redis) {
-        if (recordedStatusOf(facts, 'redis', member).role === 'slave') config['replica-priority'] = '0';
+      for (const { member } of facts.redis) {
+        const status = recordedStatusOf(facts, 'redis', member);
+        if (status.role === 'slave') status.neverMaster = true;
       }
     },
   ),
@@ -407,15 +419,17 @@ export const stackCases: readonly DoctorCase[] = [
   ),
   doctorCase('sentinel.tilt', 'a Sentinel is in TILT mode', ['warning', 'sentinel2', /TILT/], (facts) => {
     recordedStatusOf(facts, 'sentinel', 'sentinel2').tilt = true;
+    recomputeReport(facts);
   }),
   doctorCase(
     'sentinel.masters-differ',
     'one of three Sentinels disagrees',
-    ['bad', null, /sentinel3 \w+ 10\.9\.9\.9:6379, .* redis\d$/],
+    ['bad', null, / redis\d; sentinel3 \w+ 10\.9\.9\.9:6379$/],
     (facts) => {
       for (const each of recordedStatusOf(facts, 'sentinel', 'sentinel3').masters as { address: string }[]) {
         each.address = '10.9.9.9:6379';
       }
+      recomputeReport(facts);
     },
   ),
   doctorCase(
@@ -484,7 +498,7 @@ export const stackCases: readonly DoctorCase[] = [
     'the log shows the cause',
     ['bad', 'paws-sentinel1-1', /\(7 restarts\): .* resolve/],
     (facts) => {
-      for (const { container } of facts.containers) {
+      for (const container of facts.stackState?.snapshot.containers ?? []) {
         if (container.service === 'sentinel1') Object.assign(container, { state: 'restarting', restarts: 7 });
       }
       facts.lastLogLines['paws-sentinel1-1'] = ["# Can't resolve instance hostname.", 'Failed to configure'];

@@ -12,9 +12,12 @@ import { assessSnapshot } from '../../source/stack/assess.ts';
 import { fillPlaceholders } from '../../source/systems/advice/setting-places.ts';
 import { createFinding } from '../../source/systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
+import { knownPostgresErrors } from '../../source/systems/postgres/inspection/client-probe.ts';
+import { judgeSlot, parseSlots } from '../../source/systems/postgres/probes/status-query.ts';
 import * as h from '../helpers/snapshots.ts';
 import { primary, snapshotOf } from '../systems/postgres/servers.ts';
-import { healthyMachine } from './machine-cases.ts';
+import { alteredFacts } from './healthy.ts';
+import { healthyMachine, inState } from './machine-cases.ts';
 
 function diagnose(snapshot: Snapshot, changes: Partial<DoctorFacts> = {}) {
   const facts = { ...healthyMachine, stackState: { snapshot, report: assessSnapshot(snapshot) }, ...changes };
@@ -189,4 +192,102 @@ test('a placeholder stays if it could stand for several names', () => {
     masters: masters.flatMap((master) => [master, { ...master, name: 'other' }]),
   }));
   expect(fillPlaceholders(fix, undefined, addMaster(h.healthySnapshot()))).toBe(fix);
+});
+
+const listChecks = (facts: DoctorFacts) =>
+  evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 0 }).findings.map(({ check }) => check);
+
+test.each([
+  ['a job that has finished', { state: 'exited', exitCode: 0, isJob: true }, []],
+  ['a job that has failed', { state: 'exited', exitCode: 1, isJob: true }, ['containers.ended']],
+  ['a worker between two rounds', { state: 'restarting', exitCode: 0, restarts: 9, role: null }, []],
+  ['a worker that crashes', { state: 'restarting', exitCode: 1, restarts: 9, role: null }, ['containers.restart-loop']],
+] as const)('the doctor and the verdict agree about %s', (_, container, checks) => {
+  const facts = { ...inState('backend', container), lastLogLines: { 'paws-backend-1': [] } };
+  expect(listChecks(facts)).toEqual(checks);
+  expect(facts.stackState?.report.verdict.level).toBe(checks.length === 0 ? 'ok' : 'degraded');
+});
+
+test('the containers are judged even if the members could not be polled', () => {
+  expect(listChecks({ ...inState('redis2', { state: 'exited', exitCode: 0 }), stackState: null })).toEqual([
+    'containers.ended',
+  ]);
+});
+
+test.each([
+  [{ heldBytes: 50 }, 100, null],
+  [{ heldBytes: 51 }, 100, 'unused'],
+  [{ heldBytes: 51, active: true }, 100, null],
+  [{ heldBytes: 1_000 }, null, null],
+  [{ heldBytes: 1_001 }, null, 'unused'],
+  [{ walStatus: 'lost' }, 100, 'lost'],
+])('the slot %j with the limit %s is %s, also beside an active slot that retains more', (slot, limit, problem) => {
+  const rows = [
+    { name: 'cdc', ...slot },
+    { name: 'slow', active: true, heldBytes: 9_000 },
+  ];
+  const server = parseSlots({ slots: rows, slot_limit: limit, max_wal: 1_000 });
+  expect(server.slots.map((parsed) => judgeSlot(parsed, server))).toEqual([problem, null]);
+
+  const facts = alteredFacts(({ patroni }) => {
+    const slots = server.slots.map((parsed) => ({ ...parsed, since: null }));
+    for (const { postgres } of patroni) Object.assign(postgres ?? {}, server, { slots });
+  });
+  const findings = doctorChecks.find(({ id }) => id === 'patroni.slots')?.find(facts);
+  expect(findings?.map(({ code }) => code)).toEqual(problem === null ? [] : [`patroni.slot-${problem}`]);
+});
+
+const projectFacts = { profiles: [], inactiveServices: [] };
+const ownProject = { project: { ...projectFacts, upCommand: 'paws-top up . --env-file ci.env' } };
+const includedStack = { stack: 'second', profile: 'proxy', project: { ...projectFacts, isShipped: true } } as const;
+
+test.each([
+  ['redis2', ownProject, 'Create it again: paws-top up . --env-file ci.env --service redis2'],
+  ['backend', ownProject, 'Create it again: paws-top up . --env-file ci.env --service backend'],
+  ['redis2', includedStack, 'Create it again: paws-top up proxy --project second'],
+  ['redis2', {}, 'Create its container again.'],
+])('the fix for a missing %s selects the watched project: %j', (member, fields, fix) => {
+  const snapshot = h.withChanges(h.healthySnapshot(fields), h.withContainerFields(member, { state: 'missing' }));
+  expect(assessSnapshot(snapshot).verdict.reasons).toContainEqual(expect.objectContaining({ member, fix }));
+});
+
+test.each([
+  ['paws-top up .', ownProject, 'paws-top up . --env-file ci.env'],
+  ['paws-top up', includedStack, 'paws-top up proxy --project second'],
+])('"%s" in a general fix selects the watched project, once', (general, fields, command) => {
+  for (const fix of [general, command])
+    expect(fillPlaceholders(fix, undefined, h.healthySnapshot(fields))).toBe(command);
+});
+
+test('the replica to reload is named if there is no choice', () => {
+  const fix = 'patronictl reload CLUSTER MEMBER';
+  const three = h.healthySnapshot();
+  const two = { ...three, patroni: three.patroni?.slice(0, 2) ?? null };
+  expect(fillPlaceholders(fix, undefined, three)).toBe('patronictl reload paws MEMBER');
+  expect(fillPlaceholders(fix, undefined, two)).toBe('patronictl reload paws patroni1');
+});
+
+test.each([
+  ['default_transaction_read_only is on for the database My shop', 'ALTER DATABASE "My shop" RESET'],
+  ['too many connections for role "App"', 'ALTER ROLE "App" CONNECTION LIMIT'],
+  ['too many connections for database "Shop"', 'ALTER DATABASE "Shop" CONNECTION LIMIT'],
+  ['the password has expired for role "App"', 'ALTER ROLE "App" VALID UNTIL'],
+  ['role "a"; b" is not permitted to log in', 'ALTER ROLE "a""; b" LOGIN'],
+  ['permission denied for database "Shop"', 'GRANT CONNECT ON DATABASE "Shop"'],
+  ['database "Shop" is not currently accepting connections', 'ALTER DATABASE "Shop" ALLOW_CONNECTIONS'],
+])('the fix for the error %s has the name', (detail, sql) => {
+  const fix = knownPostgresErrors.find(({ pattern }) => pattern.test(detail))?.fix;
+  expect(typeof fix === 'function' && fix(detail)).toContain(sql);
+});
+
+test('the fix for logical slots has each slot, with its database and plugin', () => {
+  const facts = alteredFacts(({ stackState, patroni }) => {
+    const leader = stackState?.snapshot.patroni?.find(({ name }) => name === stackState.report.patroni?.leader);
+    Object.assign(leader?.postgres.value ?? {}, { logicalSlots: ['cdc', 'unread'] });
+    const server = parseSlots({ slots: [{ name: 'cdc', database: 'my shop', plugin: 'pgoutput' }] });
+    for (const { postgres } of patroni) Object.assign(postgres ?? {}, server);
+  });
+  const [finding] = doctorChecks.find(({ id }) => id === 'patroni.logical-slots')?.find(facts) ?? [];
+  expect(finding?.fix).toContain("--set 'slots.cdc.database=my shop' --set slots.cdc.plugin=pgoutput");
+  expect(finding?.fix).toContain('--set slots.unread.database=DATABASE');
 });

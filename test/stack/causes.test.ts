@@ -202,7 +202,11 @@ test('the doctor begins with the root cause, and folds its consequences under it
   const snapshot = h.withChanges(h.healthySnapshot(), ...quorumLost, explained(denied));
   const facts = { ...healthyMachine, stackState: { snapshot, report: assessSnapshot(snapshot) } };
   const { findings } = evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 0 });
-  expect(findings[0]).toMatchObject({ level: 'bad', subject: 'etcd1', how: expect.stringContaining(denied.quote) });
+  expect(findings[0]).toMatchObject({
+    level: 'bad',
+    subject: 'paws-etcd1-1',
+    how: expect.stringContaining(denied.quote),
+  });
 
   const labels = formatFindings(findings)[0]?.map(({ label }) => label);
   expect(labels?.filter((label) => label === 'effect')).toHaveLength(5);

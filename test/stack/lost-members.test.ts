@@ -34,5 +34,7 @@ test('a second loss within an incident does not repeat the verdict', () => {
 });
 
 test('the fix for a missing container creates it', () => {
-  expect(assess([missing(first)]).verdict.reasons[0]?.fix).toMatch(new RegExp(`compose up .*${first}`));
+  const project = { profiles: [], inactiveServices: [], upCommand: 'paws-top up --project shop' };
+  const { verdict } = assessSnapshot(withChanges(healthySnapshot({ project }), missing(first)));
+  expect(verdict.reasons[0]?.fix).toContain(`paws-top up --project shop --service ${first}`);
 });

@@ -84,7 +84,8 @@ export function entryPointReasons(rows: readonly EntryPointRow[], knownErrors: r
       const where = [name, login].filter((part) => part !== null).join(', ');
       const text = `${member} (${where}): ${knownError?.cause ?? 'a new client fails'}: ${detail}`;
       const reason = createReason(`${system}.entry-point-failed`, level, member, sanitizeLine(text));
-      return { ...reason, fix: knownError?.fix ?? `${defaultFix} ${member}` };
+      const fix = knownError?.fix ?? `${defaultFix} ${member}`;
+      return { ...reason, fix: typeof fix === 'string' ? fix : fix(sanitizeLine(detail ?? '')) };
     });
 }
 

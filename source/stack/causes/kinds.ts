@@ -62,3 +62,14 @@ const kindsByCode = new Map(
 
 export const kindOf = ({ code }: FindingId): Kind | undefined =>
   kindsByCode.get(code) ?? kindsByCode.get(conditionOf(code));
+
+/** How the verdict reports a failed poll of a leader, of the database behind a manager, or of all members. */
+const failedPollConditions: readonly string[] = [
+  'leader-down',
+  'postgres-refused',
+  'postgres-unavailable',
+  'state-unknown',
+];
+
+/** These span several kinds. Any other failed poll has the code that `diagnoseMember` gives it. */
+export const restatesFailedPoll = ({ code }: FindingId): boolean => failedPollConditions.includes(conditionOf(code));

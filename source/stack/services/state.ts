@@ -27,16 +27,20 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
   if (state === 'exited' && isJob)
     return exitCode === 0
       ? { state: 'finished', remarks: [] }
-      : toProblem('failing', `is a job that failed (exit ${exitCode})`);
+      : { ...toProblem('failing', `is a job that failed (exit ${exitCode})`), problem: state };
 
   const hasEndedWell = exitCode === 0 && role === null;
   if (hasEndedWell && state === 'exited') return judgeCleanExit(input);
   if (hasEndedWell && state === 'restarting' && endsByDesign(input)) return { state: 'running', remarks: [] };
 
-  const text = describeContainerProblem(container);
-  if (state === 'created') return toProblem(container.waitsFor === undefined ? 'stopped' : 'starting', text);
+  return { ...toProblem(classifyNotRunning(input), describeContainerProblem(container)), problem: state };
+}
+
+function classifyNotRunning({ container, isProjectStopped }: ServiceInput): ServiceState {
+  const { state, exitCode, waitsFor } = container;
+  if (state === 'created') return waitsFor === undefined ? 'stopped' : 'starting';
   const wasStopped = state === 'exited' && (exitCode === 0 || stopExitCodes.includes(exitCode));
-  return toProblem(wasStopped || input.isProjectStopped ? 'stopped' : 'failing', text);
+  return wasStopped || isProjectStopped ? 'stopped' : 'failing';
 }
 
 /** A worker may end after each round, and leave its next start to the engine. A server that ends at once never serves. */
@@ -76,17 +80,18 @@ function judgeCleanExit({ container, observed, dependents = [], isProjectStopped
 function judgeRunning(input: ServiceInput): ServiceJudgement {
   const { container, observed } = input;
   const crash = observed === undefined ? null : describeCrash(input, observed);
-  if (crash?.level === 'degraded') return { state: 'failing', remarks: [crash] };
+  if (crash?.level === 'degraded') return { state: 'failing', remarks: [crash], problem: 'restarting' };
 
   const unobserved = { state: input.isAnswering ? 'serving' : 'running', remarks: [] } as const;
   const byPorts = observed === undefined || container.isJob ? unobserved : judgePorts({ ...input, observed });
   const failures = byPorts.state === 'failing' ? byPorts.remarks : [];
   if (container.health === 'unhealthy') {
     const text = 'is running, but its health check fails';
-    return { state: 'failing', remarks: [...failures, { code: 'containers.unhealthy', level: 'degraded', text }] };
+    const remark: ServiceRemark = { code: 'containers.unhealthy', level: 'degraded', text };
+    return { state: 'failing', remarks: [...failures, remark], problem: 'unhealthy' };
   }
   if (container.health === 'starting' && failures.length === 0)
-    return toProblem('starting', 'is starting', { code: 'containers.starting' });
+    return { ...toProblem('starting', 'is starting', { code: 'containers.starting' }), problem: 'starting' };
   if (crash !== null && byPorts.state === 'starting' && observed?.closedMs === null)
     return toProblem('starting', 'has crashed, and does not listen again yet', { loggedError: crash.loggedError });
   if (input.hasFailingWork) return { state: 'failing', remarks: failures };

@@ -210,5 +210,5 @@ export function findStalePidFix(line: string, { env, container }: ContainerDetai
 function fillPlaceholder(text: string, pattern: RegExp, line: string): string {
   const [, ...groups] = pattern.exec(line) ?? [];
   const captured = groups.find((group) => group !== undefined) ?? '';
-  return text.replace('$1', () => captured).replace(/[: ]+$/, '');
+  return text.replaceAll('$1', () => captured).replace(/[: ]+$/, '');
 }

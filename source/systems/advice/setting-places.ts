@@ -1,5 +1,6 @@
 import { formatList } from '../../base/format.ts';
 import type { Member } from '../../base/topology.ts';
+import { findUpCommand } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 
 /** Where a setting must be changed for the change to take effect and to last. */
@@ -30,11 +31,16 @@ export function locateCommandLineSettings(
 }
 
 /** A general fix, such as one from the manual, has placeholders. Those that can have only one value are filled in. */
-export function fillPlaceholders(fix: string, member: string | undefined, { patroni, sentinel }: Snapshot): string {
+export function fillPlaceholders(fix: string, member: string | undefined, snapshot: Snapshot): string {
+  const { patroni, sentinel } = snapshot;
   const scopes = narrowTo(member, patroni).map(({ reading }) => reading.value?.scope);
   const masters = narrowTo(member, sentinel).flatMap(({ reading }) => reading.value?.masters ?? []);
   const masterNames = masters.map(({ name }) => name);
+  const replicas = narrowTo(member, patroni).filter(({ reading }) => reading.value?.role === 'replica');
+  const replicaNames = replicas.map(({ reading }) => reading.value?.name);
   return fix
+    .replace(/paws-top up(?: \.)?$/gm, (general) => findUpCommand(snapshot) ?? general)
+    .replace(/(?<=patronictl reload CLUSTER )MEMBER\b/g, (placeholder) => findOnlyValue(replicaNames) ?? placeholder)
     .replace(/(?<=patronictl \w+ )CLUSTER\b/g, (placeholder) => findOnlyValue(scopes) ?? placeholder)
     .replace(/(?<=SENTINEL [A-Z]+ )NAME\b/g, (placeholder) => findOnlyValue(masterNames) ?? placeholder);
 }

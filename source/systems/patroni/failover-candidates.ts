@@ -71,15 +71,19 @@ export function promotionReasons(
   leader: PatroniNode | null,
   isDcsLost: boolean,
 ): readonly Finding[] {
-  const replicas = members
-    .filter(({ name }) => leader?.presence === 'current' && name !== leader.name)
-    .map((row) => ({ name: row.name, setting: hasNofailoverTag(row) ? 'nofailover is set' : null }));
+  const replicas = members.filter(({ name }) => leader?.presence === 'current' && name !== leader.name);
+  return [...taggedReplicaReasons(replicas), ...replicaPromotionReasons(nodes, members, leader, isDcsLost)];
+}
+
+/** Reports a cluster whose replicas are all tagged nofailover. */
+export function taggedReplicaReasons(replicas: readonly Pick<PatroniRow, 'name' | 'tags'>[]): readonly Finding[] {
+  const exclusions = replicas.map((row) => ({
+    name: row.name,
+    setting: hasNofailoverTag(row) ? 'nofailover is set' : null,
+  }));
   const fix =
     'Remove the nofailover tag from the configuration of a replica and reload it: patronictl reload CLUSTER MEMBER.';
-  return [
-    ...noCandidateReasons('patroni', replicas, fix),
-    ...replicaPromotionReasons(nodes, members, leader, isDcsLost),
-  ];
+  return noCandidateReasons('patroni', exclusions, fix);
 }
 
 function replicaPromotionReasons(

@@ -241,3 +241,20 @@ export type PostgresReport = {
   readonly canLose: number;
   readonly members: readonly PostgresRow[];
 };
+
+/** A row of pg_replication_slots. Only a logical slot has a database and a plugin. */
+export type ReplicationSlot = {
+  readonly name: string;
+  readonly active: boolean;
+  readonly walStatus: string | null;
+  readonly heldBytes: number | null;
+  readonly database: string | null;
+  readonly plugin: string | null;
+};
+
+export type ServerSlots = {
+  readonly slots: readonly ReplicationSlot[];
+  /** The maximum WAL that a slot may retain; null if unlimited. */
+  readonly slotLimitBytes: number | null;
+  readonly maxWalBytes: number | null;
+};

@@ -127,9 +127,10 @@ export const wasMaster = ({ reading }: RedisNode): boolean =>
   reading.value?.role === 'master' || reading.problem?.code === 'rejected.busy-master';
 
 /** Reports a master whose replicas all have priority 0, so that none can be promoted. */
-export function excludedReplicaReasons(nodes: readonly RedisNode[], master: RedisNode): readonly Finding[] {
-  const replicas = nodes
-    .filter((node) => node !== master)
-    .map(({ name, status }) => ({ name, setting: status?.neverMaster ? 'replica-priority is 0' : null }));
-  return noCandidateReasons('redis', replicas, 'CONFIG SET replica-priority 100 on a replica, then CONFIG REWRITE.');
+export function excludedReplicaReasons(replicas: readonly Pick<RedisNode, 'name' | 'status'>[]): readonly Finding[] {
+  const exclusions = replicas.map(({ name, status }) => ({
+    name,
+    setting: status?.neverMaster ? 'replica-priority is 0' : null,
+  }));
+  return noCandidateReasons('redis', exclusions, 'CONFIG SET replica-priority 100 on a replica, then CONFIG REWRITE.');
 }

@@ -173,7 +173,8 @@ function collectReasons(
 
   if (liveMaster !== null) {
     reasons.push(...replicaReasons(nodes, liveMaster, sentinels !== null));
-    if (sentinels !== null && !isMultiMaster) reasons.push(...excludedReplicaReasons(nodes, liveMaster));
+    if (sentinels !== null && !isMultiMaster)
+      reasons.push(...excludedReplicaReasons(nodes.filter((node) => node !== liveMaster)));
   }
 
   reasons.push(...loadingReasons(all, master));

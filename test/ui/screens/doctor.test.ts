@@ -26,6 +26,7 @@ const factsFailing = (check: string): DoctorFacts => {
 /** Facts with a paused container, two default passwords, leftover firewall rules and one item that could not be read. */
 const unhealthyFacts: DoctorFacts = {
   ...factsFailing('machine.address-rules'),
+  stackState: factsFailing('containers.paused').stackState,
   containers: factsFailing('containers.paused').containers.map((each) =>
     /^(redis1|redis2)$/.test(each.container.service ?? '') ? { ...each, env: { REDIS_PASSWORD: 'redis' } } : each,
   ),

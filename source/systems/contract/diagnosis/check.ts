@@ -48,6 +48,20 @@ export function createFinding(
   return code.startsWith('machine.') ? { ...finding, system: 'engine' } : finding;
 }
 
+/** For a check whose problem the verdict decides. Returns the verdict's findings with this code, one for each member. */
+export function restateVerdict(
+  { stackState }: DoctorFacts,
+  code: FindingCode,
+  severity: Severity,
+  evidence: string,
+): readonly CheckFinding[] {
+  const reasons = stackState?.report.verdict.reasons.filter((reason) => reason.code === code) ?? [];
+  return reasons.flatMap((reason) => {
+    const { text, member = null, members = [member] } = reason;
+    return members.map((name) => createFinding(code, severity, name, text, evidence));
+  });
+}
+
 /** A finding and its check, as `doctor --json` prints them. */
 export type DoctorEntry = Pick<DoctorCheck, 'area' | 'what' | 'why' | 'source'> & {
   readonly check: string;

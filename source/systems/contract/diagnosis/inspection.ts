@@ -117,7 +117,8 @@ export type Gauge = Pick<LimitRow, 'member' | 'name' | 'unit' | 'used' | 'limit'
 export type KnownError = {
   readonly pattern: RegExp;
   readonly cause: string;
-  readonly fix: string;
+  /** A function gets the error's text, which may name the role or the database. */
+  readonly fix: string | ((detail: string) => string);
   /** The error may be by design for an application that has all its connections, so the verdict is only degraded. */
   readonly mayBeIntended?: true;
 };

@@ -14,7 +14,7 @@ export const nonStreamingReplicas = (stackState: DoctorFacts['stackState']): rea
 
 const fixes = {
   password:
-    'If the members have different replication passwords, give the replica that of the leader, and restart it. If all have the same, reset the role to it in psql on the leader (key `E`). If it is in their YAML file, use \\password ROLE. If it is in their environment:\n\\getenv it PATRONI_REPLICATION_PASSWORD \\\\ alter role "$1" password :\'it\';',
+    'If the members have different replication passwords, give the replica that of the leader, and restart it. If all have the same, reset the role to it in psql on the leader (key `E`). If it is in their YAML file, use \\password "$1". If it is in their environment:\n\\getenv it PATRONI_REPLICATION_PASSWORD \\\\ alter role "$1" password :\'it\';',
   hba: plainStreamFixes.hba,
   removedWal: patroniRiskyFixes.reinitialise.advise,
   diverged: patroniRiskyFixes.reinitialise.advise,

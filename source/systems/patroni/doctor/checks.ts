@@ -1,12 +1,13 @@
 import { isUnknownRecord, recordOrEmpty } from '../../../base/fields.ts';
-import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
+import { formatBytes, formatDuration, formatList, sanitizeLine } from '../../../base/format.ts';
+import { quoteForShell } from '../../../base/shell.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { countSystemMembers, listProbeResults } from '../../advice/facts-state.ts';
 import { patroniRiskyFixes } from '../../advice/risky-fixes/patroni.ts';
-import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import { createFinding, type DoctorCheck, restateVerdict } from '../../contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import { loadPostgresDoctor } from '../../postgres/index.ts';
-import { hasNofailoverTag } from '../failover-candidates.ts';
+import { taggedReplicaReasons } from '../failover-candidates.ts';
 import { describeSlotLoss, slotsLostByFailover } from '../logical-slots.ts';
 import { parsePatroniSettings } from '../probes/settings.ts';
 import { toSlotName } from '../rows.ts';
@@ -79,14 +80,14 @@ export const patroniChecks: readonly DoctorCheck[] = [
     why: 'In maintenance mode, no replica is promoted when the leader fails.',
     fix: 'Use the action "Maintenance off", or run patronictl resume.',
     source: `${docs}/pause.html`,
-    find: checkMaintenanceMode,
+    find: (facts) => restateVerdict(facts, 'patroni.maintenance', 'bad', 'GET /config: pause'),
   },
   {
     id: 'patroni.nofailover',
     area: 'patroni',
     what: 'a replica is a failover candidate',
     why: 'A member tagged nofailover is never promoted. If all replicas have the tag, failover is impossible.',
-    fix: 'Remove the nofailover tag from the configuration of a replica and reload it: patronictl reload CLUSTER MEMBER.',
+    fix: 'Remove the nofailover tag from the configuration of a replica and reload it.',
     source: `${docs}/yaml_configuration.html (tags)`,
     find: checkFailoverCandidates,
   },
@@ -127,10 +128,9 @@ export const patroniChecks: readonly DoctorCheck[] = [
     why: 'Without its slot, a subscriber or a change data capture tool misses changes and must start over from a new snapshot.',
     fix: 'Add the slot to the `slots` setting: patronictl edit-config',
     source: 'https://patroni.readthedocs.io/en/latest/dynamic_configuration.html (slots)',
-    find({ stackState }) {
+    find({ stackState, patroni }) {
       if (stackState === null) return [];
-      const slot = `slots.${slotsLostByFailover(stackState)[0]}`;
-      const fix = `Let Patroni copy the slot to the replicas:\npatronictl edit-config --set ${slot}.type=logical --set ${slot}.database=DATABASE --set ${slot}.plugin=PLUGIN`;
+      const fix = adviseOnLogicalSlots(slotsLostByFailover(stackState), patroni);
       const how = 'select * from pg_replication_slots; GET /config: slots';
       return describeSlotLoss(stackState).map((text) =>
         createFinding('patroni.logical-slots', 'warning', null, text, how, fix),
@@ -206,30 +206,19 @@ function checkPendingRestart({ member, pendingRestart }: PatroniFacts): readonly
   return [createFinding('patroni.pending-restart', 'warning', member, text, 'GET /patroni: pending_restart')];
 }
 
-function checkMaintenanceMode(facts: DoctorFacts): readonly Finding[] {
-  const results = listProbeResults(facts, 'patroni');
-  const isReportedPaused = results.some(({ status }) => status.paused || status.cluster?.paused === true);
-  const isConfiguredPaused = facts.patroni.some(({ config }) => config?.pause === true);
-  if (!isReportedPaused && !isConfiguredPaused) return [];
-  const text = 'the cluster is in maintenance mode: automatic failover is off';
-  return [createFinding('patroni.maintenance', 'bad', null, text, 'GET /config: pause')];
-}
-
 function checkFailoverCandidates(facts: DoctorFacts): readonly Finding[] {
   const isLeader = (role: string) => /^(primary|master|standby_leader)$/.test(role);
   const results = listProbeResults(facts, 'patroni');
   const replicas = results.filter(({ status }) => !isLeader(status.role));
-  if (replicas.length === 0) return [];
 
   // The tag is deliberate, so it is a problem only if no other replica could take over. While there is a leader, a
   // member that does not answer may be such a replica.
   const isSomeMemberSilent = results.length < countSystemMembers(facts, 'patroni');
   const hasLeader = facts.stackState?.report.patroni?.leader != null;
   if (isSomeMemberSilent && hasLeader) return [];
-  if (replicas.some(({ status }) => !hasNofailoverTag(status))) return [];
 
-  const text = `no replica can be promoted: nofailover is set on ${formatList(replicas.map(({ member }) => member))}`;
-  return [createFinding('patroni.failover-obstacle', 'bad', null, text, 'GET /patroni: tags')];
+  const reasons = taggedReplicaReasons(replicas.map(({ member, status }) => ({ name: member, tags: status.tags })));
+  return reasons.map(({ code, text, fix }) => createFinding(code, 'bad', null, text, 'GET /patroni: tags', fix));
 }
 
 function checkPatronictl({ member, patronictl }: PatroniFacts): readonly Finding[] {
@@ -238,6 +227,16 @@ function checkPatronictl({ member, patronictl }: PatroniFacts): readonly Finding
   const cause = module === undefined ? patronictl.lastOutputLine : `the Python module ${module} is missing`;
   const text = `patronictl does not start: ${cause}`;
   return [createFinding('patroni.patronictl', 'warning', member, text, 'patronictl version, in its container')];
+}
+
+function adviseOnLogicalSlots(names: readonly string[], patroni: readonly PatroniFacts[]): string {
+  const slots = patroni.flatMap(({ postgres }) => postgres?.slots ?? []);
+  const flags = names.flatMap((name) => {
+    const slot = slots.find((candidate) => candidate.name === name);
+    const settings = ['type=logical', `database=${slot?.database ?? 'DATABASE'}`, `plugin=${slot?.plugin ?? 'PLUGIN'}`];
+    return settings.map((setting) => `--set ${quoteForShell(sanitizeLine(`slots.${name}.${setting}`))}`);
+  });
+  return `Let Patroni copy each slot to the replicas:\npatronictl edit-config ${flags.join(' ')}`;
 }
 
 function adviseOnTimeline(member: string): string {

@@ -1,56 +1,36 @@
-import {
-  arrayOrEmpty,
-  isUnknownRecord,
-  numberOrNull,
-  recordOrEmpty,
-  stringOrEmpty,
-  stringOrNull,
-} from '../../../base/fields.ts';
+import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../clients/read-failures.ts';
 import { describeRefusals } from '../client-problems.ts';
 import { querySections, type Sections } from '../probes/sections.ts';
-import { newestWalSql } from '../probes/status-query.ts';
+import { archiveSections, isArchiveFailing } from '../probes/server.ts';
+import { parseSlots, slotsSql } from '../probes/status-query.ts';
 import { withMonitoringClient } from '../query-once.ts';
+import type { ReplicationSlot, ServerSlots } from '../types.ts';
 
 /** The details of a server that only the doctor collects. */
-export type PostgresFacts = {
+export type PostgresFacts = Omit<ServerSlots, 'slots'> & {
   readonly inRecovery: boolean;
   readonly dataChecksums: boolean;
   readonly walLogHints: boolean;
   readonly archiveFailing: boolean;
   /** Values as SHOW prints them, with units. */
   readonly settings: Readonly<Record<string, string>>;
-  readonly slots: readonly {
-    readonly name: string;
-    readonly active: boolean;
-    readonly walStatus: string | null;
-    readonly heldBytes: number | null;
-    /** Approximate time when the slot was last read, in epoch ms; null if unknown. */
-    readonly since: number | null;
-  }[];
-  /** The maximum WAL that a slot may retain; null if unlimited. */
-  readonly slotLimitBytes: number | null;
+  /** `since` is the approximate time when the slot was last read, in epoch ms; null if unknown. */
+  readonly slots: readonly (ReplicationSlot & { readonly since: number | null })[];
 };
 
-/**
- * For PostgreSQL 12–18. Slots are read as JSON, because version 12 has no `wal_status`. Retained WAL is measured
- * from this server's newest WAL: written on a primary, received on a standby.
- */
+/** For PostgreSQL 12–18. */
 const factsSections = {
   'its role': `select pg_is_in_recovery() as in_recovery,
     case when not pg_has_role('pg_read_all_stats', 'usage') then quote_ident(current_user) end as unprivileged_login`,
-  settings: `select json_object_agg(name, current_setting(name)) as settings,
-    nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size', true)), -1)::float8 as slot_limit
+  settings: `select json_object_agg(name, current_setting(name)) as settings
     from pg_settings where name in ('data_checksums', 'wal_log_hints', 'synchronous_commit', 'synchronous_standby_names',
       'max_slot_wal_keep_size', 'max_wal_size', 'wal_keep_size', 'fsync', 'full_page_writes', 'archive_mode', 'wal_level')`,
-  archiving:
-    "select last_failed_time > coalesce(last_archived_time, '-infinity') as archive_failing from pg_stat_archiver",
+  ...archiveSections,
   'WAL files': "select not pg_is_in_recovery() and has_function_privilege('pg_ls_waldir()', 'execute') as lists_wal",
-  'replication slots': `select json_agg(json_build_object('name', slot_name, 'active', active,
-      'walStatus', to_jsonb(slot) ->> 'wal_status', 'heldBytes', pg_wal_lsn_diff(${newestWalSql}, restart_lsn))) as slots
-    from pg_replication_slots as slot`,
+  'replication slots': slotsSql,
 } satisfies Sections;
 
 /** Estimates when each inactive slot was last read, from the modification time of the WAL segment at its position. */
@@ -80,6 +60,7 @@ export const readPostgresFacts = (
 
 function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): PostgresFacts {
   const fields = recordOrEmpty(row);
+  const { slots, ...limits } = parseSlots(fields);
   const since = new Map(inactiveSlots.map(recordOrEmpty).map((slot) => [slot.name, numberOrNull(slot.since)]));
   const settings = Object.fromEntries(
     Object.entries(recordOrEmpty(fields.settings)).map(([name, value]) => [name, stringOrEmpty(value)]),
@@ -89,17 +70,9 @@ function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): Po
     inRecovery: fields.in_recovery === true,
     dataChecksums: settings.data_checksums === 'on',
     walLogHints: settings.wal_log_hints === 'on',
-    archiveFailing: (settings.archive_mode ?? 'off') !== 'off' && fields.archive_failing === true,
+    archiveFailing: isArchiveFailing(fields),
     settings,
-    slots: arrayOrEmpty(fields.slots)
-      .filter(isUnknownRecord)
-      .map((slot) => ({
-        name: stringOrEmpty(slot.name),
-        active: slot.active === true,
-        walStatus: stringOrNull(slot.walStatus),
-        heldBytes: numberOrNull(slot.heldBytes),
-        since: since.get(slot.name) ?? null,
-      })),
-    slotLimitBytes: numberOrNull(fields.slot_limit),
+    slots: slots.map((slot) => ({ ...slot, since: since.get(slot.name) ?? null })),
+    ...limits,
   };
 }

@@ -4,6 +4,7 @@ import { type Fix, prefixFix } from '../../../model/finding.ts';
 import { postgresRiskyFixes, type SlotUse } from '../../advice/risky-fixes/postgres.ts';
 import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
+import { judgeSlot } from '../probes/status-query.ts';
 import type { PostgresSystemName } from '../servers.ts';
 import type { PostgresFacts } from './facts.ts';
 
@@ -54,38 +55,44 @@ function mayBeOfStandby(slot: string, stackState: DoctorFacts['stackState']): bo
   return servers == null || servers.some(({ reading }) => reading.value === null || reading.value.slotName === slot);
 }
 
+/** Warns of a slot that is on its way to a problem, but does not lower the verdict yet. */
+function predictSlotProblem(slot: Slot, { slots }: PostgresFacts, owner: string | null): ReturnType<typeof judgeSlot> {
+  if (slot.walStatus === 'unreserved') return 'lost';
+  // An inactive slot matters only if it retains more WAL than the active slots keep anyway.
+  const activeBytes = slots.filter(({ active }) => active).map(({ heldBytes }) => heldBytes ?? 0);
+  const usualBytes = Math.max(owner === null ? abandonedSlotBytes : memberSlotBytes, ...activeBytes);
+  return !slot.active && (slot.heldBytes ?? 0) > usualBytes ? 'unused' : null;
+}
+
 function findSlotProblems(
   system: PostgresSystemName,
   slot: Slot,
   { member, postgres, ownerOf, howToDrop }: ExaminedServer,
   { stackState }: DoctorFacts,
 ): readonly Finding[] {
-  const query = 'select * from pg_replication_slots';
-  const { name, walStatus } = slot;
+  if (postgres === null) return [];
+  const { name } = slot;
   const owner = ownerOf?.(name) ?? null;
+  const problems = [judgeSlot(slot, postgres), predictSlotProblem(slot, postgres, owner)];
+
+  const query = 'select * from pg_replication_slots';
   const mayBeOfMember = ownerOf === undefined ? mayBeOfStandby(name, stackState) : owner !== null;
   const use = { name, isActive: slot.active, mayBeOfMember };
   const drop = howToDrop?.(use) ?? postgresRiskyFixes.dropSlot.advise(use);
   const fix = owner === null ? drop : `Start ${owner}. If it does not stream, its log says why: paws-top logs ${owner}`;
-  if (walStatus === 'lost' || walStatus === 'unreserved') {
+  if (problems.includes('lost')) {
     const text = `slot ${name} needs WAL that has been removed or is about to be`;
     const resyncFix = owner === null ? prefixFix('Its consumer must start over from a new snapshot.', fix) : fix;
     return [{ ...createFinding(`${system}.slot-lost`, 'bad', member, text, query, resyncFix), slot: name }];
   }
+  if (!problems.includes('unused')) return [];
 
-  const activeSlotBytes = (postgres?.slots ?? []).filter(({ active }) => active).map(({ heldBytes }) => heldBytes ?? 0);
-  const limit = postgres?.slotLimitBytes ?? null;
-  const defaultThreshold = owner === null ? abandonedSlotBytes : memberSlotBytes;
-  const threshold = Math.min(defaultThreshold, (limit ?? Number.POSITIVE_INFINITY) / 2);
-  const bytesHeld = slot.heldBytes ?? 0;
-  // An inactive slot matters only if it retains more WAL than the active slots keep anyway.
-  if (slot.active || bytesHeld <= Math.max(threshold, ...activeSlotBytes)) return [];
-
+  const limit = postgres.slotLimitBytes;
   const now = stackState?.snapshot.at ?? null;
   const since = slot.since === null || now === null ? '' : ` for ${formatDuration(Math.max(0, now - slot.since))}`;
   const consumer =
     owner === null ? `slot ${name}, which has been unused${since}` : `${owner}, which has been disconnected${since}`;
   const limitNote = limit === null ? 'it can grow until the disk is full' : `the limit is ${formatBytes(limit)}`;
-  const text = `${formatBytes(bytesHeld)} of WAL is retained for ${consumer}; ${limitNote}`;
+  const text = `${formatBytes(slot.heldBytes ?? 0)} of WAL is retained for ${consumer}; ${limitNote}`;
   return [{ ...createFinding(`${system}.slot-unused`, 'warning', member, text, query, fix), slot: name }];
 }

@@ -1,6 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf, systemErrorCodeOf } from '../../clients/failures.ts';
+import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import {
   type EntryPoint,
   type KnownError,
@@ -18,6 +19,8 @@ import type { Login } from './logins.ts';
 type Postgres = NonNullable<MemberAccess['postgres']>;
 type SessionState = {
   readonly in_recovery: boolean;
+  /** A pooler may know the database by another name. */
+  readonly database: string;
   readonly read_only_source: string | null;
   readonly empty_path_source: string | null;
 };
@@ -26,7 +29,7 @@ type SessionState = {
  * pg_settings is slow to read, so it is only read for a setting that has an unusual value. Each `_source` column says
  * where that value was set, such as `database` or `session`, and is null if the value is normal.
  */
-const sessionQuery = `select pg_is_in_recovery() as in_recovery,
+const sessionQuery = `select pg_is_in_recovery() as in_recovery, current_database() as database,
   case when not pg_is_in_recovery() and current_setting('transaction_read_only') = 'on'
     then (select source from pg_settings where name = 'default_transaction_read_only') end as read_only_source,
   case when current_setting('search_path') in ('', '""')
@@ -47,7 +50,6 @@ export type ClientProbe = {
 
 /** Opens a new connection and checks that it could write, without writing. @throws StackError */
 export async function probeAsClient({ access, postgres, login, wants, isPasswordInUse, onTrusted }: ClientProbe) {
-  const { database } = login;
   try {
     const client = { ...access, postgres: await applyLogin(postgres, login) };
     const [state] = await withPostgresClient(client, probeTimeoutMs, async ({ query, hasSentPassword }) => {
@@ -58,7 +60,9 @@ export async function probeAsClient({ access, postgres, login, wants, isPassword
     // pg_dump and its scripts empty the path, and a transaction pool hands that session on (pgbouncer/pgbouncer#396).
     if (state?.empty_path_source === 'session') return probeFailed('search_path was left empty by an earlier client');
     if (state?.in_recovery) return wants === 'writes' ? probeFailed(reachesStandbyText) : readsOnly(null);
-    return wants === 'reads' ? probePassed : judgeReadOnlySource(state?.read_only_source ?? null, database);
+    return wants === 'reads'
+      ? probePassed
+      : judgeReadOnlySource(state?.read_only_source ?? null, state?.database ?? login.database);
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
     // The connection would not have been safe, which says nothing about the application.
@@ -99,12 +103,19 @@ function isAboutOurLogin({ kind, code, cause }: StackError, isPasswordInUse: boo
   return !isPasswordInUse && (kind === 'unauthorized' || /no such user|login rejected|bouncer config error/.test(text));
 }
 
+/** Returns the role or database that an error names, as in `ROLE app`. The server quotes the name, and our own text ends with it. */
+function formatSubject(detail: string): string {
+  const [, kind, name] = /\b(role|database) "(.+)"/.exec(detail) ?? /for the (database) (.+)$/.exec(detail) ?? [];
+  return kind === undefined || name === undefined ? '…' : `${kind.toUpperCase()} ${quoteIdentifier(name)}`;
+}
+
 /** The server's messages are from src/backend/utils/init/postinit.c and miscinit.c. */
 export const knownPostgresErrors: readonly KnownError[] = [
   {
     pattern: /default_transaction_read_only is on for the database/,
     cause: 'the database is read-only',
-    fix: 'Unless that is intended, run: BEGIN READ WRITE; ALTER DATABASE name RESET default_transaction_read_only; COMMIT. Then reconnect the clients.',
+    fix: (detail) =>
+      `Unless that is intended, run: BEGIN READ WRITE; ALTER ${formatSubject(detail)} RESET default_transaction_read_only; COMMIT. Then reconnect the clients.`,
   },
   {
     pattern: /left on by an earlier client/,
@@ -125,7 +136,7 @@ export const knownPostgresErrors: readonly KnownError[] = [
     pattern: /too many connections for (role|database)/,
     cause: 'a CONNECTION LIMIT is reached',
     mayBeIntended: true,
-    fix: 'Make the pools smaller, or raise the limit: ALTER ROLE name CONNECTION LIMIT …, or ALTER DATABASE name CONNECTION LIMIT …',
+    fix: (detail) => `Make the pools smaller, or raise the limit: ALTER ${formatSubject(detail)} CONNECTION LIMIT …`,
   },
   {
     pattern: /too many clients|connection slots are reserved/,
@@ -135,7 +146,7 @@ export const knownPostgresErrors: readonly KnownError[] = [
   {
     pattern: /password has expired/,
     cause: "the role's VALID UNTIL has passed",
-    fix: "Set a new password or a later date: ALTER ROLE name VALID UNTIL '…'",
+    fix: (detail) => `Set a new password or a later date: ALTER ${formatSubject(detail)} VALID UNTIL '…'`,
   },
   {
     pattern: /password authentication failed|SASL authentication failed/,
@@ -148,8 +159,18 @@ export const knownPostgresErrors: readonly KnownError[] = [
     fix: 'Unless that is intended, add a rule to pg_hba.conf, and reload.',
   },
   {
-    pattern: /not permitted to log in|permission denied for database|not currently accepting connections/,
+    pattern: /not permitted to log in/,
     cause: 'the application is locked out',
-    fix: 'Restore access: ALTER ROLE name LOGIN, GRANT CONNECT ON DATABASE …, or ALTER DATABASE name ALLOW_CONNECTIONS true.',
+    fix: (detail) => `Restore access: ALTER ${formatSubject(detail)} LOGIN`,
+  },
+  {
+    pattern: /permission denied for database/,
+    cause: 'the application is locked out',
+    fix: (detail) => `Restore access: GRANT CONNECT ON ${formatSubject(detail)} TO …`,
+  },
+  {
+    pattern: /not currently accepting connections/,
+    cause: 'the application is locked out',
+    fix: (detail) => `Restore access: ALTER ${formatSubject(detail)} ALLOW_CONNECTIONS true`,
   },
 ];

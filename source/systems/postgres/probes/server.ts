@@ -12,6 +12,16 @@ import { findUnreadManager } from './unread-managers.ts';
 
 const isMonitorSql = "(pg_has_role('pg_read_all_settings', 'usage') and pg_has_role('pg_read_all_stats', 'usage'))";
 
+export const archiveSections = {
+  archiving: `select last_failed_time > coalesce(last_archived_time, '-infinity') as is_archive_failing from pg_stat_archiver
+    where current_setting('archive_mode') = 'always' or current_setting('archive_mode') = 'on' and not pg_is_in_recovery()`,
+  'the provider': providerSection,
+} satisfies Sections;
+
+/** Judges the columns of `archiveSections`. A provider archives for itself, and its user could do nothing about a failure. */
+export const isArchiveFailing = (row: UnknownRecord): boolean =>
+  row.is_archive_failing === true && typeof row.provider !== 'string';
+
 /**
  * For PostgreSQL 12–18. Without pg_monitor the two settings may not be read, and the receiver shows only its pid. A
  * primary's timeline is taken from its WAL file, because pg_control follows only at the next checkpoint.
@@ -33,9 +43,7 @@ const topologySections = {
   streaming: `select not ${isMonitorSql} or status = 'streaming' and (latest_end_lsn is not null
       or sender_port is not null and last_msg_receipt_time < now() - interval '500 ms') as is_streaming,
     nullif(received_tli, 0) as received_timeline, sender_host, sender_port from pg_stat_wal_receiver`,
-  archiving: `select last_failed_time > coalesce(last_archived_time, '-infinity') as is_archive_failing from pg_stat_archiver
-    where current_setting('archive_mode') = 'always' or current_setting('archive_mode') = 'on' and not pg_is_in_recovery()`,
-  'the provider': providerSection,
+  ...archiveSections,
 } satisfies Sections;
 
 /** A manager's state changes rarely, and it is read on a connection of its own. */
@@ -102,8 +110,7 @@ function parseTopology(row: UnknownRecord): Omit<PostgresServerStatus, keyof Pos
     ...(typeof row.applications === 'number' && { applicationConnections: row.applications }),
     isStreaming: row.is_streaming === true,
     ...(row.is_replay_paused === true && { isReplayPaused: true }),
-    // A provider archives for itself, and its user could do nothing about a failure.
-    ...(row.is_archive_failing === true && typeof row.provider !== 'string' && { isArchiveFailing: true }),
+    ...(isArchiveFailing(row) && { isArchiveFailing: true }),
     ...(row.is_monitor !== true && { lacksMonitorRole: true, login: stringOrEmpty(row.login) }),
     ...(stringOrEmpty(row.slot_name) !== '' && { slotName: stringOrEmpty(row.slot_name) }),
     ...(typeof row.provider === 'string' && { provider: row.provider }),

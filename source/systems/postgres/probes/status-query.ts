@@ -10,7 +10,7 @@ import {
 } from '../../../base/fields.ts';
 import { createProbeError } from '../../clients/failures.ts';
 import { incompleteRestoreSetting } from '../backup/restore-names.ts';
-import type { PostgresProbeResult } from '../types.ts';
+import type { PostgresProbeResult, ReplicationSlot, ServerSlots } from '../types.ts';
 import type { Sections } from './sections.ts';
 import { blocksVacuumSql, isClientSql, isWaitingSql, sessionFieldsSql } from './session-sql.ts';
 
@@ -51,8 +51,14 @@ export type PostgresStatusRow = {
 const stalledAfterMs = 5_000;
 
 /** This server's newest WAL: written on a primary, received on a standby. */
-export const newestWalSql =
-  'case when pg_is_in_recovery() then pg_last_wal_receive_lsn() else pg_current_wal_lsn() end';
+const newestWalSql = 'case when pg_is_in_recovery() then pg_last_wal_receive_lsn() else pg_current_wal_lsn() end';
+
+/** Reads the input of `judgeSlot`. Version 12 has neither `wal_status` nor the limit. */
+export const slotsSql = `select json_agg(json_build_object('name', slot_name, 'active', active, 'database', database, 'plugin', plugin,
+      'walStatus', to_jsonb(slot) ->> 'wal_status', 'heldBytes', pg_wal_lsn_diff(${newestWalSql}, restart_lsn))) as slots,
+    nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size', true)), -1)::float8 as slot_limit,
+    pg_size_bytes(current_setting('max_wal_size'))::float8 as max_wal
+  from pg_replication_slots as slot`;
 
 /**
  * The parts of the status query, for PostgreSQL 12–18. Their columns are joined into one row, without the sections that
@@ -88,14 +94,7 @@ export const statusSections = {
       'wasUsed', restart_lsn is not null or to_jsonb(slot) ->> 'wal_status' = 'lost') order by slot_name)
       filter (where slot_type = 'physical') as physical_slots
     from pg_replication_slots as slot where not temporary`,
-  // Lists a primary's inactive slots that have lost their WAL, or hold more than half of the limit (`most`). Without a
-  // limit, max_wal_size is the threshold.
-  'retained WAL': `select json_agg(json_build_object('name', slot_name, 'bytes', held, 'limitBytes', most)) as slots from (
-      select slot_name, to_jsonb(slot) ->> 'wal_status' = 'lost' and not pg_is_in_recovery() as lost,
-        nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size', true)), -1) as most,
-        pg_wal_lsn_diff(case when pg_is_in_recovery() then null else pg_current_wal_lsn() end, restart_lsn) as held
-      from pg_replication_slots as slot where not active) as slot
-    where lost or held > coalesce(most / 2, pg_size_bytes(current_setting('max_wal_size')))`,
+  'retained WAL': `${slotsSql} where not active and not pg_is_in_recovery()`,
   'unfinished restores': `select json_agg(datname order by datname) as partly_restored
     from pg_db_role_setting join pg_database as db on db.oid = setdatabase
     where setconfig::text like '%${incompleteRestoreSetting}=%' and datname !~ '^(template1$|paws_top_restore_)'
@@ -143,7 +142,7 @@ export function parsePostgresStatus(
       synchronousStandbyNames: stringOrEmpty(fields.synchronous_standby_names),
       synchronousCommit: stringOrEmpty(fields.synchronous_commit),
       ...(silenceMs > primarySilenceThresholdMs ? { unheardMs: Math.round(silenceMs) } : {}),
-      ...(isNonEmptyList(fields.slots) ? { slots: fields.slots.filter(isUnknownRecord).map(parseSlot) } : {}),
+      ...pickProblemSlots(parseSlots(fields)),
       ...(isNonEmptyList(fields.physical_slots) && { physicalSlots: fields.physical_slots.map(parsePhysicalSlot) }),
       ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(stringOrEmpty) } : {}),
       ...(isNonEmptyList(fields.logical_slots) ? { logicalSlots: fields.logical_slots.map(stringOrEmpty) } : {}),
@@ -165,11 +164,41 @@ export function parsePostgresStatus(
 
 const isNonEmptyList = (value: unknown): value is readonly unknown[] => arrayOrEmpty(value).length > 0;
 
-const parseSlot = (slot: UnknownRecord): NonNullable<PostgresProbeResult['slots']>[number] => ({
-  name: stringOrEmpty(slot.name),
-  bytes: numberOrNull(slot.bytes),
-  limitBytes: numberOrNull(slot.limitBytes),
+/** Parses the columns of `slotsSql`. */
+export const parseSlots = (row: UnknownRecord): ServerSlots => ({
+  slots: arrayOrEmpty(row.slots).filter(isUnknownRecord).map(parseSlot),
+  slotLimitBytes: numberOrNull(row.slot_limit),
+  maxWalBytes: numberOrNull(row.max_wal),
 });
+
+const parseSlot = (slot: UnknownRecord): ReplicationSlot => ({
+  name: stringOrEmpty(slot.name),
+  active: slot.active === true,
+  walStatus: stringOrNull(slot.walStatus),
+  heldBytes: numberOrNull(slot.heldBytes),
+  database: stringOrNull(slot.database),
+  plugin: stringOrNull(slot.plugin),
+});
+
+/** The rule of the verdict and the doctor. An inactive slot may retain half of its limit, or else max_wal_size. */
+export function judgeSlot(
+  { active, walStatus, heldBytes }: ReplicationSlot,
+  { slotLimitBytes, maxWalBytes }: ServerSlots,
+): 'lost' | 'unused' | null {
+  if (walStatus === 'lost') return 'lost';
+  const allowedBytes = slotLimitBytes === null ? maxWalBytes : slotLimitBytes / 2;
+  if (active || heldBytes === null || allowedBytes === null) return null;
+  return heldBytes > allowedBytes ? 'unused' : null;
+}
+
+function pickProblemSlots(server: ServerSlots): Pick<PostgresProbeResult, 'slots'> {
+  const slots = server.slots.flatMap((slot) => {
+    const problem = judgeSlot(slot, server);
+    if (problem === null) return [];
+    return { name: slot.name, bytes: problem === 'lost' ? null : slot.heldBytes, limitBytes: server.slotLimitBytes };
+  });
+  return slots.length === 0 ? {} : { slots };
+}
 
 function parsePhysicalSlot(slot: unknown): NonNullable<PostgresProbeResult['physicalSlots']>[number] {
   const { name, isActive, wasUsed } = recordOrEmpty(slot);

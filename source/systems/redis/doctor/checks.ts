@@ -5,6 +5,7 @@ import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { findRedisReplicationSets } from '../replication-sets.ts';
+import { excludedReplicaReasons } from '../rows.ts';
 import { changedPasswordSearch, nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';
 import { type RedisFacts, readRedisFacts } from './examine.ts';
 
@@ -143,13 +144,12 @@ function findEmptyRestart(redis: readonly RedisFacts[], facts: DoctorFacts): rea
 function findMissingFailoverCandidate(redis: readonly RedisFacts[], facts: DoctorFacts): readonly Finding[] {
   if (!hasAutomaticFailover(facts)) return [];
 
-  const roles = new Map(listProbeResults(facts, 'redis').map(({ member, status }) => [member, status.role]));
-  const replicas = redis.filter(({ member }) => roles.get(member) === 'slave');
-  const unpromotable = replicas.filter(({ config }) => config['replica-priority'] === '0').map(({ member }) => member);
-  if (unpromotable.length === 0 || unpromotable.length < replicas.length) return [];
-
-  const text = `no replica can be promoted: replica-priority is 0 on ${formatList(unpromotable)}`;
-  return [createFinding('redis.failover-obstacle', 'bad', null, text, 'CONFIG GET replica-priority')];
+  const replicas = listProbeResults(facts, 'redis')
+    .filter(({ member, status }) => status.role === 'slave' && redis.some((node) => node.member === member))
+    .map(({ member, status }) => ({ name: member, status }));
+  return excludedReplicaReasons(replicas).map(({ code, text }) =>
+    createFinding(code, 'bad', null, text, 'INFO replication: slave_priority'),
+  );
 }
 
 function findEvictionPolicy({ member, config }: RedisFacts): readonly Finding[] {

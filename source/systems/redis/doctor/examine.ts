@@ -12,7 +12,6 @@ const settings = [
   'maxmemory-policy',
   'min-replicas-to-write',
   'replica-announce-ip',
-  'replica-priority',
   'replica-read-only',
   'save',
 ];

@@ -1,12 +1,11 @@
 import { isIP } from 'node:net';
 import { formatDuration, formatList } from '../../../base/format.ts';
-import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { prefixFix } from '../../../model/finding.ts';
-import { listProbeResults } from '../../advice/facts-state.ts';
 import { redisRiskyFixes } from '../../advice/risky-fixes/redis.ts';
 import { type CauseSearch, readFactsOf, toCauses } from '../../contract/diagnosis/cause-search.ts';
-import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
+import { createFinding, type DoctorCheck, restateVerdict } from '../../contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import { listRunningMembers } from '../../contract/diagnosis/examined-members.ts';
 import type { SystemDoctor } from '../../system.ts';
@@ -81,7 +80,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     why: 'After a clock jump or a stall, a Sentinel keeps monitoring but does not fail over for 30 s.',
     fix: 'Wait 30 s. If it lasts, find what stalls the Sentinel: a CPU limit, slow DNS, a slow disk or a changing clock.',
     source: `${docs} (TILT mode)`,
-    find: findTiltedSentinels,
+    find: (facts) => restateVerdict(facts, 'sentinel.tilt', 'warning', 'INFO sentinel: sentinel_tilt'),
   },
   {
     id: 'sentinel.masters-differ',
@@ -90,7 +89,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     why: 'Applications that query different Sentinels write to different nodes (split brain), and the writes to one node are lost.',
     fix: 'Compare SENTINEL MASTER NAME on each Sentinel with ROLE on each node, and check the network of the Sentinel that is wrong.',
     source: docs,
-    find: findMasterDisagreement,
+    find: (facts) => restateVerdict(facts, 'sentinel.leader-disagreement', 'bad', 'SENTINEL MASTERS on each Sentinel'),
   },
   {
     id: 'sentinel.stale',
@@ -237,30 +236,6 @@ function listTimingProblems({ name, downAfterMs, failoverTimeoutMs }: SentinelFa
   if (downAfterMs > longDownAfterMs) problems.push(`${downAfter}: a failed master goes undetected for that long`);
   if (isTimeoutShort) problems.push(`${timeout} the down-after-milliseconds of ${formatDuration(downAfterMs)}`);
   return problems;
-}
-
-function findTiltedSentinels(facts: DoctorFacts): readonly Finding[] {
-  const text = 'the Sentinel is in TILT mode and does not take part in failovers';
-  return listProbeResults(facts, 'sentinel')
-    .filter(({ status }) => status.tilt)
-    .map(({ member }) => createFinding('sentinel.tilt', 'warning', member, text, 'INFO sentinel: sentinel_tilt'));
-}
-
-function findMasterDisagreement(facts: DoctorFacts): readonly Finding[] {
-  const redis = facts.stackState?.snapshot.redis ?? [];
-  const memberNameAt = (address: string) => findMemberByAddress(redis, address)?.name ?? address;
-  const views = listProbeResults(facts, 'sentinel').flatMap(({ member, status }) =>
-    status.masters.map(({ name, address }) => ({ member, name, master: memberNameAt(address) })),
-  );
-
-  return Object.entries(Object.groupBy(views, ({ name }) => name)).flatMap(([name, group = []]) => {
-    const common = mostFrequent(group.map(({ master }) => master))?.value;
-    const others = group.filter(({ master }) => master !== common);
-    if (others.length === 0) return [];
-    const descriptions = others.map(({ member, master }) => `${member} reports ${master}`);
-    const text = `the Sentinels disagree about the master of ${name}: ${formatList(descriptions)}, the others report ${common}`;
-    return [createFinding('sentinel.leader-disagreement', 'bad', null, text, 'SENTINEL MASTERS on each Sentinel')];
-  });
 }
 
 function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Finding[] {
