@@ -52,7 +52,7 @@ function listChoices({ verb }: MemberOutage, impacts: readonly SystemImpact[]): 
  */
 function assessSystemImpact(
   outage: MemberOutage,
-  { system, leadership, describeImpact, describeOutage }: SystemWithOperations,
+  { system, leadership, describeImpact, describeOutage, isRestartHarmless }: SystemWithOperations,
   names: readonly string[],
   state: StackState,
   systems: readonly SystemWithOperations[],
@@ -72,7 +72,8 @@ function assessSystemImpact(
   const leader = leadership?.leader(report) ?? null;
   const syncStandbys = names.filter((name) => leadership?.isSyncStandby?.(name, report));
   if (leadership === undefined || leader === null || !names.includes(leader)) {
-    const isHarmless = outage.isTemporary && leader !== null && syncStandbys.length === 0;
+    const sparesWrites = isRestartHarmless ?? (leader !== null && syncStandbys.length === 0);
+    const isHarmless = outage.isTemporary && sparesWrites;
     return { effects: [describeImpact(names, outage, state)], isHarmless, causesOutage: false, canSwitchOver: false };
   }
 

@@ -127,6 +127,8 @@ test('a stop that is aborted during the switchover reports that the leader was n
 test.each([
   ['restart', 'patroni3', []],
   ['restart', 'backend', []],
+  ['restart', 'sentinel1', []],
+  ['stop', 'sentinel1', [/redundancy/]],
   ['restart', 'patroni1', [/sync/]],
   ['restart', 'patroni2', [/leader/]],
   ['stop', 'patroni3', [/patroni3/]],

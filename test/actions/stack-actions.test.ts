@@ -73,7 +73,7 @@ test('taking the stack down warns of data loss without a volume and defaults to 
   const down = guardAction(findAction('stack.down'));
   const { effects, choices, table } = await down.preview(fake.runContext([stack]));
   expect(effects).toMatchSnapshot();
-  expect(table?.rows.map(({ service }) => service)).toEqual(['paws-etcd1-1', 'paws-etcd2-1']);
+  expect(table?.rows.map(({ service }) => service)).toEqual(['etcd1', 'etcd2']);
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'go+allow-data-loss']);
   expect(await down.run(fake.runContext([stack], { choice: 'leave' }))).toBe(cancelledMessage);
 

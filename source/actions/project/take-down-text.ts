@@ -1,7 +1,10 @@
 /** Says what taking a project down will remove, and what it has removed. Pure. */
-import { formatFullList, plural } from '../../base/format.ts';
+
+import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
+import { displayName } from '../../base/replicas.ts';
 import type { ProjectResources } from '../../platform/compose/engine.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
 import { splitForSentences } from './describe.ts';
 
@@ -29,10 +32,11 @@ export function tabulateContainers(
   containers: readonly ContainerDetails[],
   orphans: readonly ContainerDetails[],
 ): PlanTable {
-  const rows = containers.map((details) => {
-    const reason = orphans.includes(details) ? 'no longer in the files' : 'as requested';
+  const rows = assignReplicaNames(containers).map((details) => {
+    const isOrphan = orphans.some(({ container }) => container.id === details.container.id);
+    const reason = isOrphan ? 'no longer in the files' : 'as requested';
     return {
-      service: details.container.name,
+      service: sanitizeLine(displayName(details.container)),
       action: 'stop, remove',
       reason: details.origin.isOneOff ? 'started by docker compose run' : reason,
     };

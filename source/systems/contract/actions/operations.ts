@@ -13,6 +13,8 @@ export type SystemOperations = {
   readonly actions?: { readonly common?: readonly Action[]; readonly occasional?: readonly Action[] };
   /** Returns a sentence about how clients are affected when the named members go down and others take over. */
   readonly describeImpact: (names: readonly string[], outage: MemberOutage, state: StackState) => string;
+  /** No client's data passes through its members, so a restart loses nothing while enough of them remain. */
+  readonly isRestartHarmless?: true;
   /** Describes what fails when only `remaining` members respond, as a clause without a period; null if the system keeps working. */
   readonly describeOutage: (remaining: number, outage: MemberOutage, state: StackState) => string | null;
   /** Describes the impact when a system that this one depends on fails, as the end of a sentence. */

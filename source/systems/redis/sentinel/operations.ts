@@ -31,6 +31,7 @@ export const sentinelScaleDownRules: ScaleDownRules = {
 export const sentinelOperations: SystemOperations = {
   actions: { occasional: sentinelActions },
   describeImpact: (names, outage) => describeToleratedLoss(names, 'the other Sentinels keep their majority', outage),
+  isRestartHarmless: true,
   describeOutage(left, { isTemporary }, { report }) {
     const majority = majorityOf(report.sentinel?.quorum.size ?? 0);
     if (left >= majority) return null;
