@@ -29,6 +29,7 @@ import {
   describeObservers,
   forgetStack,
   isStandIn,
+  nameIncludedVolumes,
   ownsAllLabelled,
   removeObservers,
   savePasswords,
@@ -41,6 +42,8 @@ type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
   /** Only these services are removed, and the networks stay. */
   readonly services?: readonly string[] | undefined;
   readonly volumes?: boolean;
+  /** Volumes are deleted even if only their label shows that they are the project's. */
+  readonly allowDataLoss?: boolean;
 };
 
 /** How Compose is run, and what it then makes of the files. */
@@ -56,7 +59,7 @@ type Subject = {
   /** These two are null if the files cannot be used. */
   readonly launch: ProjectLaunch | null;
   readonly model: Model | null;
-  /** Whatever has the project's label is removed, whether or not Compose would. */
+  /** Any container or network with the project's label is removed, whether or not Compose would. */
   readonly ownsLabel: boolean;
 };
 
@@ -167,25 +170,43 @@ async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<
   return config && { input, profiles, config };
 }
 
+/** Without files and containers, only the included stack can be recognised. @throws StackError `precondition` */
+async function assertVolumesAreKnown(subject: Subject, labelled: readonly string[]): Promise<void> {
+  if (labelled.length === 0) return;
+  const { all, core } = await nameIncludedVolumes(subject);
+  if (labelled.every((volume) => all.includes(volume)) && core.every((volume) => labelled.includes(volume))) return;
+
+  const problem = `nothing was removed: "${subject.name}" has no containers or readable Compose files, so ${formatFullList(labelled)} may belong to another project of that name`;
+  const hint = "name the project's folder, or pass --allow-data-loss to delete that data regardless";
+  throw new StackError('precondition.foreign-project', sanitizeLine(`${problem}; ${hint}`));
+}
+
 /** A label proves little: projects in equally named folders share it, and a volume that became external keeps it. */
 async function planDeletion(
-  { remover, name, containers, model, ownsLabel }: Subject,
+  subject: Subject,
   query: TakeDownQuery,
 ): Promise<Pick<TakeDownPlan, 'volumes' | 'effects' | 'warnings'> & { readonly leavesToCompose: boolean }> {
+  const { remover, name, containers, model, ownsLabel } = subject;
   const labelled = (await remover.list(name)).volumes.toSorted();
   const mounted = containers.flatMap(({ mounts = [] }) => mounts.map((mount) => mount.name ?? ''));
 
   async function select(): Promise<readonly string[]> {
-    if (ownsLabel) return labelled;
     const declared = Object.values(model?.config.volumes ?? {}).filter(({ external }) => !external);
-    if (model !== null) return remover.findVolumes(declared.map((volume) => volume.name ?? ''));
+    const declaredNames = declared.map((volume) => volume.name ?? '');
+    if (ownsLabel) {
+      const own = [...(await nameIncludedVolumes(subject)).all, ...declaredNames];
+      return labelled.filter((volume) => own.includes(volume));
+    }
+    if (model !== null) return remover.findVolumes(declaredNames);
     // Compose goes by the label if it is given only a name (pkg/compose/down.go), and fails on files that it cannot read.
     if (!isOnlyNamed(query) && labelled.length > 0)
       throw new StackError(
         'precondition.invalid-compose-file',
         'cannot tell which volumes to delete, because Compose cannot read the files; correct them, or leave out --volumes',
       );
-    return labelled.filter((volume) => containers.length === 0 || mounted.includes(volume));
+    if (containers.length > 0) return labelled.filter((volume) => mounted.includes(volume));
+    if (!query.allowDataLoss) await assertVolumesAreKnown(subject, labelled);
+    return labelled;
   }
   const selected = await select();
   // Files that were only inferred from a name must not reach a volume that another project has created.

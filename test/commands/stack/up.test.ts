@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { tabulateContainers } from '../../../source/actions/project/take-down-text.ts';
 import { findContainersOutsideProfile } from '../../../source/actions/project/up/remove.ts';
 import { serviceProgressRow, waitForHealthyServices } from '../../../source/actions/project/up/wait.ts';
 import { StackError } from '../../../source/base/errors.ts';
@@ -352,6 +353,40 @@ test('if Compose fails, down removes the planned containers and the networks, bu
   expect(await downWith(fake, { volumes: true })).toBe(0);
   expect(fake.changed().slice(1)).toEqual(['docker stop id-db', 'docker rm --force id-db', 'docker network rm n']);
   expect(stderr).toContain('kept 1 volume');
+});
+
+const included = 'theirs_etcd1 theirs_etcd2 theirs_etcd3 theirs_patroni1 theirs_redis1';
+
+test.each([
+  { volumes: 'theirs_db', code: 'precondition.foreign-project' },
+  { volumes: 'theirs_redis1 theirs_redis2', code: 'precondition.foreign-project' },
+  { volumes: `${included} theirs_db`, code: 'precondition.foreign-project' },
+  { volumes: 'theirs_db', allowDataLoss: true, code: 0, deleted: 'theirs_db' },
+  { volumes: included, code: 0, deleted: included },
+  { volumes: `${included} theirs_db`, hasPasswords: true, code: 0, deleted: included },
+  { volumes: '', code: 0 },
+])('down --volumes without files or containers spares a namesake: %j', async (row) => {
+  const { volumes, allowDataLoss = false, hasPasswords, code, deleted } = row;
+  mkdirSync(join(folder, 'state/paws-top/theirs'), { recursive: true });
+  if (hasPasswords) writeFileSync(join(folder, 'state/paws-top/theirs/secrets.env'), 'A=b');
+  const fake = fakeDocker([], [], { 'docker volume ls': volumes });
+  const result = downWith(fake, { composeFile: null, volumes: true, allowDataLoss });
+  expect(await result.catch((error: StackError) => error.code)).toBe(code);
+  const removals = fake.changed().filter((line) => line.startsWith('docker volume rm'));
+  expect(
+    removals
+      .join(' ')
+      .match(/theirs_\w+/g)
+      ?.join(' '),
+  ).toBe(deleted);
+});
+
+test('the table of a take-down names services', () => {
+  const orphan = member('old');
+  expect(tabulateContainers([member('db'), orphan], [orphan]).rows).toMatchObject([
+    { service: 'db', reason: 'as requested' },
+    { service: 'old', reason: 'no longer in the files' },
+  ]);
 });
 
 test('down fails if a container remains', async () => {

@@ -1,7 +1,8 @@
 /** What only the included stack needs when it is taken down. For any other project, these functions find nothing to do. */
+
 import { existsSync } from 'node:fs';
 import { fallbackOnStackError } from '../../../base/errors.ts';
-import type { ComposeProject } from '../../../platform/compose/compose.ts';
+import { type ComposeProject, loadComposeProject } from '../../../platform/compose/compose.ts';
 import type { RemovalOptions, ResourceRemover } from '../../../platform/compose/engine.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
 import { removeSavedAddresses } from '../../../platform/compose/saved-addresses.ts';
@@ -9,6 +10,7 @@ import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../platform
 import { isObservabilityContainer, observabilityLabel } from '../../../platform/compose/shipped.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import { observabilityProjectName } from '../../../systems/find/dashboards.ts';
+import { servicesInEveryProfile } from '../core-services.ts';
 import { formatNames, summariseRemoval } from '../take-down-text.ts';
 
 type Stack = {
@@ -21,9 +23,21 @@ type Stack = {
 export const isStandIn = ({ engine, name, containers }: Stack, project: ComposeProject): boolean =>
   project.isShipped && containers.length === 0 && !existsSync(secretsFilePath(engine.env, name));
 
-/** All that has the included stack's label is its own, also what only an earlier release declared. */
+/** The containers and networks with the included stack's label are its own, also what only an earlier release declared. */
 export const ownsAllLabelled = ({ containers }: Stack, project: ComposeProject | undefined): boolean =>
   project?.isShipped ?? containers.some(({ origin }) => origin.isShipped);
+
+/** Names the volumes that the included stack would have: `all` of them, and the `core` that every profile creates. */
+export async function nameIncludedVolumes({ engine, name }: Stack): Promise<Record<'all' | 'core', readonly string[]>> {
+  const { file } = await loadComposeProject({ project: name, composeFile: null, env: engine.env });
+  const core = servicesInEveryProfile({ file });
+  const nameVolumes = (services: typeof file.services): readonly string[] =>
+    services.flatMap(({ volumes }) => volumes).map((volume) => `${name}_${volume.name}`);
+  return {
+    all: nameVolumes(file.services),
+    core: nameVolumes(file.services.filter((service) => core.has(service.name))),
+  };
+}
 
 export function describeObservers(all: readonly ContainerDetails[], stack: string): readonly string[] {
   const observers = all.filter(
