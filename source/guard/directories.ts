@@ -1,10 +1,11 @@
-/** Where does a container keep data, judging only by how it is started? That can also be asked of a future one. Pure. */
+/** Where does a container keep data, judging only by how it is started? That can also be asked of a future one. */
 
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../platform/container.ts';
 import { isAnonymousVolume, isWithinFolder } from '../platform/storage.ts';
-import type { DataRules, ServerSettings } from '../systems/contract/data-rules.ts';
+import type { DataRules, DataSetup, ServerSettings } from '../systems/contract/data-rules.ts';
 import { extractCommands, optionValue } from '../systems/find/command.ts';
+import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { dataRulesBySystem } from './rules.ts';
 
@@ -91,7 +92,7 @@ function findStore(startup: Startup): Store | undefined {
   return stores.find(({ program, image }) => image.test(imageName) || programs.some((name) => program.test(name)));
 }
 
-function findSystemRules(startup: Startup): DataRules | undefined {
+export function findSystemRules(startup: Startup): DataRules | undefined {
   const role = recogniseContainerRole(startup);
   return role === null || role === 'backend' ? undefined : dataRulesBySystem.get(role);
 }
@@ -111,10 +112,24 @@ export function findDataDirectory(startup: Startup, original: Startup = startup)
   return posix.resolve(startup.workingDirectory ?? '/', directory);
 }
 
+/** Like `findDataDirectory`, but also reads the server's files. Null if they have no say, as in the included stack. */
+export async function readDataSetup(
+  startup: Startup,
+  read: ReadContainerFile,
+  original: Startup = startup,
+): Promise<DataSetup | null> {
+  if (original.origin.isShipped) return null;
+  // Until an image is pulled, its entry point is unknown.
+  const lacksProgram = startup.argv[0]?.startsWith('-') ?? true;
+  const argv = lacksProgram ? ['docker-entrypoint.sh', ...startup.argv] : startup.argv;
+  const setup = (await findSystemRules(original)?.readSetup({ argv, env: startup.env }, read)) ?? null;
+  if (!setup?.directory) return setup;
+  return { ...setup, directory: posix.resolve(startup.workingDirectory || '/', setup.directory) };
+}
+
 /** Whether it is a server that needs its directory for itself. A backup tool may use the same image and volume. */
 export function needsOwnDirectory(startup: Startup): boolean {
-  const rules = findSystemRules(startup);
-  if (rules !== undefined) return !rules.mayShareDirectory?.(toSettings(startup));
+  if (findSystemRules(startup) !== undefined) return true;
 
   const store = findStore(startup);
   if (store === undefined) return false;

@@ -86,3 +86,15 @@ export function findDetachedData(
     `its replacement would look for the data in ${move.to ?? unknown}, instead of ${move.from ?? unknown}`,
   );
 }
+
+export const describeUnreadSetup = (source: string): string =>
+  sanitizeLine(`its data directory depends on ${source}, which paws-top cannot check`);
+
+/** Whether a server whose files survive a change would find them afterwards. */
+export function findFateAtNextStart({ disruption, move, doubt }: ContainerChange, data: MemberData): DataFate {
+  // `findDetachedData` judges a replacement that gets another directory than the present file gives.
+  const fate: DataFate = (move === undefined ? data.nextStart : undefined) ?? { outcome: 'kept' };
+  if (fate.outcome === 'kept') return doubt === undefined ? fate : { outcome: 'unknown', why: doubt };
+  // A removal starts nothing, so the file can still be corrected.
+  return disruption === 'remove' ? { outcome: 'unknown', why: fate.why } : fate;
+}

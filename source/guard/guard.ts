@@ -20,7 +20,7 @@ import type { StackState } from '../model/view.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { findDetachedData } from './fate.ts';
+import { findDetachedData, findFateAtNextStart } from './fate.ts';
 import { type ClusterRules, dataRulesBySystem } from './rules.ts';
 
 /** A member, and what the change does to it. */
@@ -161,7 +161,10 @@ function describeMember(
     if (disruption === 'suspend' || !hasDataToLose) return losesNothing;
     const why = findDetachedData(change, data);
     if (why !== null) return { outcome: 'lost', why, keepsFiles: false };
-    return data?.fates[disruption] ?? { outcome: 'unknown', why: 'its container could not be inspected' };
+    if (data === undefined) return { outcome: 'unknown', why: 'its container could not be inspected' };
+    const fate = data.fates[disruption];
+    const nextStart = findFateAtNextStart(change, data);
+    return fate.outcome === 'lost' || nextStart.outcome === 'kept' ? fate : nextStart;
   }
 
   // Of several faults on one member, the worst counts.

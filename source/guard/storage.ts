@@ -1,10 +1,12 @@
 /** Reads where each member's data really is, and what lies under that directory. */
+
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
 import { type SystemName, storageKeyOf } from '../base/topology.ts';
 import type { MemberAccess } from '../model/access.ts';
-import type { ContainerData, MemberData, StackStorage } from '../model/guard.ts';
+import type { ContainerData, DataFate, MemberData, StackStorage } from '../model/guard.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
@@ -12,7 +14,8 @@ import { type ContainerStorage, type Disruption, findStorageArea } from '../plat
 import type { DataLocation, DataRules, LocatedMember } from '../systems/contract/data-rules.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { listAnonymousDirectories, listStoreDirectories } from './directories.ts';
-import { findDataFate } from './fate.ts';
+import { describeUnreadSetup, findDataFate } from './fate.ts';
+import { createRestartReader } from './next-start.ts';
 import { dataRulesBySystem } from './rules.ts';
 
 /**
@@ -102,7 +105,36 @@ async function readMemberData(
     access !== null && rules.isEmpty?.(access).catch(fallbackOnStackError(false)),
   ]);
   const directories = located.directories && (await resolveDirectories(platform, details, located.directories));
-  return { ...toMemberData({ ...located, directories }, storage), isEmpty };
+  const nextStart = await predictNextStart(rules, member, located.isReported ? directories?.[0] : undefined);
+  return { ...toMemberData({ ...located, directories }, storage), isEmpty, nextStart };
+}
+
+/** Compares the configuration file with the directory `inUse`, or without that, with where there are files. */
+async function predictNextStart(
+  rules: DataRules,
+  { platform, details }: LocatedMember,
+  inUse: string | undefined,
+): Promise<DataFate> {
+  const { container, origin, workingDirectory } = details;
+  const setup = origin.isShipped ? null : await rules.readSetup(details, createRestartReader(platform, details));
+  if (!setup?.source) return { outcome: 'kept' };
+  const { source, directory, isCertain } = setup;
+  if (directory === null) return { outcome: 'unknown', why: describeUnreadSetup(source) };
+
+  const toFate = (isLost: boolean, place: string): DataFate => {
+    const why = sanitizeLine(`according to ${source}, its next start would look for the data in ${place}`);
+    return isLost ? { outcome: 'lost', why, keepsFiles: false } : { outcome: 'unknown', why };
+  };
+  const path = posix.resolve(workingDirectory || '/', directory);
+  if (inUse === undefined) {
+    const isEmpty = await platform.isFolderEmpty?.(container.id, path).catch(fallbackOnStackError(false));
+    const hasFilesElsewhere = rules.writesAtStart === true && container.state === 'running';
+    return isEmpty ? toFate(isCertain && hasFilesElsewhere, `${path}, which has no files`) : { outcome: 'kept' };
+  }
+
+  const isSame = path === inUse || (await resolveDirectories(platform, details, [directory]))?.[0] === inUse;
+  const isRooted = posix.isAbsolute(directory) || workingDirectory !== undefined;
+  return isSame ? { outcome: 'kept' } : toFate(isCertain && isRooted, `${path}, instead of ${inUse}`);
 }
 
 async function readStores(

@@ -12,6 +12,8 @@ export type MemberData = {
   readonly fates: Readonly<Record<Disruption, DataFate>>;
   /** Each data directory, and the path of the mount that holds it; absent if the directories are unknown. */
   readonly places?: readonly { readonly directory: string; readonly mount: string }[] | undefined;
+  /** What becomes of its data if it starts with its configuration file as that is now. */
+  readonly nextStart?: DataFate;
   /** The member saves its data only now and then, so a crash loses what it has received since. */
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
@@ -48,6 +50,8 @@ export type ContainerChange = {
   readonly remounts?: readonly Remount[];
   /** Its replacement has another data directory. Null stands for a default that is not known. */
   readonly move?: { readonly from: string | null; readonly to: string | null };
+  /** Why the data directory of its replacement is unknown. */
+  readonly doubt?: string | undefined;
   /** It gets no chance to shut down. */
   readonly isCrash?: boolean;
   /** It keeps running, but cannot reach its peers. */

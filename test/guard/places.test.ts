@@ -1,5 +1,8 @@
 /** The guard follows data to where it is, whichever server keeps it. */
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { describeReplacement } from '../../source/actions/project/next-container.ts';
 import { findDataInUse } from '../../source/actions/project/shared-data.ts';
 import { guardChanges } from '../../source/guard/guard.ts';
@@ -11,14 +14,38 @@ import type { ContainerDetails } from '../../source/platform/container.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { describeEngineStorage } from '../../source/platform/docker/storage.ts';
 import type { Platform } from '../../source/platform/platform.ts';
+import { postgresDataRules } from '../../source/systems/postgres/data.ts';
+import { redisDataRules } from '../../source/systems/redis/data.ts';
 
-/** `mount` is `SOURCE:TARGET[:SUBPATH]`, and has no source for an anonymous volume. `env` comes from the image. */
-type Server = { command: string; image?: string; env?: Record<string, string>; mount?: string; isPulled?: false };
+/**
+ * `mount` is `SOURCE:TARGET[:SUBPATH]`, and has no source for an anonymous volume. `env` comes from the image, and
+ * `files` are mounted at /conf.
+ */
+type Server = {
+  command: string;
+  image?: string;
+  env?: Record<string, string>;
+  mount?: string;
+  isPulled?: false;
+  files?: Record<string, string>;
+};
 
-function listVolumes({ mount }: Server) {
+const root = mkdtempSync(join(tmpdir(), 'paws-top-places-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+function mountFiles(files: Record<string, string>) {
+  const source = mkdtempSync(join(root, 'conf-'));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(source, name), text);
+  return { type: 'bind', source, target: '/conf', volume: { subpath: '' } };
+}
+
+function listVolumes({ mount, files }: Server) {
   if (!mount) return [];
   const [source = '', target = '', subpath = ''] = mount.split(':');
-  return [{ type: source.startsWith('/') ? 'bind' : 'volume', source, target, volume: { subpath } }];
+  return [
+    { type: source.startsWith('/') ? 'bind' : 'volume', source, target, volume: { subpath } },
+    ...(files ? [mountFiles(files)] : []),
+  ];
 }
 
 function inspect(server: Server): ContainerDetails {
@@ -51,12 +78,15 @@ function define(server: Server): ResolvedLaunchService {
     resolved: { image, command: command.split(' '), volumes: listVolumes(server) },
     config: { services: {} },
     imageName: image,
-    image: isPulled ? { env, volumes: [], entrypoint: [], workingDirectory: '/data' } : null,
+    image: isPulled ? { id: 'image', env, volumes: [], entrypoint: [], workingDirectory: '/data' } : null,
     containers: [],
+    project: { name: 'shop' },
   } as unknown as ResolvedLaunchService;
 }
 
 const platform = {
+  local: true,
+  isFolderEmpty: async (_: string, path: string) => path.endsWith('/new'),
   readFile: async () => null,
   listeningPorts: async () => [],
   storage: (details: ContainerDetails) => describeEngineStorage(details, async () => false),
@@ -68,10 +98,10 @@ async function judge(server: Server, change: Omit<ContainerChange, 'container'>)
   return [...dangers.map(() => 'danger'), ...warnings.map(() => 'warning')].join() || 'safe';
 }
 
-const judgeEdit = (server: Server, edit: Partial<Server>, renewsVolumes = false): Promise<string> =>
+const judgeEdit = async (server: Server, edit: Partial<Server>, renewsVolumes = false): Promise<string> =>
   judge(server, {
     disruption: 'recreate',
-    ...describeReplacement(define({ ...server, ...edit }), inspect(server), { renewsVolumes }),
+    ...(await describeReplacement(platform, define({ ...server, ...edit }), inspect(server), { renewsVolumes })),
   });
 
 const postgres = { command: 'postgres', env: { PGDATA: '/pg/data' }, mount: 'db:/pg' };
@@ -138,24 +168,25 @@ test.each<[Server, Partial<Server>, number]>([
   [mysql, { command: 'docker-entrypoint.sh /backup.sh' }, 0],
   [redis, { command: 'redis-server --dbfilename second.rdb' }, 0],
   [app, {}, 0],
-])('%j and a copy with %j have %d conflicts, whether they start together or not', (first, edit, count) => {
+])('%j and a copy with %j have %d conflicts, whether they start together or not', async (first, edit, count) => {
   const second = define({ ...first, ...edit });
-  expect(findDataInUse([define(first), second], [], [])).toHaveLength(count);
-  expect(findDataInUse([second], [inspect(first)], [])).toHaveLength(count);
+  expect((await findDataInUse(platform, [define(first), second], [], [])).blockers).toHaveLength(count);
+  expect((await findDataInUse(platform, [second], [inspect(first)], [])).blockers).toHaveLength(count);
 });
 
 test.each([
   [postgres, 1],
   [{ ...postgres, mount: ':/pg' }, 0],
   [app, 0],
-])('two replicas of %j have %d conflicts', (server, count) => {
+])('two replicas of %j have %d conflicts', async (server, count) => {
   const service = define(server);
-  expect(findDataInUse([{ ...service, declared: { ...service.declared, scale: 2 } }], [], [])).toHaveLength(count);
+  const scaled = { ...service, declared: { ...service.declared, scale: 2 } };
+  expect((await findDataInUse(platform, [scaled], [], [])).blockers).toHaveLength(count);
 });
 
-test.each([onMac, inWsl])('a renamed service does not start while its old container mounts $mount', (server) => {
+test.each([onMac, inWsl])('a renamed service does not start while its old container mounts $mount', async (server) => {
   const orphans = [inspect(server)];
-  const blockers = findDataInUse([define({ ...server, mount: '/shop/pg:/pg' })], orphans, orphans);
+  const { blockers } = await findDataInUse(platform, [define({ ...server, mount: '/shop/pg:/pg' })], orphans, orphans);
   expect(blockers).toMatchObject([{ code: 'precondition.data-in-use' }]);
 });
 
@@ -167,4 +198,90 @@ test.each([
   const cache = { name: 'cache', isRunning: true, isRemovedOnStop: false, unit: '', data };
   const containers = [{ container: 'cache', disruption: 'stop' }] as const;
   expect(guardChanges([{ containers, followsWrites }], null, { cache }).dangers).toHaveLength(count);
+});
+
+const redisWith = (text: string, more = ''): Server => ({
+  ...redis,
+  command: 'docker-entrypoint.sh redis-server /conf/redis.conf',
+  files: { 'redis.conf': text, more },
+});
+const scripted = (text: string): Server => ({
+  ...redis,
+  image: 'redis:7',
+  command: 'docker-entrypoint.sh sh /conf/start.sh',
+  files: { 'start.sh': `#!/bin/sh\nset -e\n${text}` },
+});
+const postgresWith = (main: string, more = ''): Server => ({
+  ...postgres,
+  command: 'postgres -c config_file=/conf/main',
+  files: { main, more },
+});
+const etcdWith = (main: string): Server => ({
+  command: 'etcd --config-file /conf/main',
+  mount: 'db:/data',
+  files: { main },
+});
+const patroniWith = (directory: string): Server => ({
+  ...postgres,
+  command: 'patroni /conf/main.yml',
+  files: { 'main.yml': `postgresql: { data_dir: ${directory} }` },
+});
+const unreadable = { ...redisWith(''), files: {} };
+
+test.each<[string, string, Server, Server]>([
+  ['equal files', 'refused', redisWith('dir /data'), redisWith('dir ./')],
+  ['one append-only file', 'refused', redisWith('appendonly yes'), redisWith('appendonly yes\ndbfilename b')],
+  ['a plain script', 'refused', redis, scripted('exec redis-server --port 1')],
+  ['other directories', '', redisWith('dir /data/a'), redisWith('dir /data/b')],
+  ['other file names', '', redis, redisWith('include /conf/more', 'dbfilename b.rdb')],
+  ['no persistence', '', redisWith('save ""'), unreadable],
+  ["a script's own directory", '', redis, scripted('DIR=/data/b\nmkdir -p $DIR\nexec redis-server --dir "$DIR"')],
+  ['a script that moves', 'doubt', redis, scripted('cd b\nredis-server')],
+  ['a script that computes', 'doubt', scripted('redis-server --dir /data/$(hostname)'), redis],
+  ['an unreadable file', 'doubt', redis, unreadable],
+  ['an unreadable include', 'doubt', redis, redisWith('include /conf/*.part')],
+  ['other volumes', '', unreadable, { ...unreadable, mount: 'other:/data' }],
+  ['another data_directory', '', postgres, postgresWith("data_directory = '/pg/b'")],
+])('two configured servers with %s: %s', async (_, expected, first, second) => {
+  const together = await findDataInUse(platform, [define(first), define(second)], [], []);
+  const later = await findDataInUse(platform, [define(second)], [inspect(first)], []);
+  for (const { blockers, doubts } of [together, later])
+    expect([...blockers.map(() => 'refused'), ...doubts.map(() => 'doubt')].join()).toBe(expected);
+});
+
+test.each<[string, string, Server, Server]>([
+  ['another dir', 'danger', redisWith(''), redisWith('dir /data/b')],
+  ['a first file', 'danger', redis, redisWith('dir /data/b')],
+  ['a former option', 'safe', { ...redis, command: 'redis-server --dir /data/b' }, redisWith('dir /data/b')],
+  ['another setting', 'safe', redisWith(''), redisWith('maxmemory 1gb')],
+  ['an unreadable file', 'warning', redisWith('dir /data/b'), unreadable],
+  ['data_directory', 'danger', postgres, postgresWith("include 'more'", "data_directory = '/pg/b' # moved")],
+  ['a comment', 'safe', postgres, postgresWith("#data_directory = 'ConfigDir'")],
+  ['data-dir', 'danger', etcdWith('data-dir: /data/a'), etcdWith('data-dir: /data/b')],
+  ['data_dir', 'danger', patroniWith('/pg/a'), patroniWith('/pg/b')],
+])('a replacement that is configured with %s: %s', async (_, expected, server, next) => {
+  expect(await judgeEdit(server, next)).toBe(expected);
+});
+
+test.each<[Server, string | null, string]>([
+  [redisWith('dir /data/b'), '/data', 'danger'],
+  [redisWith(''), '/data/b', 'danger'],
+  [redisWith('dir b/'), '/data/b', 'safe'],
+  [scripted('redis-server --dir /data/b'), '/data', 'danger'],
+  [scripted('cd b; redis-server'), '/data/b', 'warning'],
+  [unreadable, '/data', 'warning'],
+  [redisWith('dir /data/new'), null, 'warning'],
+  [postgresWith("data_directory = '/pg/b'"), '/pg/data', 'danger'],
+  [postgresWith(''), '/pg/data', 'safe'],
+  [etcdWith('data-dir: /data/new'), null, 'danger'],
+  [etcdWith('data-dir: /data/a'), null, 'safe'],
+])('a new start of %j, which reports the directory %s: %s', async (server, reported, expected) => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  if (reported !== null) {
+    const location = { directories: [reported], isReported: true };
+    for (const rules of [redisDataRules, postgresDataRules]) vi.spyOn(rules, 'locate').mockResolvedValue(location);
+  }
+  expect(await judge(server, { disruption: 'restart' })).toBe(expected);
+  expect(await judgeEdit(server, {})).toBe(expected);
+  expect(await judge(server, { disruption: 'remove' })).toBe(expected.replace('danger', 'warning'));
 });

@@ -30,13 +30,16 @@ export type Removal = {
 const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' } as const;
 
 /** Tells the guard what a plan does. All of it may happen at once. */
-export function describeToGuard({ plan, services, request }: PreparedChange): StackChange {
+export async function describeToGuard({ plan, services, request, engine }: PreparedChange): Promise<StackChange> {
   const containers: ContainerChange[] = [];
   for (const { container, kind, service: name } of plan.changes) {
     if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
     const service = services.find(({ declared }) => declared.name === name);
     const current = service?.containers.find((details) => details.container.name === container);
-    const replacement = kind === 'replace' && service && current ? describeReplacement(service, current, request) : {};
+    const replacement =
+      kind === 'replace' && service && current
+        ? await describeReplacement(engine.platform, service, current, request)
+        : {};
     containers.push({ container, disruption: disruptions[kind], ...replacement });
   }
   return { containers };
@@ -72,7 +75,11 @@ async function askGuard(
   const storage = await readStackStorage(platform, containers, access);
   const isAnyLost = change.containers.some((planned) =>
     Object.values(storage[planned.container]?.data ?? {}).some(
-      (data) => !data.isEmpty && (data.fates.remove.outcome === 'lost' || findDetachedData(planned, data) !== null),
+      (data) =>
+        !data.isEmpty &&
+        (data.fates.remove.outcome === 'lost' ||
+          data.nextStart?.outcome === 'lost' ||
+          findDetachedData(planned, data) !== null),
     ),
   );
   const state = isAnyLost ? await readState().catch(fallbackOnStackError(null)) : null;
@@ -144,7 +151,7 @@ export async function guardChange(
   openDependencies: ActionDependenciesOpener,
   { switchesOverFirst = false }: { readonly switchesOverFirst?: boolean } = {},
 ): Promise<GuardAnswer> {
-  const stackChange = { ...describeToGuard(change), switchesOverFirst };
+  const stackChange = { ...(await describeToGuard(change)), switchesOverFirst };
   if (stackChange.containers.length === 0) return { dangers: [], warnings: [] };
 
   const project = change.launch.project.name;

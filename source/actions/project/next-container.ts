@@ -1,5 +1,8 @@
-/** Predicts where the container that Compose creates for a service will look for its data. Pure. */
-import { findDataDirectory, type Startup } from '../../guard/directories.ts';
+/** Predicts where the container that Compose creates for a service will look for its data. */
+import { posix } from 'node:path';
+import { findDataDirectory, readDataSetup, type Startup } from '../../guard/directories.ts';
+import { describeUnreadSetup } from '../../guard/fate.ts';
+import { createRestartReader, readBoundFile } from '../../guard/next-start.ts';
 import type { ContainerChange } from '../../model/guard.ts';
 import { declaredSystemOf } from '../../platform/compose/compose-file.ts';
 import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
@@ -10,8 +13,12 @@ import {
   listMounts,
   listNextMounts,
   listRemounts,
+  type Mounts,
 } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { ReadContainerFile } from '../../systems/find/discovery-types.ts';
+import type { ProjectRequest } from './types.ts';
 
 /** Until the image is pulled, `current` stands in for it. */
 export function predictStartup(
@@ -37,23 +44,74 @@ export function predictStartup(
   };
 }
 
-export function describeReplacement(
+/** Reads the files of a container that does not exist yet. Only `current` can show those in a volume or in the image. */
+export function createNextReader(
+  platform: Platform,
+  service: ResolvedLaunchService,
+  mounts: Mounts,
+  current?: ContainerDetails,
+): ReadContainerFile {
+  const { resolved, config, image } = service;
+  return async (name) => {
+    const path = posix.resolve(predictStartup(service, current).workingDirectory || '/', name);
+    const entry = resolved.configs?.find(({ source, target }) => posix.resolve('/', target ?? source) === path);
+    const { content, file, environment } = config.configs?.[entry?.source ?? ''] ?? {};
+    if (content !== undefined) return unescapeDollars(content);
+    if (environment !== undefined) return null;
+
+    const place = file ? { type: 'bind', source: file, subpath: '', target: path } : findPlace(path, mounts);
+    const bound = await readBoundFile(platform, place);
+    if (bound !== null || current === undefined) return bound;
+
+    const currentPlace = findPlace(path, listMounts(current));
+    const isInImage = place === null && currentPlace === null;
+    const isSameFile = isInImage ? image?.id.endsWith(current.imageId ?? '') : isSamePlace(place, currentPlace);
+    return isSameFile ? createRestartReader(platform, current)(path) : null;
+  };
+}
+
+/** Where the files leave a doubt, only the options and variables are compared. */
+async function compareDirectories(
+  platform: Platform,
+  current: ContainerDetails,
+  next: Startup,
+  readNext: ReadContainerFile,
+): Promise<NonNullable<ContainerChange['move']> & Pick<ContainerChange, 'doubt'>> {
+  const declared = { from: findDataDirectory(current), to: findDataDirectory(next, current) };
+  const before = await readDataSetup(current, createRestartReader(platform, current));
+  const after = await readDataSetup(next, readNext, current);
+  const source = after?.source ?? before?.source;
+  if (!source) return declared;
+
+  const from = before === null ? declared.from : before.directory;
+  const to = after === null ? declared.to : after.directory;
+  const isCertain = before?.isCertain !== false && after?.isCertain !== false;
+  // A file that no option names, such as postgresql.conf, may only be out of reach.
+  const isOutOfReach = after === null && (await readNext(source)) === null;
+  if (isCertain && !isOutOfReach) return { from, to };
+  return from === to && to !== null ? declared : { ...declared, doubt: describeUnreadSetup(source) };
+}
+
+export async function describeReplacement(
+  platform: Platform,
   service: ResolvedLaunchService,
   current: ContainerDetails,
-  { renewsVolumes = false }: { readonly renewsVolumes?: boolean | undefined },
-): Pick<ContainerChange, 'remounts' | 'move'> {
+  { renewsVolumes = false, builds }: Pick<ProjectRequest, 'renewsVolumes' | 'builds'>,
+): Promise<Pick<ContainerChange, 'remounts' | 'move' | 'doubt'>> {
   const mounts = listMounts(current);
   const imageVolumes = service.image?.volumes ?? null;
   const nextMounts = listNextMounts(service.resolved, service.config, mounts, { imageVolumes, renewsVolumes });
   const remounts = current.mounts === undefined ? [] : listRemounts(mounts, nextMounts);
 
-  const from = findDataDirectory(current);
-  const to = findDataDirectory(predictStartup(service, current), current);
-  if (from === to) return { remounts };
+  // The files of an image are unknown before its build, too.
+  const isRebuilt = builds === true && service.resolved.build !== undefined;
+  const readNext = createNextReader(platform, isRebuilt ? { ...service, image: null } : service, nextMounts, current);
+  const { from, to, doubt } = await compareDirectories(platform, current, predictStartup(service, current), readNext);
+  if (from === to) return { remounts, doubt };
 
   const place = findPlace(from, mounts);
   const nextPlace = findPlace(to, nextMounts);
-  if (!isSamePlace(place, nextPlace)) return { remounts, move: { from, to } };
+  if (!isSamePlace(place, nextPlace)) return { remounts, move: { from, to }, doubt };
   // The mount and the directory have changed together, so the server finds the same files.
-  return { remounts: remounts.filter(({ path }) => path !== place?.target && path !== nextPlace?.target) };
+  return { remounts: remounts.filter(({ path }) => path !== place?.target && path !== nextPlace?.target), doubt };
 }

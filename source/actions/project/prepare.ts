@@ -108,16 +108,13 @@ export async function prepareChange(
   const plan = await planProjectChange(facts, request, dryRun);
   const starts = plan.changes.filter(({ outcome }) => outcome !== 'stopped');
   const starting = services.filter(({ declared }) => starts.some(({ service }) => service === declared.name));
-  const blockers = [
-    ...plan.blockers,
-    ...findDataInUse(starting, all, launch.orphans),
-    ...(await findTakenPorts(engine, plan, services, all)),
-  ];
+  const sharing = await findDataInUse(engine.platform, starting, all, launch.orphans);
+  const blockers = [...plan.blockers, ...sharing.blockers, ...(await findTakenPorts(engine, plan, services, all))];
   const commands = plan.calls.map((call) =>
     formatComposeCommand((inputs[call.input] as ComposeInput).project, call.profiles, [...call.args, ...call.services]),
   );
   return {
-    plan: { ...plan, blockers, commands },
+    plan: { ...plan, effects: [...sharing.doubts, ...plan.effects], blockers, commands },
     request,
     facts,
     engine,

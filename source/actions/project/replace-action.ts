@@ -54,10 +54,8 @@ export async function listReplacements(
   choice: string,
 ): Promise<readonly StackChange[]> {
   const replacements = await plans.get(context, builds);
-  return [...replacements.values()].map((change) => ({
-    ...describeToGuard(change),
-    switchesOverFirst: choice === 'handover',
-  }));
+  const changes = await Promise.all([...replacements.values()].map(describeToGuard));
+  return changes.map((change) => ({ ...change, switchesOverFirst: choice === 'handover' }));
 }
 
 export async function previewReplacement(context: ActionContext, builds: boolean): Promise<ActionPreview> {

@@ -82,7 +82,7 @@ export async function previewChange(context: ActionContext, request: Request, la
 }
 
 export async function listStackChanges(context: ActionContext, request: Request): Promise<readonly StackChange[]> {
-  return [describeToGuard(await plans.get(context, request))];
+  return [await describeToGuard(await plans.get(context, request))];
 }
 
 export function toExecution(running: ActionRunContext): Execution {

@@ -3,6 +3,7 @@ import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
+import type { ReadContainerFile } from '../find/discovery-types.ts';
 
 /** What the guard needs to know about a system that stores data. `Report` is that of one cluster. */
 export type DataRules<Report = never> = {
@@ -10,8 +11,12 @@ export type DataRules<Report = never> = {
   locate(member: LocatedMember): Promise<DataLocation>;
   /** The data directory that these settings select, unless a configuration file overrides it; null if they select none. */
   findDeclaredDirectory(settings: ServerSettings): string | null;
-  /** Whether a second server with the same declared directory may be harmless. */
-  mayShareDirectory?(settings: ServerSettings): boolean;
+  /** Also reads the configuration file or the start script. Null if only the settings decide. */
+  readSetup(settings: ServerSettings, read: ReadContainerFile): Promise<DataSetup | null>;
+  /** For a system whose servers may share a directory: asks a running one. Null if it does not tell. @throws StackError */
+  askSetup?(access: MemberAccess): Promise<DataSetup | null>;
+  /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
+  readonly writesAtStart?: true;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
   isEmpty?(access: MemberAccess): Promise<boolean>;
   /** Completes "a crash of NAME" with what the system discards by design; null if nothing. @throws StackError */
@@ -36,6 +41,18 @@ export type DataRules<Report = never> = {
 
 export type ServerSettings = Pick<ContainerDetails, 'argv' | 'env'>;
 
+/** Where a server would look for its data if it started now. */
+export type DataSetup = {
+  /** Null if it is unknown. A relative path starts at the container's working directory. */
+  readonly directory: string | null;
+  /** The files that it writes there, of which it loads the first. By default, it needs the whole directory. */
+  readonly files?: readonly string[];
+  /** The path of the configuration file or script that decides this, if there is one. */
+  readonly source: string | null;
+  /** False if a file cannot be read, or a script may override it. */
+  readonly isCertain: boolean;
+};
+
 /** `access` is null if the member cannot be queried. */
 export type LocatedMember = {
   readonly platform: Platform;
@@ -46,6 +63,8 @@ export type LocatedMember = {
 export type DataLocation = {
   /** The member needs every one of these. A relative path starts at the container's working directory. Null if unknown. */
   readonly directories: readonly string[] | null;
+  /** The running server has named the first of them. */
+  readonly isReported?: boolean;
   /** When the member writes its data there. The default is `always`. */
   readonly saves?: 'always' | 'periodically' | 'never';
 };

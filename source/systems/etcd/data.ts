@@ -1,15 +1,17 @@
 import { posix } from 'node:path';
 import type { DataRules } from '../contract/data-rules.ts';
-import { extractCommands, optionValue } from '../find/command.ts';
+import { extractCommands, hasStartScript, optionValue } from '../find/command.ts';
 import { readMemberConfig } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import { etcdDiscovery, etcdSetting } from './discovery.ts';
+import { configFileOf, etcdDiscovery, etcdSetting } from './discovery.ts';
 import type { EtcdReport } from './types.ts';
+
+const findDataDirectory = (config: MemberConfig): string =>
+  etcdSetting(config, 'data-dir') || `${etcdSetting(config, 'name') ?? 'default'}.etcd`;
 
 /** Returns the folders of the write-ahead log and of the database (etcd.io, "Configuration options"). */
 export function etcdDataDirectories(config: MemberConfig): readonly string[] {
-  const name = etcdSetting(config, 'name') ?? 'default';
-  const dataDirectory = etcdSetting(config, 'data-dir') || `${name}.etcd`;
+  const dataDirectory = findDataDirectory(config);
   const walDirectory = etcdSetting(config, 'wal-dir') || posix.join(dataDirectory, 'member/wal');
   return [walDirectory, posix.join(dataDirectory, 'member/snap')];
 }
@@ -23,6 +25,17 @@ export const etcdDataRules: DataRules<EtcdReport> = {
     return { directories: isKnown ? etcdDataDirectories(config) : null };
   },
   findDeclaredDirectory: ({ argv, env }) => optionValue(argv, 'data-dir') ?? env.ETCD_DATA_DIR ?? null,
+  async readSetup({ argv, env }, read) {
+    const commands = extractCommands(argv, env);
+    const given = { args: commands.flatMap(({ args }) => args), env };
+    const source = configFileOf(given);
+    if (source === null) return null;
+
+    const file = await etcdDiscovery.readConfigFile(given, read);
+    const directory = file && findDataDirectory({ ...given, file });
+    return { directory, source, isCertain: file !== null && !hasStartScript(commands, 'etcd') };
+  },
+  writesAtStart: true,
   // An empty member must be removed and added again (etcd.io, "Runtime reconfiguration").
   refills: () => 'no',
   quorum: ({ members, quorum }) => ({

@@ -5,7 +5,7 @@ import { parseAddressPort } from '../find/ports.ts';
 
 const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=true)?$/.test(arg);
 
-const configFileOf = ({ args, env }: Omit<MemberConfig, 'file'>): string | null =>
+export const configFileOf = ({ args, env }: Omit<MemberConfig, 'file'>): string | null =>
   optionValue(args, 'config-file') || env.ETCD_CONFIG_FILE || null;
 
 /** With a config file, etcd ignores flags and variables (server/etcdmain/config.go, parse). `section` is a key in the file. */

@@ -1,7 +1,8 @@
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DataRules } from '../contract/data-rules.ts';
-import { readMemberConfig, stringAtPath } from '../find/config.ts';
+import { extractCommands, hasStartScript } from '../find/command.ts';
+import { parseYamlConfig, readMemberConfig, stringAtPath } from '../find/config.ts';
 import { loadPostgresData, loadUnloggedTables } from '../postgres/index.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniReport } from './types.ts';
@@ -18,6 +19,14 @@ export const patroniDataRules: DataRules<PatroniReport> = {
     return locatePostgresData(member, () => readPatroniDataDirectory(member.platform, member.details));
   },
   findDeclaredDirectory: ({ env }) => env.PATRONI_POSTGRESQL_DATA_DIR ?? env.PGDATA ?? null,
+  async readSetup({ argv, env }, read) {
+    const commands = extractCommands(argv, env);
+    const source = commands.at(-1)?.args.find((arg) => /\.ya?ml$/.test(arg));
+    if (source === undefined || env.PATRONI_POSTGRESQL_DATA_DIR) return null;
+
+    const directory = stringAtPath(await parseYamlConfig(await read(source)), 'postgresql', 'data_dir');
+    return { directory, source, isCertain: directory !== null && !hasStartScript(commands, 'patroni') };
+  },
   describeCrashLoss: async (access) => (await loadUnloggedTables()).describeUnloggedTables(access),
   // In maintenance mode it does neither.
   refills: ({ paused }) => (paused ? 'no' : 'yes'),

@@ -1,6 +1,9 @@
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
-import type { DataLocation, DataRules, LocatedMember, ServerSettings } from '../contract/data-rules.ts';
+import type { DataLocation, DataRules, DataSetup, LocatedMember, ServerSettings } from '../contract/data-rules.ts';
+import { extractCommands, hasStartScript } from '../find/command.ts';
+import type { ReadContainerFile } from '../find/discovery-types.ts';
+import { expandIncludes } from '../find/includes.ts';
 import { queryPostgresOnce } from './query-once.ts';
 import type { PostgresReport } from './types.ts';
 import { describeUnloggedTables } from './unlogged-tables.ts';
@@ -24,7 +27,8 @@ export async function locatePostgresData(
   if (data === null) return { directories: null };
 
   const elsewhere = Array.isArray(tablespaces) ? tablespaces.map(String).filter(posix.isAbsolute) : [];
-  return { directories: [data, posix.join(data, 'pg_wal'), posix.join(data, 'base'), ...elsewhere] };
+  const directories = [data, posix.join(data, 'pg_wal'), posix.join(data, 'base'), ...elsewhere];
+  return { directories, isReported: data === reported };
 }
 
 /** An option overrides the variables, which are those of the official and Bitnami images. */
@@ -37,10 +41,37 @@ export function findConfiguredDataDirectory({ argv, env }: ServerSettings): stri
   return setting ?? option ?? env.PGDATA ?? env.POSTGRESQL_DATA_DIR ?? env.POSTGRESQL_VOLUME_DIR ?? imageDefault;
 }
 
+const includeLine = /^\s*include(?:_if_exists)?[\s=]+'([^']+)'/i;
+const dataDirectoryLine = /^[ \t]*data_directory[ \t=]+'([^']+)'/gim;
+
+/** `data_directory` overrides -D and PGDATA, which then only locate postgresql.conf (manual, "File Locations"). */
+async function readPostgresSetup({ argv, env }: ServerSettings, read: ReadContainerFile): Promise<DataSetup | null> {
+  const commands = extractCommands(argv, env);
+  const words = commands.flatMap(({ path, args }) => [path, ...args]);
+  const declared = findConfiguredDataDirectory({ argv: words, env });
+  const named = /config[_-]file=(\S+)/.exec(words.join(' '))?.[1];
+  const source = named ?? (declared && posix.join(declared, 'postgresql.conf'));
+  if (!source || words.some((word) => /data[_-]directory=/.test(word))) return null;
+
+  const main = await read(source);
+  const text = await expandIncludes(main ?? '', includeLine, (name) => read(posix.resolve('/', source, '..', name)));
+  const configured = [...text.matchAll(dataDirectoryLine)].at(-1)?.[1];
+  if (named === undefined && configured === undefined) return null;
+  if (main === null) return { directory: null, source, isCertain: false };
+
+  const mayBeIncluded = configured === undefined && /^[ \t]*include/im.test(main);
+  return {
+    directory: configured ?? declared,
+    source,
+    isCertain: !mayBeIncluded && !hasStartScript(commands, 'postgres'),
+  };
+}
+
 /** Tells the guard against data loss where a server's data is, and which members have a copy. */
 export const postgresDataRules: DataRules<PostgresReport> = {
   locate: (member) => locatePostgresData(member, async () => findConfiguredDataDirectory(member.details)),
   findDeclaredDirectory: findConfiguredDataDirectory,
+  readSetup: readPostgresSetup,
   describeCrashLoss: describeUnloggedTables,
   // Whether an empty server gets its data back is up to its entry point, which may clone the primary or run initdb.
   refills: () => 'unknown',

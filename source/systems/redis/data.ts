@@ -5,6 +5,7 @@ import type { DataLocation, DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
+import { areSnapshotsOff, askRedisSetup, readRedisSetup } from './data-setup.ts';
 import { redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
@@ -25,13 +26,11 @@ export function findRedisDataDirectory({ args, file }: MemberConfig): string | n
   return isUnknown ? null : '.';
 }
 
-/** `save` is null if it has its default, which takes snapshots (redis.io, "Redis persistence"). */
 function toLocation(directory: string | null, appendOnly: string | null, save: string | null): DataLocation {
   const directories = directory === null ? null : [directory];
   if (appendOnly === 'yes') return { directories };
 
-  const areSnapshotsOff = save === '' || save === '""' || save === "''";
-  return { directories, saves: areSnapshotsOff ? 'never' : 'periodically' };
+  return { directories, saves: areSnapshotsOff(save) ? 'never' : 'periodically' };
 }
 
 /** Returns null if the server does not tell. @throws StackError, also if CONFIG is renamed or denied */
@@ -64,7 +63,7 @@ async function isEmpty(access: MemberAccess): Promise<boolean> {
 export const redisDataRules: DataRules<RedisReport> = {
   async locate({ platform, details, access }) {
     const reported = access === null ? null : await askServer(access).catch(fallbackOnStackError(null));
-    if (reported !== null) return reported;
+    if (reported !== null) return { ...reported, isReported: true };
 
     const config = await readMemberConfig(platform, details, redisDiscovery);
     const setting = (name: string) => optionValue(config.args, name) ?? stringAtPath(config.file, name);
@@ -78,10 +77,8 @@ export const redisDataRules: DataRules<RedisReport> = {
     return toLocation(isKnown ? directory : null, setting('appendonly'), setting('save'));
   },
   findDeclaredDirectory: ({ argv, env }) => optionValue(argv, 'dir') ?? env.REDIS_DATA_DIR ?? '.',
-  // Its files may have other names, a configuration file or a script may move them, and a cache writes none.
-  mayShareDirectory: ({ argv }) =>
-    argv.some((arg) => /^--dbfilename|\.conf$|(?<!docker-entrypoint)\.sh$/.test(arg)) ||
-    toLocation(null, optionValue(argv, 'appendonly'), optionValue(argv, 'save')).saves === 'never',
+  readSetup: readRedisSetup,
+  askSetup: askRedisSetup,
   isEmpty,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").

@@ -101,7 +101,7 @@ const masterPassword = (config: MemberConfig): string | undefined =>
  * Returns the options that an entrypoint may add: VALKEY_EXTRA_FLAGS, Bitnami's REDIS_EXTRA_FLAGS, Redis Stack's REDIS_ARGS.
  * Other images ignore them, so they are used only where the server can confirm them.
  */
-const optionsInVariables = (env: MemberConfig['env']): readonly string[] =>
+export const optionsInVariables = (env: MemberConfig['env']): readonly string[] =>
   Object.entries(env)
     .filter(([name, value]) => /REDIS|VALKEY|KEYDB|SENTINEL|^EXTRA/.test(name) && /(^|\s)--\w/.test(value))
     .flatMap(([, value]) => value.trim().split(/\s+/));

@@ -118,7 +118,9 @@ export type ResolvedService = Readonly<
 
 export const unescapeDollars = (text: string): string => text.replaceAll('$$', '$');
 
-type FileSources = Readonly<Record<string, { readonly environment?: string }>>;
+type FileSources = Readonly<
+  Record<string, { readonly environment?: string; readonly file?: string; readonly content?: string }>
+>;
 
 export type ResolvedConfig = {
   /** What Compose printed beside the configuration. */
