@@ -90,10 +90,20 @@ export function findDetachedData(
 export const describeUnreadSetup = (source: string): string =>
   sanitizeLine(`its data directory depends on ${source}, which paws-top cannot check`);
 
+/** A Redis that is restarted with `appendonly yes` ignores its snapshot, and later overwrites it. */
+function findFateOfFile(change: ContainerChange, { files = [], nextFile }: MemberData): DataFate | undefined {
+  const next = change.nextFile ?? nextFile;
+  if (next === undefined || files.length === 0 || files.includes(next)) return undefined;
+  const why = `its next start would load ${next}, instead of ${files[0]}, unless the running server is reconfigured first`;
+  return { outcome: 'lost', why: sanitizeLine(why), keepsFiles: true };
+}
+
 /** Whether a server whose files survive a change would find them afterwards. */
-export function findFateAtNextStart({ disruption, move, doubt }: ContainerChange, data: MemberData): DataFate {
+export function findFateAtNextStart(change: ContainerChange, data: MemberData): DataFate {
+  const { disruption, move, doubt } = change;
   // `findDetachedData` judges a replacement that gets another directory than the present file gives.
-  const fate: DataFate = (move === undefined ? data.nextStart : undefined) ?? { outcome: 'kept' };
+  const fateOfDirectory = move === undefined ? data.nextStart : undefined;
+  const fate: DataFate = findFateOfFile(change, data) ?? fateOfDirectory ?? { outcome: 'kept' };
   if (fate.outcome === 'kept') return doubt === undefined ? fate : { outcome: 'unknown', why: doubt };
   // A removal starts nothing, so the file can still be corrected.
   return disruption === 'remove' ? { outcome: 'unknown', why: fate.why } : fate;

@@ -11,7 +11,7 @@ import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
 import { type ContainerStorage, type Disruption, findStorageArea } from '../platform/storage.ts';
-import type { DataLocation, DataRules, LocatedMember } from '../systems/contract/data-rules.ts';
+import type { DataLocation, DataRules, DataSetup, LocatedMember } from '../systems/contract/data-rules.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { listAnonymousDirectories, listStoreDirectories } from './directories.ts';
 import { describeUnreadSetup, findDataFate } from './fate.ts';
@@ -105,20 +105,28 @@ async function readMemberData(
     access !== null && rules.isEmpty?.(access).catch(fallbackOnStackError(false)),
   ]);
   const directories = located.directories && (await resolveDirectories(platform, details, located.directories));
-  const nextStart = await predictNextStart(rules, member, located.isReported ? directories?.[0] : undefined);
-  return { ...toMemberData({ ...located, directories }, storage), isEmpty, nextStart };
+  const data = { ...toMemberData({ ...located, directories }, storage), isEmpty };
+  const setup = details.origin.isShipped
+    ? null
+    : await rules.readSetup(details, createRestartReader(platform, details));
+  if (setup === null) return data;
+
+  const nextStart = await predictNextStart(rules, member, setup, located.isReported ? directories?.[0] : undefined);
+  const running =
+    located.isReported && access ? await rules.askSetup?.(access).catch(fallbackOnStackError(null)) : null;
+  const configuredFiles = setup.isCertain ? setup.files : undefined;
+  return { ...data, nextStart, files: running?.files ?? configuredFiles, nextFile: configuredFiles?.[0] };
 }
 
 /** Compares the configuration file with the directory `inUse`, or without that, with where there are files. */
 async function predictNextStart(
   rules: DataRules,
   { platform, details }: LocatedMember,
+  { source, directory, isCertain }: DataSetup,
   inUse: string | undefined,
 ): Promise<DataFate> {
-  const { container, origin, workingDirectory } = details;
-  const setup = origin.isShipped ? null : await rules.readSetup(details, createRestartReader(platform, details));
-  if (!setup?.source) return { outcome: 'kept' };
-  const { source, directory, isCertain } = setup;
+  const { container, workingDirectory } = details;
+  if (source === null) return { outcome: 'kept' };
   if (directory === null) return { outcome: 'unknown', why: describeUnreadSetup(source) };
 
   const toFate = (isLost: boolean, place: string): DataFate => {

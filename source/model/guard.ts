@@ -14,6 +14,9 @@ export type MemberData = {
   readonly places?: readonly { readonly directory: string; readonly mount: string }[] | undefined;
   /** What becomes of its data if it starts with its configuration file as that is now. */
   readonly nextStart?: DataFate;
+  /** For a server that loads one file of its directory: those that it writes now, and the one that a restart loads. */
+  readonly files?: readonly string[] | undefined;
+  readonly nextFile?: string | undefined;
   /** The member saves its data only now and then, so a crash loses what it has received since. */
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
@@ -50,6 +53,8 @@ export type ContainerChange = {
   readonly remounts?: readonly Remount[];
   /** Its replacement has another data directory. Null stands for a default that is not known. */
   readonly move?: { readonly from: string | null; readonly to: string | null };
+  /** The file that its replacement loads, if that is known. */
+  readonly nextFile?: string | undefined;
   /** Why the data directory of its replacement is unknown. */
   readonly doubt?: string | undefined;
   /** It gets no chance to shut down. */

@@ -1,7 +1,7 @@
 /** Checks with the guard, before a command removes or replaces containers, whether that would destroy data. */
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
-import { findDetachedData } from '../../guard/fate.ts';
+import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import { describeRemoval } from '../../guard/removal.ts';
 import { readStackStorage } from '../../guard/storage.ts';
@@ -78,7 +78,7 @@ async function askGuard(
       (data) =>
         !data.isEmpty &&
         (data.fates.remove.outcome === 'lost' ||
-          data.nextStart?.outcome === 'lost' ||
+          findFateAtNextStart(planned, data).outcome === 'lost' ||
           findDetachedData(planned, data) !== null),
     ),
   );

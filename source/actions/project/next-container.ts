@@ -76,10 +76,11 @@ async function compareDirectories(
   current: ContainerDetails,
   next: Startup,
   readNext: ReadContainerFile,
-): Promise<NonNullable<ContainerChange['move']> & Pick<ContainerChange, 'doubt'>> {
-  const declared = { from: findDataDirectory(current), to: findDataDirectory(next, current) };
+): Promise<NonNullable<ContainerChange['move']> & Pick<ContainerChange, 'doubt' | 'nextFile'>> {
   const before = await readDataSetup(current, createRestartReader(platform, current));
   const after = await readDataSetup(next, readNext, current);
+  const nextFile = after?.isCertain ? after.files?.[0] : undefined;
+  const declared = { from: findDataDirectory(current), to: findDataDirectory(next, current), nextFile };
   const source = after?.source ?? before?.source;
   if (!source) return declared;
 
@@ -88,7 +89,7 @@ async function compareDirectories(
   const isCertain = before?.isCertain !== false && after?.isCertain !== false;
   // A file that no option names, such as postgresql.conf, may only be out of reach.
   const isOutOfReach = after === null && (await readNext(source)) === null;
-  if (isCertain && !isOutOfReach) return { from, to };
+  if (isCertain && !isOutOfReach) return { from, to, nextFile };
   return from === to && to !== null ? declared : { ...declared, doubt: describeUnreadSetup(source) };
 }
 
@@ -97,7 +98,7 @@ export async function describeReplacement(
   service: ResolvedLaunchService,
   current: ContainerDetails,
   { renewsVolumes = false, builds }: Pick<ProjectRequest, 'renewsVolumes' | 'builds'>,
-): Promise<Pick<ContainerChange, 'remounts' | 'move' | 'doubt'>> {
+): Promise<Pick<ContainerChange, 'remounts' | 'move' | 'doubt' | 'nextFile'>> {
   const mounts = listMounts(current);
   const imageVolumes = service.image?.volumes ?? null;
   const nextMounts = listNextMounts(service.resolved, service.config, mounts, { imageVolumes, renewsVolumes });
@@ -106,12 +107,17 @@ export async function describeReplacement(
   // The files of an image are unknown before its build, too.
   const isRebuilt = builds === true && service.resolved.build !== undefined;
   const readNext = createNextReader(platform, isRebuilt ? { ...service, image: null } : service, nextMounts, current);
-  const { from, to, doubt } = await compareDirectories(platform, current, predictStartup(service, current), readNext);
-  if (from === to) return { remounts, doubt };
+  const { from, to, ...loading } = await compareDirectories(
+    platform,
+    current,
+    predictStartup(service, current),
+    readNext,
+  );
+  if (from === to) return { remounts, ...loading };
 
   const place = findPlace(from, mounts);
   const nextPlace = findPlace(to, nextMounts);
-  if (!isSamePlace(place, nextPlace)) return { remounts, move: { from, to }, doubt };
+  if (!isSamePlace(place, nextPlace)) return { remounts, move: { from, to }, ...loading };
   // The mount and the directory have changed together, so the server finds the same files.
-  return { remounts: remounts.filter(({ path }) => path !== place?.target && path !== nextPlace?.target), doubt };
+  return { remounts: remounts.filter(({ path }) => path !== place?.target && path !== nextPlace?.target), ...loading };
 }
