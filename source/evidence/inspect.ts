@@ -343,11 +343,14 @@ const isQuiet = ({ recurrences, findings }: LogResult<Recurrence>): boolean =>
   recurrences.length + findings.length === 0;
 
 /** A member that answers the poll with an error is probed all the same, to show what that error means for clients. */
-function createKnownProblemCheck({ verdict }: Report): Context['hasKnownProblem'] {
+export function createKnownProblemCheck({ verdict, clusters }: Report): Context['hasKnownProblem'] {
   return (system, member) =>
     verdict.reasons.some((reason) => {
       if (reason.system !== system || reason.level === 'ok') return false;
       if (reason.member === member) return reason.code !== `${system}.member-error`;
+
+      const cluster = clusters?.find((other) => other.system === system && other.name === reason.cluster);
+      if (cluster !== undefined && !cluster.members.some(({ name }) => name === member)) return false;
 
       // A problem of the whole cluster counts for every member, unless the cluster is only degraded.
       const isClusterWide = !reason.member;

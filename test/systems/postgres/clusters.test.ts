@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { createKnownProblemCheck } from '../../../source/evidence/inspect.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { withPeerHints } from '../../../source/systems/find/stores.ts';
 import { details } from '../../helpers/fake-engine.ts';
@@ -26,4 +27,10 @@ test.each<[string, Services, string[]]>([
 
   const { clusters = [] } = assessSnapshot({ ...snapshot, postgres });
   expect(clusters.map((cluster) => `${cluster.members.map(({ name }) => name)} ${cluster.verdict}`)).toEqual(expected);
+});
+
+test('a cluster that is down does not keep another from being inspected', () => {
+  const report = assessSnapshot(snapshotOf(primary('a'), stopped(primary('b', { systemId: '8' }))));
+  const hasKnownProblem = createKnownProblemCheck(report);
+  expect(['a', 'b'].map((name) => hasKnownProblem('postgres', name))).toEqual([false, true]);
 });
