@@ -6,7 +6,7 @@ import { createReason } from '../../model/member-reasons.ts';
 import { classifyError } from '../../systems/advice/client-errors/classify.ts';
 import type { JudgedLink } from '../links/applications.ts';
 
-const recreateText = 'Apply a change to the Compose file with: docker compose up -d';
+const recreateText = 'Apply a change to the Compose file with: paws-top up .';
 
 /** A problem lowers the verdict only while its client fails. Otherwise it is a note, unless the client evidently works. */
 export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): readonly Finding[] {
