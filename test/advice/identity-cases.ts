@@ -139,7 +139,8 @@ services:
     image: ${image}
     init: false
     environment: { POSTGRES_HOST_AUTH_METHOD: trust }
-    command: postgres -c hba_file=/hba.conf
+    # The checkpoint of one base backup would recycle the WAL that another is about to read.
+    command: postgres -c hba_file=/hba.conf -c wal_keep_size=128MB
     volumes: ["./hba.conf:/hba.conf:ro"]
     healthcheck: { test: pg_isready -h 127.0.0.1 -U postgres, interval: 2s, retries: 60 }
   standby: &standby
