@@ -25,7 +25,7 @@ import type {
 } from '../systems/contract/actions/types.ts';
 import { describeOutageEffects } from './container-effects.ts';
 import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
-import { findAwaitedApplication, waitUntilServing } from './service-wait.ts';
+import { createRestartWait, findAwaitedApplication } from './service-wait.ts';
 
 /** An operation that takes containers down, or restarts them, one at a time. */
 export type ContainerOperation = MemberOutage & {
@@ -161,6 +161,7 @@ export async function runContainerOperation(operation: ContainerOperation, runni
   const completed: ActionTarget[] = [];
   const systems = await loadSystemOperations();
   const ordered = deferApplications(operation, await orderForShutdown(running), running.stackState);
+  const waitForPorts = createRestartWait(running);
   for (const target of ordered) {
     const remaining = ordered.filter((other) => !completed.includes(other));
     if (signal.aborted) throw abortedError(operation, completed, remaining);
@@ -173,6 +174,7 @@ export async function runContainerOperation(operation: ContainerOperation, runni
 
     try {
       await runOnTarget({ ...operation, apply }, running, target, { remaining, systems });
+      if (isRestart(operation)) await waitForPorts(target, remaining.slice(1));
     } catch (error) {
       if (!signal.aborted) throw error;
       if (!hasBegun) throw abortedError(operation, completed, remaining);
@@ -212,7 +214,6 @@ async function runOnTarget(
   );
   if (operation.isTemporary && (member !== null || !operation.waitsForContainer))
     await waitUntilHealthy(running, target, since);
-  if (isRestart(operation)) await waitUntilServing(running, target);
 
   // Let the system recover after a restart, and before it loses another member, unless the user accepted downtime.
   const needsStableSystem = choice !== 'anyway' && (operation.isTemporary || hasMoreInSystem);

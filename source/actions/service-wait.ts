@@ -1,5 +1,6 @@
+import { StackError } from '../base/errors.ts';
 import type { ContainerDetails } from '../platform/container.ts';
-import { memberOfTarget } from '../systems/contract/actions/targets.ts';
+import { containerRowOfTarget, memberOfTarget } from '../systems/contract/actions/targets.ts';
 import type { ActionContext, ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
 import { createActionProgress } from './project/progress.ts';
 
@@ -27,4 +28,27 @@ export async function waitUntilServing(running: ActionRunContext, target: Action
   const awaited = { ...details.container, mustComplete: false };
   const isAccepted = async (): Promise<boolean> => state.snapshot.accepted?.includes('containers.not-serving') === true;
   await waitForContainers(platform, [awaited], createActionProgress(running), isAccepted);
+}
+
+/**
+ * Returns the wait that follows each of several restarts. An application that does not serve may need one of the `later`
+ * targets, so it gets a second chance after the last. If only its own replicas remain, they are spared.
+ */
+export function createRestartWait(
+  running: ActionRunContext,
+): (target: ActionTarget, later: readonly ActionTarget[]) => Promise<void> {
+  const serviceOf = (target: ActionTarget): string =>
+    containerRowOfTarget(target, running.stackState)?.service ?? target.name;
+  const postponed: ActionTarget[] = [];
+
+  return async (target, later) => {
+    try {
+      await waitUntilServing(running, target);
+    } catch (error) {
+      const mayNeedLater = later.some((other) => serviceOf(other) !== serviceOf(target));
+      if (!mayNeedLater || running.signal.aborted || !(error instanceof StackError)) throw error;
+      postponed.push(target);
+    }
+    if (later.length === 0) for (const earlier of postponed) await waitUntilServing(running, earlier);
+  };
 }

@@ -24,7 +24,7 @@ export type ActionDriver = {
   /** Runs an action with the given choice, or else the first one, as a user would. Resolves with the outcome. */
   readonly act: (id: string, how?: ActionOptions) => Promise<ActionRunResult>;
 };
-type ActionOptions = { readonly on?: string; readonly input?: string; readonly choice?: string };
+type ActionOptions = { readonly on?: string | readonly string[]; readonly input?: string; readonly choice?: string };
 type ActionRunResult = { readonly preview: ActionPreview; readonly progress: ActionProgress; readonly ms: number };
 
 export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, project?: string): Promise<T> {
@@ -54,7 +54,7 @@ export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, 
       },
       async act(id, { on, input = '', choice } = {}) {
         const action = findAction(id);
-        const targets = [targetOf(action, on ?? null, stackState())];
+        const targets = [on ?? null].flat().map((name) => targetOf(action, name, stackState()));
         // Retry, because one late response from a member can briefly block some actions.
         const preview = await eventually(async () => {
           const shown = await actions.preview(action, targets, input, stackState());

@@ -64,6 +64,18 @@ test('a restart waits for the port, and fails if clients cannot reach it', async
 });
 
 if (runsLongScenarios()) {
+  test('a restart goes on to other services after one that does not serve, and then fails', async () => {
+    const project = create({ api: node(listen('localhost'), published), queue: node(listen('::'), published) });
+    await project.compose('up -d');
+    const countStarts = async () => (await project.compose('logs queue')).stdout.match(/listening/g)?.length;
+    await expect.poll(countStarts).toBe(1);
+
+    await withActions(async ({ act }) => {
+      expect((await act('container.restart', { on: ['api', 'queue'] })).progress).toMatchObject({ stage: 'failed' });
+    }, project.name);
+    expect(await countStarts()).toBe(2);
+  });
+
   test("a healthy dependency's accepted port does not hold up a start", async () => {
     const project = create({
       api: node(listen('localhost'), { ...published, healthcheck: { test: 'true', interval: '1s' } }),
