@@ -123,8 +123,6 @@ export type Member = {
   /** Where the member stores its cluster's state; set only if none of the configured addresses is a monitored member's. */
   readonly store?: StateStore;
   readonly localSettings?: LocalSettings;
-  /** For a stopped PostgreSQL server: the members that it names or is named by, and those that are set up as other databases. */
-  readonly peerHints?: Readonly<Record<'named' | 'unrelated', readonly string[]>>;
 };
 
 /** The settings that a member is started with, which override those that its system changes by command. No values. */

@@ -147,7 +147,6 @@ export class MemberPollers {
         aliases: member.aliases,
         ...(member.cluster === undefined ? {} : { cluster: member.cluster }),
         ...(member.localSettings && { localSettings: member.localSettings }),
-        ...(member.peerHints && { peerHints: member.peerHints }),
         ...(member.keptBy === undefined ? {} : { keptBy: member.keptBy }),
         ...(member.store === undefined ? {} : { store: member.store }),
         via: entry?.access.endpoint?.via ?? null,

@@ -93,8 +93,6 @@ export type DiscoveryRules = {
   peerCredentials?(config: MemberConfig): readonly InheritedCredentials[];
   /** Returns the hosts that a PostgreSQL server's configuration names, one of which may be its primary. */
   namedHosts?(details: ContainerDetails, config: MemberConfig | null): readonly string[];
-  /** Whether the settings of two servers show that neither is a copy of the other. */
-  areUnrelated?(first: ContainerDetails, second: ContainerDetails): boolean;
   /** The PostgreSQL server behind the member, if it needs a separate connection. */
   postgres?(config: MemberConfig): ListenConfig & { readonly port: number; readonly database: string };
   /** How to find a cluster from an address with one of these schemes, without a container engine. */

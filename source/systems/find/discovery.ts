@@ -39,7 +39,7 @@ import { colocatedSystems } from './recognise.ts';
 import { fallbackServerTrust, withholdPasswordsIfUnverified } from './server-trust.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
 import { isRecentlyStarted } from './start-cache.ts';
-import { assignClusters, type MemberClusterConfig, withPeerHints } from './stores.ts';
+import { assignClusters, type MemberClusterConfig } from './stores.ts';
 
 // Discovery chooses one stack among the containers, and reads each member's configuration to build its "access": the
 // endpoint, login and TLS settings with which it is queried. It then fills in missing passwords from other members,
@@ -124,7 +124,6 @@ export async function discoverTopology(
   const placementOf = (member: Member) => placements.get(memberKey(member)) ?? unknownPlacement;
   const disambiguated = disambiguateAliases(members, placementOf);
   const clusterMembers = assignClusters(disambiguated, (member) => placementOf(member).cluster, allContainers);
-  const hintedMembers = clusterMembers.map((member) => withPeerHints(member, clusterMembers, allContainers));
 
   const accessByMember = new Map(finalAccess.map((entry) => [memberKey(entry.member), entry]));
   const present = group.containers.map(({ details, role }) => ({
@@ -136,7 +135,7 @@ export async function discoverTopology(
   const containers = [...present, ...missing.containers].sort(compareByName);
 
   const stack = {
-    topology: { stack: group.name, profile: expectedServices?.profile ?? null, containers, members: hintedMembers },
+    topology: { stack: group.name, profile: expectedServices?.profile ?? null, containers, members: clusterMembers },
     access: clusterMembers.map((member) => ({ ...(accessByMember.get(memberKey(member)) ?? noAccess), member })),
     ...(unreadRemote.size > 0 || isUnsettled ? { rediscoverAfterMs: rereadAfterMs } : {}),
   };

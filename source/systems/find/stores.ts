@@ -46,28 +46,6 @@ export function assignClusters(
   });
 }
 
-/** A stopped server cannot tell which cluster it belongs to, so this adds what the containers' settings suggest. */
-export function withPeerHints(member: Member, members: readonly Member[], all: readonly ContainerDetails[]): Member {
-  const { discovery }: System = systems[member.system];
-  if (discovery.areUnrelated === undefined) return member;
-
-  const findDetails = ({ container }: Member) => all.find((details) => details.container.name === container);
-  const own = findDetails(member);
-  if (own === undefined || own.container.state === 'running') return member;
-
-  const isNamedBy = (details: ContainerDetails, { aliases }: Member) =>
-    discovery.namedHosts?.(details, null).some((host) => aliases.includes(host));
-  const named: string[] = [];
-  const unrelated: string[] = [];
-  for (const peer of members) {
-    const other = peer.system === member.system && peer !== member ? findDetails(peer) : undefined;
-    if (other === undefined) continue;
-    if (isNamedBy(own, peer) || isNamedBy(other, member)) named.push(peer.name);
-    else if (discovery.areUnrelated(own, other)) unrelated.push(peer.name);
-  }
-  return named.length + unrelated.length === 0 ? member : { ...member, peerHints: { named, unrelated } };
-}
-
 /** Finds the container that an address leads to on the member's networks, whichever project it belongs to. */
 function findReachableContainer(member: Member, address: string, all: readonly ContainerDetails[]) {
   const host = hostOfAddress(address).toLowerCase();

@@ -28,42 +28,19 @@ export function findPostgresReplicationSets(snapshot: Snapshot): readonly (reado
   return mergeOverlappingGroups([...copies, ...streams, ...formerStreams]);
 }
 
-/** Makes a cluster of each replication set. A server that cannot be placed belongs to the first. */
+/** Makes a cluster of each replication set. A server that is in none belongs to the first. */
 export function splitPostgresClusters(snapshot: Snapshot): readonly Cluster[] {
   const members = snapshot.postgres ?? [];
-  const sets = findPostgresReplicationSets(snapshot);
-  const groups = addStoppedServers(sets, members);
-  if (groups.length < 2) return [{ name: firstSortedName(sets.flat()), snapshot }];
+  const groups = findPostgresReplicationSets(snapshot);
+  if (groups.length < 2) return [{ name: firstSortedName(groups.flat()), snapshot }];
 
   const groupedNames = new Set(groups.flat());
   return groups.map((names, index) => {
     const takesUngrouped = index === 0;
     const postgres = members.filter(({ name }) => names.includes(name) || (takesUngrouped && !groupedNames.has(name)));
     const clusterSnapshot = { ...snapshot, postgres, ...dropOtherClustersHeartbeat(snapshot, 'postgres', postgres) };
-    return { name: firstSortedName(sets[index] ?? names), snapshot: clusterSnapshot };
+    return { name: firstSortedName(names), snapshot: clusterSnapshot };
   });
-}
-
-/** Places the stopped servers that have never answered by their settings: in a set, or in a new one after the others. */
-function addStoppedServers(
-  sets: readonly (readonly string[])[],
-  members: readonly PostgresMember[],
-): readonly (readonly string[])[] {
-  const stopped = members.filter(({ name, peerHints }) => peerHints && !sets.some((set) => set.includes(name)));
-  if (sets.length === 0 || stopped.length === 0) return sets;
-
-  const groups = sets.map((set) => [...set]);
-  const links = stopped.map(({ name, peerHints }) => [name, ...(peerHints?.named ?? [])]);
-  for (const linked of mergeOverlappingGroups(links)) {
-    const servers = stopped.filter(({ name }) => linked.includes(name));
-    const names = servers.map(({ name }) => name);
-    const unrelated = servers.flatMap(({ peerHints }) => peerHints?.unrelated ?? []);
-    const namedGroup = groups.find((group) => group.some((name) => linked.includes(name)));
-    const group = namedGroup ?? groups.find((other) => !other.some((name) => unrelated.includes(name)));
-    if (group === undefined) groups.push(names);
-    else group.push(...names);
-  }
-  return groups;
 }
 
 /** A member without an upstream is paired with itself. */

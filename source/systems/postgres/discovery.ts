@@ -40,7 +40,6 @@ export const postgresDiscovery: DiscoveryRules = {
   readsEnvironment: true,
   readConfigFile: readPrimaryHost,
   namedHosts: findNamedHosts,
-  areUnrelated,
   names: () => [],
   localSettings: ({ args }) => ({ source: null, names: listSettingOptions(args) }),
   port: 5_432,
@@ -178,17 +177,4 @@ function findNamedHosts({ argv, env }: ContainerDetails, config: MemberConfig | 
     .toLowerCase()
     .split(/[^\w.-]+/)
     .filter(Boolean);
-}
-
-const initVariable = /^POSTGRES(?:QL)?_(?:DB|DATABASE|USER|USERNAME|PASSWORD)$/;
-/** Does not match wal_level=replica, which a server without standbys may have too. */
-const standbyWords = /standby|slave|secondary|basebackup|repmgr|pg_autoctl|(?<!=)replica(?!tion)/i;
-
-/** A copy has the roles and databases of its primary. A standby ignores these variables, so they may hold anything there. */
-function areUnrelated(first: ContainerDetails, second: ContainerDetails): boolean {
-  const words = [first, second].flatMap(({ container, argv }) => [container.service ?? container.name, ...argv]);
-  if (standbyWords.test(words.join(' '))) return false;
-
-  const shared = Object.keys(first.env).filter((name) => initVariable.test(name) && name in second.env);
-  return shared.some((name) => first.env[name] !== second.env[name]);
 }
