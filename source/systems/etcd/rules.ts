@@ -45,7 +45,8 @@ export function assessEtcd(
   const voters = nodes.filter((node) => isVoter(node, peers));
   const unknownPeers = (peers ?? []).filter((peer) => !isMonitored(peer, nodes, peers));
   const unknownVoters = unknownPeers.filter((peer) => !peer.learner);
-  const size = voters.length + unknownVoters.length;
+  // An unchecked voter on another member's host lowers the tolerance, but must not look like a lost quorum.
+  const size = voters.length + unknownVoters.filter((peer) => findMemberForEtcdPeer(peer, nodes) === null).length;
   const needed = majorityOf(size);
 
   const agreed = agreedLeader(nodes);
@@ -56,7 +57,8 @@ export function assessEtcd(
   const alarms = raisedAlarms(nodes);
   // A voter in which an inspection found a problem, such as an expired certificate, does not count as a spare.
   const impaired = voters.filter(({ name }) => hasFailoverObstacle(snapshot, 'etcd', name)).length;
-  const canLose = state === 'held' && alarms.length === 0 ? spareVotes(healthy - impaired, needed) : 0;
+  const spare = spareVotes(healthy - impaired, majorityOf(voters.length + unknownVoters.length));
+  const canLose = state === 'held' && alarms.length === 0 ? spare : 0;
 
   // The followers still name a dead leader until their election timeout has passed.
   const leaderNode = nodes.find((node) => node.name === reportedLeader);
@@ -123,15 +125,24 @@ function unknownPeerReasons(
   const problem = isByAddress ? 'it is not monitored, and may be down' : 'no container in this stack matches it';
   // A learner is registered before its container is created.
   const reported = peers.filter(({ learner }) => isByAddress || !learner);
-  return reported.map(({ name, memberId, learner }) => {
+  return reported.map((peer) => {
+    const { name, memberId, learner } = peer;
+    // A healthy setup may leave out a learner, or list only one of the members on a host.
+    const isNote = learner || findMemberForEtcdPeer(peer, nodes) !== null;
     const role = learner ? 'learner' : 'voter';
-    const text = `etcd lists ${sanitizeLine(name) || memberId} as a ${role}, but ${problem}`;
+    const text = `etcd lists ${sanitizeLine(name) || memberId} as a ${role}, but ${isNote ? 'it is not checked' : problem}`;
     // A member has no name until it first starts.
-    const mayRun = isByAddress && name !== '';
+    const mayRun = (isByAddress || isNote) && name !== '';
     const fix = mayRun
       ? 'If it runs, restart paws-top, or add it to the members in .paws-top.yaml. To see its address, run: etcdctl member list'
       : etcdRiskyFixes.removeVoter.advise({ memberId, needed, answering: healthy });
-    return createReason(learner ? 'etcd.unknown-learner' : 'etcd.unknown-voter', 'degraded', null, text, fix);
+    return createReason(
+      learner ? 'etcd.unknown-learner' : 'etcd.unknown-voter',
+      isNote ? 'ok' : 'degraded',
+      null,
+      text,
+      fix,
+    );
   });
 }
 

@@ -31,16 +31,26 @@ test('two members with default configuration are separate clusters, although the
 });
 
 test.each([
-  ['voter', 'http://10.9.9.9:2380', 4],
-  ['voter', 'http://etcd1:12380', 4],
-  ['learner', 'http://10.9.9.9:2380', 3],
-])('by address, a new %s at %s that is not monitored degrades the verdict', (role, url, size) => {
+  ['voter', 'http://10.9.9.9:2380', 'degraded', 4],
+  ['voter', 'http://etcd1:12380', 'ok', 3],
+  ['learner', 'http://10.9.9.9:2380', 'ok', 3],
+])('by address, a new %s at %s that is not monitored has the level %s', (role, url, level, size) => {
   const added = { memberId: 'abc', name: 'new', learner: role === 'learner', clientUrls: [], peerUrls: [url] };
   const changes = ['etcd1', 'etcd2', 'etcd3'].map((name) =>
     withMemberStatus('etcd', name, ({ roster }) => ({ roster: [...(roster ?? []), added] })),
   );
   const grown = withChanges(healthySnapshot(), ...changes);
   const report = assessSnapshot({ ...grown, etcd: (grown.etcd ?? []).map((member) => ({ ...member, container: '' })) });
-  expect(report.verdict).toMatchObject({ level: 'degraded', reasons: [{ code: `etcd.unknown-${role}` }] });
-  expect(report.etcd?.quorum.size).toBe(size);
+  expect(report.verdict).toMatchObject({ level, reasons: [{ code: `etcd.unknown-${role}` }] });
+  expect(report.etcd?.quorum).toMatchObject({ size, canLose: role === 'learner' ? 1 : 0 });
+});
+
+test('by address, listing one of three members that share a host is ok', () => {
+  const onOneHost = withMemberStatus('etcd', 'etcd1', ({ roster }) => ({
+    roster: (roster ?? []).map((peer, index) => ({ ...peer, peerUrls: [`http://etcd1:${2380 + index}`] })),
+  }));
+  const snapshot = withChanges(healthySnapshot(), onOneHost);
+  const etcd = (snapshot.etcd ?? []).slice(0, 1).map((member) => ({ ...member, container: '' }));
+  const note = { code: 'etcd.unknown-voter', level: 'ok' };
+  expect(assessSnapshot({ ...snapshot, etcd }).verdict).toMatchObject({ level: 'ok', reasons: [note, note] });
 });

@@ -164,8 +164,8 @@ function findLeaderChurn(etcd: readonly EtcdFacts[]): readonly Finding[] {
 
 /** The number of voters will change when these problems are repaired. */
 const isMembershipDisputed = ({ stackState }: DoctorFacts): boolean =>
-  stackState?.report.verdict.reasons.some(({ code }) =>
-    /^etcd\.(?:duplicate-id|unknown-voter|not-a-member|clusters)$/.test(code),
+  stackState?.report.verdict.reasons.some(({ code, level }) =>
+    code === 'etcd.unknown-voter' ? level !== 'ok' : /^etcd\.(?:duplicate-id|not-a-member|clusters)$/.test(code),
   ) === true;
 
 /** Checks each distinct member list, because members that were split into separate clusters have different lists. */
