@@ -451,8 +451,8 @@ function findStandbyProblems(node: PostgresNode, nodes: readonly PostgresNode[],
     problems.push(problem('replica-lagging', 'degraded', `has a replay lag of ${formatBytes(lagBytes)}`));
 
   if (manager?.obstacle) {
-    const { text, fix } = manager.obstacle;
-    problems.push(problem('failover-obstacle', 'degraded', `cannot be promoted: ${text}`, fix));
+    const { text, fix, isNote } = manager.obstacle;
+    problems.push(problem('failover-obstacle', isNote ? 'ok' : 'degraded', `cannot be promoted: ${text}`, fix));
   }
   return problems;
 }

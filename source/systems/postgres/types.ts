@@ -169,8 +169,8 @@ export type ManagerStatus = {
   readonly failover: AutomaticFailover | null;
   /** Why it is unknown whether this server would take over. */
   readonly unchecked?: string;
-  /** What keeps this server from taking over, although it is meant to. */
-  readonly obstacle?: { readonly text: string; readonly fix: string };
+  /** What keeps this server from taking over, although it is meant to. It is a note if it may be deliberate. */
+  readonly obstacle?: { readonly text: string; readonly fix: string; readonly isNote?: true };
   /** The deliberate setting that keeps this server from taking over, such as `priority is 0`. */
   readonly exclusion?: string;
   /** The programs that the manager runs on this server in a failover, and the address that it gives the other servers. */

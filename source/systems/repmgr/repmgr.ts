@@ -188,8 +188,13 @@ export function toStatus(
       : { failover: { ...votes, steps: failoverSteps(settings, local.conninfo) }, programs: settings.programs ?? [] }),
     address: { setting: 'conninfo', host: parseConnectionString(local.conninfo).host },
     // The last obstacle that applies is the one reported.
-    ...(isPrimaryAlone &&
-      blocked(`the primary's location ${location} has no standby or witness`, 'Register a witness in that location')),
+    ...(isPrimaryAlone && {
+      obstacle: {
+        text: `the primary's location ${location} has no standby or witness`,
+        fix: 'For an automatic failover, register a witness in that location',
+        isNote: true,
+      },
+    }),
     ...(!local.active && blocked('it is registered as inactive', 'Run: repmgr standby register --force')),
     ...(local.is_paused && blocked('repmgrd is paused', 'Run: repmgr service unpause')),
     ...(!local.is_running && stopped),

@@ -27,7 +27,8 @@ test.each([
   ['east east west west', 'none', 1, 'ok'],
   ['east east west west', 'node1', 0, 'degraded'],
   ['east east west west', 'node2', 1, 'degraded'],
-  ['east west west', 'none', 0, 'degraded'],
+  ['east west west', 'none', 0, 'ok'],
+  ['east west', 'none', 0, 'ok'],
 ])('with the locations %s and %s stopped, the tolerance is %i', (locations, down, canLose, verdict) => {
   const nodes = locations.split(' ').map(toNode);
   const standbys = nodes.slice(1).map((node) => {
@@ -35,5 +36,8 @@ test.each([
     const server = standby(`node${node.id}`, 'node0', { manager });
     return server.name === down ? stopped(server) : server;
   });
-  expect(assessSnapshot(snapshotOf(primary('node0'), ...standbys)).postgres).toMatchObject({ canLose, verdict });
+  const report = assessSnapshot(snapshotOf(primary('node0'), ...standbys));
+  expect(report.postgres).toMatchObject({ canLose, verdict });
+  const hasNote = report.verdict.reasons.some(({ code }) => code === 'postgres.failover-obstacle');
+  expect(hasNote).toBe(locations.startsWith('east west'));
 });
