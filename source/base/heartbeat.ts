@@ -8,6 +8,8 @@ export type HeartbeatState = {
   readonly since: number | null;
   /** Why writes are not acknowledged, as a sentence fragment. Set before `since`, while the last write is overdue. */
   readonly why: string | null;
+  /** Set if a single test write was refused only because of its login or its key. */
+  readonly isForbidden?: true;
 };
 
 /** After this long without an acknowledged write, the system counts as down. */

@@ -2,14 +2,14 @@ import { ignoreError } from '../base/debug.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import { startCountdown } from '../base/wait.ts';
 import type { MemberAccess } from '../model/access.ts';
-import type { WriteOutcome } from '../systems/contract/drills/ledger-store.ts';
+import type { TestWriteOutcome } from '../systems/contract/heartbeat.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
 /** Long enough for a busy machine to respond. */
 const timeoutMs = 5_000;
 
-type Write = { readonly since: number; readonly answer: Promise<WriteOutcome> };
+type Write = { readonly since: number; readonly answer: Promise<TestWriteOutcome> };
 /** The unanswered write of each member. It occupies a server process, so the next test waits for it instead of writing. */
 const pendingWrites = new Map<string, Write>();
 
@@ -20,7 +20,7 @@ export async function sendTestWrite(access: MemberAccess): Promise<HeartbeatStat
 
   const member = access.member.name;
   const key = `${access.member.system} ${member}`;
-  const timeout = Promise.withResolvers<WriteOutcome>();
+  const timeout = Promise.withResolvers<TestWriteOutcome>();
   const cancelTimeout = startCountdown(timeoutMs, () =>
     timeout.resolve({ outcome: 'indeterminate', why: 'no answer' }),
   );
@@ -49,7 +49,7 @@ export async function sendTestWrite(access: MemberAccess): Promise<HeartbeatStat
     const answer = await Promise.race([write.answer, timeout.promise]);
     return answer.outcome === 'acked'
       ? { member, since: null, why: null }
-      : { member, since: write.since, why: answer.why };
+      : { member, since: write.since, why: answer.why, ...(answer.isForbidden && { isForbidden: true }) };
   } finally {
     cancelTimeout();
   }

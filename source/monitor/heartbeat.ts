@@ -1,10 +1,11 @@
 import type { EventInput } from '../base/events.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
-import type { Member } from '../base/topology.ts';
+import type { Member, SystemName } from '../base/topology.ts';
 import type { DiscoveredStack, MemberAccess } from '../model/access.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { clustersIn } from '../stack/clusters.ts';
+import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { TunnelProblemCheck } from './members/poller.ts';
@@ -71,14 +72,20 @@ export function createHeartbeatController(
       const heartbeat = opened.read();
       return Object.keys(heartbeat).length === 0 ? {} : { heartbeat };
     },
-    async sendTestWrites(report: Report | null): Promise<void> {
-      const targets = access.filter(({ member }) => report !== null && takesTestWrite(member, report));
+    async sendTestWrites(report: Report | null, cluster?: string | null): Promise<void> {
+      if (report === null) return;
+      const targets = access.filter(({ member }) =>
+        listWriteTargets(report, member.system, cluster).includes(member.name),
+      );
       if (options === null || targets.length === 0) return;
 
+      const mainTargets = selectedAccess.filter(({ member }) => member.name === findFirstLeader(report, member.system));
       const sendWrite = await options.loadTestWrite();
       async function writeTo(target: MemberAccess): Promise<void> {
         const { system, name } = target.member;
         const state = await sendWrite(target);
+        // The login needs permission to write only where the heartbeat writes too.
+        if (state?.isForbidden && !mainTargets.includes(target)) return;
         // If a write could not be sent, keep the result of the previous one, which may be a failure.
         if (state !== null) testWrites.set(`${system} ${name}`, { ...state, system });
       }
@@ -92,11 +99,28 @@ export function createHeartbeatController(
   };
 }
 
-function takesTestWrite({ system, name }: Member, report: Report): boolean {
+/** A standalone server is reported with the first cluster, but `--cluster` selects it only by its own name. */
+function listWriteTargets(report: Report, system: SystemName, selected?: string | null): readonly string[] {
   const { leader, standaloneMembers, writes }: System = systems[system];
-  if (writes?.testWrite === undefined) return false;
-  return clustersIn(report, system).some(
-    (cluster) => leader?.(cluster.report) === name || standaloneMembers?.(cluster.report).includes(name),
+  if (writes?.testWrite === undefined) return [];
+
+  const clusters = clustersIn(report, system);
+  const leaders = clusters.map((cluster) => leader?.(cluster.report)).filter((name) => name != null);
+  const standalone = clusters.flatMap((cluster) => standaloneMembers?.(cluster.report) ?? []);
+  return [...leaders, ...standalone.filter((name) => selected == null || name === selected)];
+}
+
+function findFirstLeader(report: Report, system: SystemName): string | null {
+  const { leader }: System = systems[system];
+  const first = report[system];
+  return (first && leader?.(first)) ?? null;
+}
+
+/** Whether the heartbeat, which has one leader for each system, reaches every server that gets a single test write. */
+export function isCoveredByHeartbeat(report: Report, cluster?: string | null): boolean {
+  if (report.clusters !== undefined) return false;
+  return systemNames.every((system) =>
+    listWriteTargets(report, system, cluster).every((name) => name === findFirstLeader(report, system)),
   );
 }
 

@@ -191,7 +191,7 @@ class StackMonitor {
   }
 
   async sendTestWrites(): Promise<void> {
-    await this.#heartbeat.sendTestWrites(this.store.get()?.report ?? null);
+    await this.#heartbeat.sendTestWrites(this.store.get()?.report ?? null, this.#options.cluster);
     await this.#stranded.waitForSample();
     this.#publish([]);
   }

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { HeartbeatState } from '../../source/base/heartbeat.ts';
 import type { DiscoveredStack, MemberAccess } from '../../source/model/access.ts';
-import { createHeartbeatController } from '../../source/monitor/heartbeat.ts';
+import type { Snapshot } from '../../source/model/snapshot.ts';
+import { createHeartbeatController, isCoveredByHeartbeat } from '../../source/monitor/heartbeat.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { withChanges, withMemberStatus } from '../helpers/situations.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
@@ -85,4 +86,51 @@ test('one of several standalone Redis servers that is full is reported without a
   expect(assessSnapshot(snapshot).verdict.reasons).toMatchObject([
     { code: 'redis.out-of-memory', level: 'degraded', member },
   ]);
+});
+
+/** Sends test writes that are all forbidden. Returns the members that got one, and those that the verdict blames. */
+async function sendForbiddenWrites(system: 'postgres' | 'redis', snapshot: Snapshot, cluster?: string) {
+  const written: string[] = [];
+  async function send({ member: { name } }: MemberAccess): Promise<HeartbeatState> {
+    written.push(name);
+    return { member: name, since: snapshot.at, why: null, isForbidden: true };
+  }
+  const options = { open: null, loadTestWrite: async () => send, writesToAnyStack: true };
+  const controller = createHeartbeatController(
+    options,
+    () => {},
+    () => null,
+  );
+  const access = (snapshot[system] ?? []).map((member) => accessTo(1, system, { member: { ...member, system } }));
+  const stack = { access } as unknown as DiscoveredStack;
+  controller.follow(stack, stack);
+  await controller.sendTestWrites(assessSnapshot(snapshot), cluster);
+  const { reasons } = assessSnapshot({ ...snapshot, ...controller.read() }).verdict;
+  return { written, blamed: reasons.map(({ member }) => member) };
+}
+
+test('a forbidden test write counts only on the leader of the first cluster', async () => {
+  expect(await sendForbiddenWrites('postgres', databases)).toEqual({ written: ['a', 'users'], blamed: ['a'] });
+  expect(await sendForbiddenWrites('redis', caches)).toEqual({ written: redisNames, blamed: [] });
+});
+
+const withCache = withChanges(
+  healthySnapshot({ sentinel: null }),
+  toStandalone('redis3'),
+  withMemberStatus('redis', 'redis1', ({ replicas }) => ({ replicas: replicas.slice(0, 1) })),
+);
+
+test('--cluster keeps test writes from a standalone server', async () => {
+  expect((await sendForbiddenWrites('redis', withCache)).written).toEqual(['redis1', 'redis3']);
+  expect((await sendForbiddenWrites('redis', withCache, 'redis1')).written).toEqual(['redis1']);
+});
+
+test.each([
+  ['one cluster of each system', true, healthySnapshot()],
+  ['a single Redis server', true, { ...caches, redis: caches.redis?.slice(0, 1) ?? null }],
+  ['several clusters', false, databases],
+  ['standalone servers', false, caches],
+  ['a standalone server next to a cluster', false, withCache],
+])("with %s, a screen's heartbeat can answer for the test writes: %s", (_, expected, snapshot) => {
+  expect(isCoveredByHeartbeat(assessSnapshot(snapshot))).toBe(expected);
 });

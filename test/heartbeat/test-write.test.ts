@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { sendTestWrite } from '../../source/heartbeat/test-write.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
-import { closedPort } from '../systems/fake-server.ts';
+import { accessTo, closedPort, startServer } from '../systems/fake-server.ts';
 
 const accessWith = (system: string, endpoint: object | null): MemberAccess =>
   ({
@@ -21,3 +21,23 @@ test.each(['patroni', 'redis', 'sentinel'])(
     ).toBeNull();
   },
 );
+
+test.each([
+  ['NOPERM', true],
+  ['MOVED', true],
+  ['NOREPLICAS', undefined],
+])('a test write that Redis answers with %s is forbidden: %s', async (error, isForbidden) => {
+  const { port } = await startServer((socket) =>
+    socket.on('data', (data) => {
+      for (const [, command] of String(data).matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g))
+        socket.write(command === 'set' ? `-${error} refused\r\n` : '+OK\r\n');
+    }),
+  );
+  const why = `${error} refused`;
+  expect(await sendTestWrite(accessTo(port))).toEqual({
+    member: 'redis1',
+    since: expect.any(Number),
+    why,
+    isForbidden,
+  });
+});

@@ -5,6 +5,7 @@ import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { ignoreError } from '../../base/debug.ts';
 import { setComposeFlags } from '../../config/startup.ts';
+import { isCoveredByHeartbeat } from '../../monitor/heartbeat.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { isWaitingForAnswers } from '../../stack/late-members.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
@@ -72,8 +73,7 @@ async function findAnswer(question: VerdictQuestion, options: Options): Promise<
   const stack = question.project ?? (await selectStack(askerEnv, question.folder));
   const before = monitor.store.get();
   if (before === null || before.report.stack !== stack) return null;
-  // The heartbeat reaches only one cluster of each system.
-  if (flags.heartbeat && before.report.clusters !== undefined) return null;
+  if (flags.heartbeat && !isCoveredByHeartbeat(before.report, flags.cluster)) return null;
 
   const isOld = Math.abs(Date.now() - before.snapshot.at) > maxAgeMs;
   if (isOld || before.isIdle || isWaitingForAnswers(before.snapshot)) await monitor.refresh({ membersOnly: true });

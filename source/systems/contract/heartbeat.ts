@@ -27,6 +27,8 @@ export type HeartbeatConnection = {
 
 export type OpenHeartbeatConnection = (access: MemberAccess, name: string) => HeartbeatConnection;
 
+export type TestWriteOutcome = WriteOutcome & { readonly isForbidden?: true };
+
 /** A single test write that leaves no data behind, for a one-off report. */
-export type WriteTest = { ready(): Promise<true>; write(): Promise<WriteOutcome>; close(): void };
+export type WriteTest = { ready(): Promise<true>; write(): Promise<TestWriteOutcome>; close(): void };
 export type OpenWriteTest = (access: MemberAccess) => WriteTest;

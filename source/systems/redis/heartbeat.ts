@@ -65,7 +65,11 @@ export const openRedisWriteTest: OpenWriteTest = (access) => {
     async write() {
       const set = ['set', testKey, '1', 'px', '1000'] as const;
       const [reply] = await client.send([set, ['del', testKey]]).catch((error: unknown) => [error]);
-      return reply === 'OK' ? { outcome: 'acked' } : classifyRedisWriteError(reply);
+      if (reply === 'OK') return { outcome: 'acked' };
+
+      // A shard that was not recognised as one answers MOVED, because it takes only the keys of its slots.
+      const isForbidden = /^(NOPERM|MOVED)/.test(errorMessageOf(reply));
+      return { ...classifyRedisWriteError(reply), ...(isForbidden && { isForbidden }) };
     },
     close: () => client.close(),
   };

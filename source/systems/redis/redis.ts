@@ -67,11 +67,8 @@ export const redis: System<Redis> = {
   canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),
   canLoseAtBest: ({ canLoseAtBest }) => canLoseAtBest ?? null,
   leader: ({ master }) => master,
-  standaloneMembers({ masters, members }) {
-    // A shard of a Redis Cluster takes only the keys of its slots.
-    if (masters !== undefined) return [];
-    return members.filter(({ role, replicated }) => role === 'master' && !replicated).map(({ name }) => name);
-  },
+  standaloneMembers: ({ members }) =>
+    members.filter(({ role, replicated }) => role === 'master' && !replicated).map(({ name }) => name),
   changes: diffRedisReports,
   interpretFact: interpretRedisFact,
   status: async () => (await import('./status.ts')).redisStatusTable,

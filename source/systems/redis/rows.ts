@@ -1,9 +1,12 @@
-import { sanitizeLine } from '../../base/format.ts';
+import { formatBytes, sanitizeLine } from '../../base/format.ts';
+import { describeUnacknowledgedWrites, type HeartbeatState } from '../../base/heartbeat.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
-import type { Finding } from '../../model/finding.ts';
-import { createReason, noCandidateReasons } from '../../model/member-reasons.ts';
+import type { Finding, FindingCode } from '../../model/finding.ts';
+import { createReason, nameWithRole, noCandidateReasons } from '../../model/member-reasons.ts';
 import { commonRowFields, type MemberWithAvailability } from '../../model/presence.ts';
+import type { Snapshot } from '../../model/snapshot.ts';
+import { findTestWrite } from '../contract/clusters.ts';
 import type { RedisProbeResult, RedisRow } from './types.ts';
 
 /**
@@ -133,4 +136,55 @@ export function excludedReplicaReasons(replicas: readonly Pick<RedisNode, 'name'
     setting: status?.neverMaster ? 'replica-priority is 0' : null,
   }));
   return noCandidateReasons('redis', exclusions, 'CONFIG SET replica-priority 100 on a replica, then CONFIG REWRITE.');
+}
+
+/** Among several standalone servers, none is essential. A node that has yet to join a Redis Cluster takes no writes. */
+export function standaloneWriteReasons(node: RedisNode, snapshot: Snapshot): readonly Finding[] {
+  if (node.status?.role !== 'master' || node.status.full === 'cluster') return [];
+  const reasons = writeReasons(node, findTestWrite(snapshot, 'redis', node.name), snapshot.at);
+  return reasons.map((reason) => ({ ...reason, level: 'degraded' }));
+}
+
+export function writeReasons(master: RedisNode, write: HeartbeatState | undefined, at: number): readonly Finding[] {
+  if (master.status?.full !== undefined) return writeRefusalReasons(master);
+
+  const problem = describeUnacknowledgedWrites(write, at);
+  if (problem === null) return [];
+  const text = `${nameWithRole(master.name, 'master')} ${problem.text}`;
+  return [createReason('redis.writes-unacknowledged', problem.level, master.name, text)];
+}
+
+/** Reports a master that refuses writes. Replicas are not checked: they apply writes regardless of their memory limit. */
+function writeRefusalReasons(master: RedisNode): readonly Finding[] {
+  const status = master.presence === 'current' ? master.status : null;
+  if (status?.full === undefined) return [];
+
+  const { replicasInSync: count } = status;
+  const figures = count === undefined ? '' : ` is ${count.wanted}, and it has ${count.good}`;
+  const causes: Readonly<Record<typeof status.full, readonly [code: FindingCode, why: string, fix: string]>> = {
+    memory: [
+      'redis.out-of-memory',
+      `memory is full (${formatBytes(status.maxMemoryBytes)})`,
+      'Raise maxmemory; redis-cli --memkeys shows what uses the memory',
+    ],
+    disk: ['redis.disk-error', 'disk writes fail', 'Free up disk space; Redis then recovers automatically'],
+    snapshot: [
+      'redis.snapshot-failed',
+      'the last snapshot could not be written (stop-writes-on-bgsave-error)',
+      'Make sure that the data directory is writable and has free space, then run: redis-cli bgsave',
+    ],
+    replicas: [
+      'redis.too-few-replicas',
+      `too few replicas are in sync (min-replicas-to-write${figures})`,
+      'Start as many replicas as min-replicas-to-write asks for; INFO replication lists those that are connected',
+    ],
+    cluster: [
+      'redis.cluster-down',
+      'some hash slots have no node (CLUSTERDOWN)',
+      'Start the missing nodes; to find them, run: redis-cli --cluster check HOST:PORT',
+    ],
+  };
+  const [code, why, fix] = causes[status.full];
+  const text = `${nameWithRole(master.name, 'master')} rejects writes: ${why}`;
+  return [{ ...createReason(code, 'down', master.name, text), fix }];
 }

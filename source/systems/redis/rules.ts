@@ -5,7 +5,7 @@
  */
 
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
-import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
+import { unwrittenMsField } from '../../base/heartbeat.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
@@ -15,7 +15,7 @@ import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole }
 import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { redisRiskyFixes } from '../advice/risky-fixes/redis.ts';
-import { findTestWrite, findWriteState } from '../contract/clusters.ts';
+import { findWriteState } from '../contract/clusters.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import {
   buildRedisRow,
@@ -24,8 +24,10 @@ import {
   providerOf,
   type RedisNode,
   redisLagBytes,
+  standaloneWriteReasons,
   uncheckedReasons,
   wasMaster,
+  writeReasons,
 } from './rows.ts';
 import { describeStuckFailover, type SentinelConsensus } from './sentinel/rules.ts';
 import { assessRedisCluster } from './shards.ts';
@@ -220,22 +222,6 @@ function isMissingMaster(node: RedisNode, { all, replicatedNames, masters, expec
 /** With multi-master replication (KeyDB active-replica), several masters are not a split brain. */
 const isActiveActive = (masters: readonly RedisNode[]): boolean =>
   masters.length > 0 && masters.every(({ status }) => status?.active === true);
-
-/** Among several standalone servers, none is essential. A node that has yet to join a Redis Cluster takes no writes. */
-function standaloneWriteReasons(node: RedisNode, snapshot: Snapshot): readonly Finding[] {
-  if (node.status?.role !== 'master' || node.status.full === 'cluster') return [];
-  const reasons = writeReasons(node, findTestWrite(snapshot, 'redis', node.name), snapshot.at);
-  return reasons.map((reason) => ({ ...reason, level: 'degraded' }));
-}
-
-function writeReasons(master: RedisNode, write: HeartbeatState | undefined, at: number): readonly Finding[] {
-  if (master.status?.full !== undefined) return writeRefusalReasons(master);
-
-  const problem = describeUnacknowledgedWrites(write, at);
-  if (problem === null) return [];
-  const text = `${nameWithRole(master.name, 'master')} ${problem.text}`;
-  return [createReason('redis.writes-unacknowledged', problem.level, master.name, text)];
-}
 
 /** The expected master: the one the Sentinels name, else the one most replicas follow, else the last known master. */
 function expectedMaster(nodes: readonly RedisNode[], sentinels: SentinelConsensus | null): string | null {
@@ -474,39 +460,4 @@ function loadingReasons(nodes: readonly RedisNode[], master: RedisNode | null): 
     const text = `${nameWithRole(node.name, role)} is loading its data${isMaster ? ' and rejects commands' : ''}`;
     return createReason('redis.loading', isMaster ? 'down' : 'degraded', node.name, text);
   });
-}
-
-/** Reports a master that refuses writes. Replicas are not checked: they apply writes regardless of their memory limit. */
-function writeRefusalReasons(master: RedisNode): readonly Finding[] {
-  const status = master.presence === 'current' ? master.status : null;
-  if (status?.full === undefined) return [];
-
-  const { replicasInSync: count } = status;
-  const figures = count === undefined ? '' : ` is ${count.wanted}, and it has ${count.good}`;
-  const causes: Readonly<Record<typeof status.full, readonly [code: FindingCode, why: string, fix: string]>> = {
-    memory: [
-      'redis.out-of-memory',
-      `memory is full (${formatBytes(status.maxMemoryBytes)})`,
-      'Raise maxmemory; redis-cli --memkeys shows what uses the memory',
-    ],
-    disk: ['redis.disk-error', 'disk writes fail', 'Free up disk space; Redis then recovers automatically'],
-    snapshot: [
-      'redis.snapshot-failed',
-      'the last snapshot could not be written (stop-writes-on-bgsave-error)',
-      'Make sure that the data directory is writable and has free space, then run: redis-cli bgsave',
-    ],
-    replicas: [
-      'redis.too-few-replicas',
-      `too few replicas are in sync (min-replicas-to-write${figures})`,
-      'Start as many replicas as min-replicas-to-write asks for; INFO replication lists those that are connected',
-    ],
-    cluster: [
-      'redis.cluster-down',
-      'some hash slots have no node (CLUSTERDOWN)',
-      'Start the missing nodes; to find them, run: redis-cli --cluster check HOST:PORT',
-    ],
-  };
-  const [code, why, fix] = causes[status.full];
-  const text = `${nameWithRole(master.name, 'master')} rejects writes: ${why}`;
-  return [{ ...createReason(code, 'down', master.name, text), fix }];
 }

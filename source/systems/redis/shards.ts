@@ -10,7 +10,14 @@ import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../m
 import type { Snapshot } from '../../model/snapshot.ts';
 import { parseAddressPort } from '../find/ports.ts';
 import { findNodeById } from './replication-sets.ts';
-import { buildRedisRow, explainRefusal, providerOf, type RedisNode, uncheckedReasons } from './rows.ts';
+import {
+  buildRedisRow,
+  explainRefusal,
+  providerOf,
+  type RedisNode,
+  standaloneWriteReasons,
+  uncheckedReasons,
+} from './rows.ts';
 import type { RedisClusterView, RedisReport } from './types.ts';
 
 /** A master and its replicas, and their number of hash slots. `master` is null if it matches no known member. */
@@ -72,6 +79,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
       isSystemUnknown: false,
       canLose: null,
     }),
+    ...nonClusterNodes.flatMap((node) => standaloneWriteReasons(node, snapshot)),
     ...uncheckedReasons(all),
   );
   if (isServing) findings.push(...unreplicatedShardReasons(shards));

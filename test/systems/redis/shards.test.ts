@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
+import { redis as redisSystem } from '../../../source/systems/redis/redis.ts';
 import type { RedisClusterView } from '../../../source/systems/redis/types.ts';
 import { planOf, stackStateOf } from '../../drills/stack-state.ts';
 import { matchingCode } from '../../helpers/code-matchers.ts';
+import { withMemberStatus } from '../../helpers/situations.ts';
 import { healthySnapshot, redisAddress, silent, stopped, withChanges } from '../../helpers/snapshots.ts';
 
 test('cluster-mode nodes without assigned slots are reported as a cluster that has not been created', () => {
@@ -67,6 +69,13 @@ test('a standalone server next to a Redis Cluster is not counted as part of it',
   expect(verdict.reasons).toEqual([]);
   expect(redis).toMatchObject({ masters: ['redis1', 'redis2', 'redis3'], canLose: 1 });
   expect(redis?.members.filter(({ replicated }) => !replicated).map(({ name }) => name)).toEqual(['redis7']);
+});
+
+test('a standalone server next to a Redis Cluster gets the only test write, and is judged', () => {
+  const refusing = withMemberStatus('redis', 'redis7', () => ({ full: 'replicas' as const }));
+  const { redis, verdict } = assessSnapshot(withChanges(healthy(), refusing));
+  expect(redis && redisSystem.standaloneMembers?.(redis)).toEqual(['redis7']);
+  expect(verdict.reasons).toMatchObject([{ code: 'redis.too-few-replicas', level: 'degraded', member: 'redis7' }]);
 });
 
 test('a healthy standalone server does not hide an outage of the cluster', () => {
