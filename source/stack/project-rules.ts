@@ -6,6 +6,7 @@ import type { Container, ProjectStatus } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { withoutFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
+import { findUpCommand } from '../model/presence.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 
@@ -91,7 +92,7 @@ function listFileNotes({ project }: Snapshot): readonly Finding[] {
   return notes;
 }
 
-export const upCommandOf = ({ project }: Snapshot): string => sanitizeLine(project?.upCommand ?? 'paws-top up .');
+export const upCommandOf = (snapshot: Snapshot): string => findUpCommand(snapshot) ?? 'paws-top up .';
 
 export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   const { containers, oneOffs = [] } = snapshot;

@@ -52,6 +52,7 @@ async function explainFailure(
     details,
     peers: input.containers.filter((other) => other !== details),
     hasBuild: findContainer({ ...finding, member: name }, input.snapshot)?.hasBuild === true,
+    isShipped: input.snapshot.project?.isShipped === true,
     upCommand: upCommandOf(input.snapshot),
   };
   const errors = await listErrors(finding, service, logExplanation, input);

@@ -7,8 +7,9 @@ export const isFromCompose = ({ details }: FailingService): boolean => details.o
 export const thenApply = (step: string, service: FailingService): string =>
   isFromCompose(service) ? `${step}, then run: ${service.upCommand}` : `${step}, then create the container again.`;
 
+/** The included stack builds its changed images by itself, and has no `--build`. */
 export const thenBuild = (step: string, service: FailingService): string =>
-  service.hasBuild ? `${thenApply(step, service)} --build` : thenApply(step, service);
+  service.hasBuild && !service.isShipped ? `${thenApply(step, service)} --build` : thenApply(step, service);
 
 /** `up` also starts what waits for a stopped container, but it leaves a running one alone. */
 export function formatRestart(service: FailingService): string {
@@ -18,7 +19,10 @@ export function formatRestart(service: FailingService): string {
 }
 
 /** `up` alone only starts a container whose definition has not changed, even if it is asked for new volumes. */
-export function formatRecreate({ details, name, upCommand }: FailingService): string {
+export function formatRecreate({ details, name, upCommand, isShipped }: FailingService): string {
+  // The included stack has no `--service`, and `down` takes no profile.
+  if (isShipped) return `${upCommand.replace(/ up .*(?=--project )/, ' down ')} && ${upCommand}`;
+
   const service = quoteForShell(details.container.service ?? name);
   return `${upCommand.replace(' up ', ' down ')} --service ${service} && ${upCommand}`;
 }

@@ -33,6 +33,7 @@ export type FailingService = {
   /** The other containers of its stack. */
   readonly peers: readonly ContainerDetails[];
   readonly hasBuild: boolean;
+  readonly isShipped?: boolean;
   readonly upCommand: string;
 };
 

@@ -1,11 +1,14 @@
 import { expect, test, vi } from 'vitest';
 import { Diagnostician } from '../../../source/evidence/failures/diagnose.ts';
 import { type AddressCase, judgeAddress } from '../../../source/evidence/failures/judge-address.ts';
+import { formatRecreate, thenBuild } from '../../../source/evidence/failures/steps.ts';
 import { listSubjects, listSuspects } from '../../../source/evidence/failures/subjects.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { FileEntry } from '../../../source/platform/files.ts';
+import { upCommandOf } from '../../../source/stack/project-rules.ts';
 import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
 import { details } from '../../helpers/fake-engine.ts';
+import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const toService = (more: Partial<ContainerDetails>, peers: readonly ContainerDetails[] = []) => ({
   name: 'web',
@@ -199,3 +202,14 @@ test.each([
     expect(diagnosis?.fix ?? '').not.toContain('paws-top');
   },
 );
+
+test.each([
+  ['full', 'paws-top up full --project second'],
+  [null, 'paws-top up --project second'],
+] as const)('fixes for the included stack with the profile %s name it, and use only its flags', (profile, up) => {
+  const project = { profiles: [], inactiveServices: [], isShipped: true } as const;
+  const upCommand = upCommandOf(healthySnapshot({ stack: 'second', profile, project }));
+  const service = { ...toService({}), isShipped: true, upCommand };
+  expect(formatRecreate(service)).toBe(`paws-top down --project second && ${up}`);
+  expect(thenBuild('Install it', service)).toBe(`Install it, then run: ${up}`);
+});
