@@ -270,3 +270,23 @@ test('the reason for a failed request to etcd is quoted without the exceptions a
   const { quotes } = await explain(stackWith(h.noLeader), { patroni1 });
   expect(quotes).toEqual([expect.stringMatching(/2380\/v3: … Failed to establish .* refused/)]);
 });
+
+test.each(['redis-unknown-directive', 'redis-config'])(
+  'the line that Redis rejects is the cause in %s',
+  async (name) => {
+    const { found } = await explain(stackWith(h.stopped('redis2', 1)), { redis2: realLog(name) });
+    expect(found).toMatchObject([
+      { quote: expect.stringContaining(">>> '"), fix: expect.stringMatching(/^Correct the line/) },
+    ]);
+  },
+);
+
+test.each([
+  ["'requirpass hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
+  ["'logfile /r.log'", "Can't open the log file: Permission denied", /owner/],
+])('the rejected line %s gets the fix of its reason, and shows no password', async (line, reason, fix) => {
+  const redis2 = stamp(3_000, `>>> ${line}`) + stamp(3_000, reason);
+  const { found, quotes } = await explain(stackWith(h.stopped('redis2', 1)), { redis2 });
+  expect(found[0]?.fix).toMatch(fix);
+  expect(quotes.join()).not.toContain('hunter2');
+});

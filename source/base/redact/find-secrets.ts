@@ -148,7 +148,9 @@ function skipArgumentGap(text: string, index: number): number {
   return index + (gap.exec(text)?.[0].length ?? 0);
 }
 
-const redisDirective = /\b(?:requirepass|masterauth|primaryauth|auth-pass \S+|sentinel-pass)["']?\s+/gi;
+/** After `>>>`, Redis quotes a line that it rejects, whose directive may be misspelt. */
+const redisDirective =
+  /\b(?:(?<=>>> ')[\w-]{0,30}(?:requ|pass|auth|mastera)\w{0,30}|requirepass|masterauth|primaryauth|auth-pass \S+|sentinel-pass)["']?\s+/gi;
 
 /** Finds `requirepass SECRET`, and each password of an ACL rule such as `user ann on >SECRET`. */
 function* findRedisPasswords(text: string): Iterable<Span> {

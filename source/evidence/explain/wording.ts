@@ -19,6 +19,9 @@ const failurePattern =
 const reasonPattern =
   /\b(?:denied|not permitted|forbidden|unauthori[sz]ed|authentication failed|not found|no such file|no space left|read-only file system|already in use|out of memory|cannot allocate|too many open files|input\/output error|expired|verify failed|invalid value|unrecognized)\b/i;
 
+/** Redis marks the line of a file that it rejects (src/config.c). */
+const rejectedLinePattern = /^\s*>>> '/;
+
 /** These sound like reasons, but mean that a server is away. */
 const absencePattern = /timeout expired|server on socket .{1,300} No such file|lease (?:not found|expired)/i;
 
@@ -56,7 +59,7 @@ const routinePattern = new RegExp(
 
 export function classifyWording(text: string): Wording {
   if (routinePattern.test(text)) return 'routine';
-  if (reasonPattern.test(text.replace(absencePattern, ''))) return 'reason';
+  if (rejectedLinePattern.test(text) || reasonPattern.test(text.replace(absencePattern, ''))) return 'reason';
   if (consequencePattern.test(text)) return 'absence';
   if (failurePattern.test(text)) return 'failure';
   return statePattern.test(text) ? 'state' : 'plain';

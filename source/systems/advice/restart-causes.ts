@@ -93,13 +93,15 @@ export const knownCrashCauses: readonly CrashCause[] = [
   },
   {
     pattern:
-      /Bad file format reading the append only file|Unknown AOF file type|Wrong signature trying to load DB|RDB.*(?:CRC|corrupt)/i,
+      /Bad file format reading the append only file|AOF MANIFEST FILE ERROR|Unknown AOF file type|Wrong signature trying to load DB|RDB.*(?:CRC|corrupt)/i,
     cause: 'the Redis data files are corrupt',
     fix: 'Copy the files before any repair. To see how much is damaged, run redis-check-aof or redis-check-rdb on the file that the log names.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/',
   },
   {
-    pattern: /^>>> '(.+)'$|Bad directive or wrong number of arguments/,
+    // Redis 8 logs an unknown directive with the usual prefix. A `file` line is from an AOF manifest, and
+    // a line whose path is denied may be correct.
+    pattern: /(?:^| )>>> '(?!file |.*Permission denied)(.+)'|Bad directive or wrong number of arguments/,
     cause: 'the Redis configuration has an invalid line: $1',
     fix: 'Correct the line shown in the log. If the configuration is stored on a volume, correct it there too.',
     source: 'redis src/config.c',

@@ -44,6 +44,7 @@ const samples: readonly LogSample[] = [
     ">>> 'sentinel down-after-milliseconds paws 2000'",
     'No such master with specified name.',
   ],
+  ['observed', /configuration.*: maxmemroy 1mb$/, "# >>> 'maxmemroy 1mb'", '# Module Configuration detected'],
   ['observed', /module cdiff/, 'Traceback (most recent call last):', "ModuleNotFoundError: No module named 'cdiff'"],
   [
     'observed',
