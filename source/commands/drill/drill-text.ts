@@ -24,7 +24,12 @@ import {
   withSystemTitle,
 } from '../../drills/report/summary-view.ts';
 import { proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
+import {
+  formatDrillDuration,
+  formatDurability,
+  formatPredictedRange,
+  formatTimeLimit,
+} from '../../model/drills/format.ts';
 import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../model/drills/report.ts';
 import { formatFault } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
@@ -173,7 +178,7 @@ function measurementLines(result: SystemDrillResult, opts: TextOptions): string[
     ...formatWriteTimeline([{ name: laneNames.writes, lane, phases }, ...listOtherLanes(client)], opts),
     ...listClientFacts(result, client).flatMap(([label, text]) => formatLabelledLines(label, text, opts)),
     ...writeLines([result], opts),
-    ...formatLabelledLines('durability', writes.durability, opts),
+    ...formatLabelledLines('durability', formatDurability(writes.durability), opts),
   ];
 }
 

@@ -1,6 +1,6 @@
 import { formatCount, missingValue } from '../../base/format.ts';
 import type { ClientResult } from '../../model/drills/client.ts';
-import { formatDrillDuration, formatPredictedRange } from '../../model/drills/format.ts';
+import { formatDrillDuration, formatDurability, formatPredictedRange } from '../../model/drills/format.ts';
 import type { SystemDrillResult } from '../../model/drills/report.ts';
 import { listClientFacts } from './client-view.ts';
 import { escapeMarkup } from './markup.ts';
@@ -17,14 +17,17 @@ ${renderWritesTable(result)}
 </div>
 <dl class="notes">
 <dt>Predicted</dt><dd>${escapeMarkup(describePrediction(result))}.</dd>
-<dt>Durability</dt><dd>${escapeMarkup(writes.durability)}.</dd>
+<dt>Durability</dt><dd>${escapeMarkup(formatDurability(writes.durability))}.</dd>
 <dt>Leader</dt><dd>${escapeMarkup(result.leaderBefore ?? 'unknown')} before, ${escapeMarkup(result.leaderAfter ?? 'unknown')} after.</dd>
 </dl>
 ${renderLostWrites(result)}`;
 }
 
 function renderClientTables(result: SystemDrillResult, client: ClientResult): string {
-  const facts = [...listClientFacts(result, client), ['durability', result.writes.durability] as const];
+  const facts = [
+    ...listClientFacts(result, client),
+    ['durability', formatDurability(result.writes.durability)] as const,
+  ];
   const entries = facts.map(([label, text]) => `<dt>${label}</dt><dd>${escapeMarkup(text)}</dd>`);
   return `<dl class="notes">${entries.join('')}</dl>
 <div class="tables">${renderWritesTable(result)}</div>

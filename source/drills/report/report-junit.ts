@@ -2,6 +2,7 @@ import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '..
 import { sanitizeLine } from '../../base/format.ts';
 import {
   formatDrillDuration,
+  formatDurability,
   formatLostWrites,
   formatPredictedRange,
   formatTimeLimit,
@@ -206,7 +207,7 @@ function systemResultLines(result: SystemDrillResult): string[] {
     ...(client === undefined ? recovery : listClientFacts(result, client).map((fact) => fact.join(': '))),
     `leader: ${result.leaderBefore ?? 'unknown'} before, ${result.leaderAfter ?? 'unknown'} after`,
     `writes: ${formatCounts(writes)}`,
-    `read back: ${writes.lost ?? 'unknown'} lost, ${writes.unexpected ?? 'unknown'} unexpected, ${writes.recovered ?? 'unknown'} recovered; ${writes.durability}`,
+    `read back: ${writes.lost ?? 'unknown'} lost, ${writes.unexpected ?? 'unknown'} unexpected, ${writes.recovered ?? 'unknown'} recovered; ${formatDurability(writes.durability)}`,
     `writes to the old primary: ${formatCounts(writes.viaOldPrimary)}`,
     ...lostWrites.map(
       ({ id, member, ackedMs }) => `lost: ${id}, acknowledged by ${member} at ${formatOffset(ackedMs)}`,

@@ -3,7 +3,12 @@
 import { appFailures, describeAppResult, formatOpenDowntime, isAppFailing } from '../../application/app-result.ts';
 import { formatCount, formatList, missingValue, plural } from '../../base/format.ts';
 import { measuredSystems, proxyWriteSupportOf } from '../../ledger/measured-systems.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../model/drills/format.ts';
+import {
+  formatDrillDuration,
+  formatDurability,
+  formatPredictedRange,
+  formatTimeLimit,
+} from '../../model/drills/format.ts';
 import type { AppDrillResult, DrillReport, ServiceDrillResult, SystemDrillResult } from '../../model/drills/report.ts';
 import type { DrillProgress } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
@@ -169,7 +174,7 @@ export function listSystemFacts(
     ...mergeFacts('Phases', null, backends, describePhases),
     ...mergeFacts('Writable', null, systems, (result) => describeResumption(result, healedMs ?? null)),
     ...mergeFacts('Old primary', null, systems, describeOldPrimaryWrites),
-    ...mergeFacts('Durability', null, backends, ({ writes }) => writes.durability),
+    ...mergeFacts('Durability', null, backends, ({ writes }) => formatDurability(writes.durability)),
     ...mergeFacts('History', null, systems, ({ system }) => comparisons[system] ?? ''),
   ];
 }

@@ -35,3 +35,10 @@ export function describeLostWrites(lost: number | null, crashLosses?: readonly s
 }
 
 const formatSeconds = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
+
+/** What a report stores for a PostgreSQL server that flushes each commit, but waits for no standby. */
+export const asynchronousCommits = 'asynchronous: the last commits may be lost';
+
+/** The stored value reads as if a crash lost commits, even on a single server. It stays, because scripts may compare it. */
+export const formatDurability = (durability: string): string =>
+  durability === asynchronousCommits ? 'commits survive a crash; only a failover may lose the last ones' : durability;

@@ -162,3 +162,15 @@ test('the terminal report labels downtime (RTO), data loss (RPO) and split brain
   expect(shown).toMatch(/DOWNTIME \(RTO\) +DATA LOSS \(RPO\).*\n {2}Redis +861 ms +187 of /);
   expect(shown).toMatch(/split brain.*9\.6 s/);
 });
+
+test.each([
+  ['', true],
+  ['; fsync off', false],
+  ['; synchronous_commit off', false],
+])('commits without a synchronous standby%s are said to survive a crash: %s', (settings, survives) => {
+  const durability = `asynchronous: the last commits may be lost${settings}`;
+  const systems = patroniLeaderKill.systems.map((result) => ({ ...result, writes: { ...result.writes, durability } }));
+  const shown = text({ ...patroniLeaderKill, systems });
+  expect(shown.includes('survive a crash')).toBe(survives);
+  expect(shown.includes('may be lost')).toBe(!survives);
+});

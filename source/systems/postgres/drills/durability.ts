@@ -1,3 +1,4 @@
+import { asynchronousCommits } from '../../../model/drills/format.ts';
 import type { Durability } from '../../contract/drills/client-route.ts';
 import type { PostgresClient } from '../client.ts';
 import { providerSection } from '../probes/providers.ts';
@@ -27,9 +28,9 @@ function assessCommits({ commit, standbys, provider }: Settings): Durability {
   if (isSynchronous({ synchronousStandbyNames: standbys, synchronousCommit: commit }))
     return { description: `synchronous: ${commit}, ${standbys}`, guaranteesNoLoss: true };
 
-  const asynchronous = 'asynchronous: the last commits may be lost';
-  if (commit === 'off') return { description: `${asynchronous}; synchronous_commit off`, guaranteesNoLoss: false };
-  if (!provider) return { description: asynchronous, guaranteesNoLoss: false };
+  if (commit === 'off')
+    return { description: `${asynchronousCommits}; synchronous_commit off`, guaranteesNoLoss: false };
+  if (!provider) return { description: asynchronousCommits, guaranteesNoLoss: false };
   if (storageReplicators.includes(provider))
     return { description: `managed storage: a failover of ${provider} keeps every commit`, guaranteesNoLoss: true };
   return { description: `unknown: ${provider} may replicate outside PostgreSQL`, guaranteesNoLoss: false };
