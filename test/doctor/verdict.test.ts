@@ -12,8 +12,11 @@ import { assessSnapshot } from '../../source/stack/assess.ts';
 import { fillPlaceholders } from '../../source/systems/advice/setting-places.ts';
 import { createFinding } from '../../source/systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
+import { adviseOnLogicalSlots } from '../../source/systems/patroni/doctor/checks.ts';
 import { knownPostgresErrors } from '../../source/systems/postgres/inspection/client-probe.ts';
+import { isArchiveFailing } from '../../source/systems/postgres/probes/server.ts';
 import { judgeSlot, parseSlots } from '../../source/systems/postgres/probes/status-query.ts';
+import { listMasterauthNotes } from '../../source/systems/redis/inspection/prerequisites.ts';
 import * as h from '../helpers/snapshots.ts';
 import { primary, snapshotOf } from '../systems/postgres/servers.ts';
 import { alteredFacts } from './healthy.ts';
@@ -290,4 +293,44 @@ test('the fix for logical slots has each slot, with its database and plugin', ()
   const [finding] = doctorChecks.find(({ id }) => id === 'patroni.logical-slots')?.find(facts) ?? [];
   expect(finding?.fix).toContain("--set 'slots.cdc.database=my shop' --set slots.cdc.plugin=pgoutput");
   expect(finding?.fix).toContain('--set slots.unread.database=DATABASE');
+});
+
+test.each([
+  ['Supabase', 'shop-db-1', true],
+  ['Supabase', '', false],
+  [null, '', true],
+])('failed archiving with the provider %s and the container "%s" is reported: %s', (provider, container, expected) => {
+  const member = { name: 'db', system: 'postgres', container, aliases: [] } as const;
+  expect(isArchiveFailing({ is_archive_failing: true, provider }, member)).toBe(expected);
+});
+
+test('each Sentinel in TILT mode has its own finding, and accepting them leaves one note', () => {
+  const names = ['sentinel1', 'sentinel2', 'sentinel3'];
+  const tilts = names.map((name) => h.withMemberStatus('sentinel', name, () => ({ tilt: true })));
+  const snapshot = h.withChanges(h.healthySnapshot(), ...tilts);
+  const findings = diagnose(snapshot).findings.filter(({ codes }) => codes.includes('sentinel.tilt'));
+  expect(findings.map(({ subject }) => subject)).toEqual(names);
+  expect(findings.flatMap(({ text }) => text.match(/sentinel\d/g))).toEqual(names);
+
+  const { notes } = diagnose({ ...snapshot, accepted: ['sentinel.tilt'] });
+  expect(notes).toEqual([{ code: 'sentinel.tilt', text: expect.stringMatching(/^accepted: (?!.*accepted)/) }]);
+});
+
+test('the fix for logical slots declares each of them', () => {
+  const fix = adviseOnLogicalSlots(['cdc', 'audit'], []);
+  expect(fix.match(/(?<=--set '?slots\.)\w+(?=\.type=logical)/g)).toEqual(['cdc', 'audit']);
+});
+
+test.each([
+  ['redis1', ['redis2']],
+  ['redis2', ['redis2']],
+  ['no node', []],
+])('status and the doctor agree on a missing masterauth if %s requires a password', (protectedNode, expected) => {
+  const facts = alteredFacts(({ redis }) => {
+    for (const node of redis)
+      Object.assign(node, { masterauthSet: node.member !== 'redis2', requirepassSet: node.member === protectedNode });
+  });
+  const findings = doctorChecks.find(({ id }) => id === 'redis.masterauth')?.find(facts);
+  expect(findings?.map(({ member }) => member)).toEqual(expected);
+  expect(listMasterauthNotes(facts.redis, facts.stackState as never).map(({ member }) => member)).toEqual(expected);
 });

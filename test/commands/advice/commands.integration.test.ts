@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
+import { adviseOnLogicalSlots } from '../../../source/systems/patroni/doctor/checks.ts';
 import { startPostgres } from '../../helpers/postgres-server.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { folderWith, installServers, startEtcd, startRedis } from './servers.ts';
@@ -55,7 +56,10 @@ test('patronictl accepts every command', async () => {
     'patronictl.yaml': `{ scope: shop, etcd3: { hosts: "127.0.0.1:${await startEtcd(null)}" } }`,
   });
   const known = outputOf('patronictl --help').match(/(?<=^ {2})[a-z][\w-]+/gm) ?? [];
-  for (const command of commandsLike(new RegExp(`patronictl (?:${known.join('|')})\\b${argument}`, 'g'))) {
+  const literal = commandsLike(new RegExp(`patronictl (?:${known.join('|')})\\b${argument}`, 'g'));
+  const computed = adviseOnLogicalSlots(['cdc', 'audit'], []).match(/^patronictl .* --set .*/gm) ?? [];
+  expect(computed).toHaveLength(1);
+  for (const command of [...literal, ...computed]) {
     expect
       .soft(outputOf(command, { PATRONICTL_CONFIG_FILE: join(folder, 'patronictl.yaml') }), command)
       .not.toMatch(/^Usage:/m);

@@ -48,17 +48,24 @@ export function createFinding(
   return code.startsWith('machine.') ? { ...finding, system: 'engine' } : finding;
 }
 
-/** For a check whose problem the verdict decides. Returns the verdict's findings with this code, one for each member. */
+/**
+ * For a check whose problem the verdict decides. Returns the verdict's findings with this code, one for each member.
+ * `memberText` replaces a text that names them all. An accepted finding is left out, because it is a note already.
+ */
 export function restateVerdict(
   { stackState }: DoctorFacts,
   code: FindingCode,
   severity: Severity,
   evidence: string,
+  memberText?: string,
 ): readonly CheckFinding[] {
-  const reasons = stackState?.report.verdict.reasons.filter((reason) => reason.code === code) ?? [];
+  const reasons =
+    stackState?.report.verdict.reasons.filter((reason) => reason.code === code && !reason.isAccepted) ?? [];
   return reasons.flatMap((reason) => {
     const { text, member = null, members = [member] } = reason;
-    return members.map((name) => createFinding(code, severity, name, text, evidence));
+    return members.map((name) =>
+      createFinding(code, severity, name, memberText ? `${name} ${memberText}` : text, evidence),
+    );
   });
 }
 

@@ -229,7 +229,7 @@ function checkPatronictl({ member, patronictl }: PatroniFacts): readonly Finding
   return [createFinding('patroni.patronictl', 'warning', member, text, 'patronictl version, in its container')];
 }
 
-function adviseOnLogicalSlots(names: readonly string[], patroni: readonly PatroniFacts[]): string {
+export function adviseOnLogicalSlots(names: readonly string[], patroni: readonly PatroniFacts[]): string {
   const slots = patroni.flatMap(({ postgres }) => postgres?.slots ?? []);
   const flags = names.flatMap((name) => {
     const slot = slots.find((candidate) => candidate.name === name);

@@ -55,10 +55,10 @@ export const readPostgresFacts = (
     const hasInactiveSlot = arrayOrEmpty(row.slots).some((slot) => recordOrEmpty(slot).active === false);
     const since =
       hasInactiveSlot && row.lists_wal === true ? await querySections(client, 'since', { since: lastReadSql }) : null;
-    return parsePostgresFacts(row, arrayOrEmpty(since?.row.slots));
+    return parsePostgresFacts(row, arrayOrEmpty(since?.row.slots), access);
   });
 
-function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): PostgresFacts {
+function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[], { member }: MemberAccess): PostgresFacts {
   const fields = recordOrEmpty(row);
   const { slots, ...limits } = parseSlots(fields);
   const since = new Map(inactiveSlots.map(recordOrEmpty).map((slot) => [slot.name, numberOrNull(slot.since)]));
@@ -70,7 +70,7 @@ function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): Po
     inRecovery: fields.in_recovery === true,
     dataChecksums: settings.data_checksums === 'on',
     walLogHints: settings.wal_log_hints === 'on',
-    archiveFailing: isArchiveFailing(fields),
+    archiveFailing: isArchiveFailing(fields, member),
     settings,
     slots: slots.map((slot) => ({ ...slot, since: since.get(slot.name) ?? null })),
     ...limits,

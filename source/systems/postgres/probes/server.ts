@@ -18,9 +18,12 @@ export const archiveSections = {
   'the provider': providerSection,
 } satisfies Sections;
 
-/** Judges the columns of `archiveSections`. A provider archives for itself, and its user could do nothing about a failure. */
-export const isArchiveFailing = (row: UnknownRecord): boolean =>
-  row.is_archive_failing === true && typeof row.provider !== 'string';
+/**
+ * Judges the columns of `archiveSections`. A provider archives for itself, and its user could do nothing about a failure.
+ * A server in a container is the user's own, even if it has a provider's roles, as supabase/postgres does.
+ */
+export const isArchiveFailing = (row: UnknownRecord, { container }: MemberAccess['member']): boolean =>
+  row.is_archive_failing === true && (container !== '' || typeof row.provider !== 'string');
 
 /**
  * For PostgreSQL 12–18. Without pg_monitor the two settings may not be read, and the receiver shows only its pid. A
@@ -87,7 +90,7 @@ export function openServerProbe(
       const slots = [stringOrEmpty(row.slot_name), ...(status.physicalSlots ?? []).map(({ name }) => name)];
       const known = managers.find(({ manages }) => manages({ libraries, slots, operator: access.manager }));
       const manager = known ? await readManager(known) : findUnreadManager(slots, row.has_patroni === true);
-      return { ...status, ...parseTopology(row), ...(manager && { manager }) };
+      return { ...status, ...parseTopology(row, access), ...(manager && { manager }) };
     },
     close() {
       probe.close();
@@ -96,7 +99,10 @@ export function openServerProbe(
   };
 }
 
-function parseTopology(row: UnknownRecord): Omit<PostgresServerStatus, keyof PostgresProbeResult> {
+function parseTopology(
+  row: UnknownRecord,
+  { member }: MemberAccess,
+): Omit<PostgresServerStatus, keyof PostgresProbeResult> {
   // A standby's checkpoint may be several timelines behind the WAL that it receives.
   const isReceiverHidden = row.is_streaming === true && row.is_monitor !== true;
   const checkpointTimeline = isReceiverHidden ? null : row.checkpoint_timeline;
@@ -110,7 +116,7 @@ function parseTopology(row: UnknownRecord): Omit<PostgresServerStatus, keyof Pos
     ...(typeof row.applications === 'number' && { applicationConnections: row.applications }),
     isStreaming: row.is_streaming === true,
     ...(row.is_replay_paused === true && { isReplayPaused: true }),
-    ...(isArchiveFailing(row) && { isArchiveFailing: true }),
+    ...(isArchiveFailing(row, member) && { isArchiveFailing: true }),
     ...(row.is_monitor !== true && { lacksMonitorRole: true, login: stringOrEmpty(row.login) }),
     ...(stringOrEmpty(row.slot_name) !== '' && { slotName: stringOrEmpty(row.slot_name) }),
     ...(typeof row.provider === 'string' && { provider: row.provider }),

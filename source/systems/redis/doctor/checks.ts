@@ -4,6 +4,7 @@ import { countSystemMembers, listProbeResults } from '../../advice/facts-state.t
 import { createFinding, type DoctorCheck } from '../../contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../contract/diagnosis/doctor-facts.ts';
 import type { SystemDoctor } from '../../system.ts';
+import { listMissingMasterauth } from '../masterauth.ts';
 import { findRedisReplicationSets } from '../replication-sets.ts';
 import { excludedReplicaReasons } from '../rows.ts';
 import { changedPasswordSearch, nonReplicatingRedisNodes, redisReplicationLinkChecks } from './checks-links.ts';
@@ -19,8 +20,7 @@ export const redisChecks: readonly DoctorCheck[] = [
     why: 'Without the password, a former master cannot replicate from the new one after a failover, so it stays out of date.',
     fix: 'In the configuration file of every node, set masterauth to the password of the other nodes; any node can become a replica.',
     source: `${replication} (setting a replica to authenticate to a master)`,
-    find: (facts) =>
-      redisFactsByReplicationSet(facts).flatMap((nodes) => findMissingMasterauth(nodes, hasAutomaticFailover(facts))),
+    find: findMissingMasterauth,
   },
   {
     id: 'redis.requirepass',
@@ -80,13 +80,13 @@ export const redisChecks: readonly DoctorCheck[] = [
 
 const hasAutomaticFailover = (facts: DoctorFacts): boolean => countSystemMembers(facts, 'sentinel') > 0;
 
-function findMissingMasterauth(redis: readonly RedisFacts[], hasSentinels: boolean): readonly Finding[] {
+function findMissingMasterauth(facts: DoctorFacts): readonly Finding[] {
+  if (facts.stackState === null) return [];
   const text = 'masterauth is not set, but the nodes require a password';
   const evidence = 'CONFIG GET masterauth is empty';
-  if (!redis.some(({ requirepassSet }) => requirepassSet)) return [];
-  return redis
-    .filter(({ masterauthSet }) => !masterauthSet)
-    .map(({ member }) => createFinding('redis.masterauth', hasSentinels ? 'bad' : 'warning', member, text, evidence));
+  const severity = hasAutomaticFailover(facts) ? 'bad' : 'warning';
+  const members = listMissingMasterauth(facts.redis, facts.stackState.snapshot);
+  return members.map((member) => createFinding('redis.masterauth', severity, member, text, evidence));
 }
 
 function findInconsistentPasswords(redis: readonly RedisFacts[]): readonly Finding[] {

@@ -20,6 +20,7 @@ import { readMemberConfig } from '../../find/config.ts';
 import { findRedisDataDirectory } from '../data.ts';
 import { redisDiscovery } from '../discovery.ts';
 import { linkCauses, linkRestoredPattern } from '../doctor/checks-links.ts';
+import type { PasswordUse } from '../masterauth.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { inspectQueues } from '../queues/observe.ts';
 import { raiseMaxClients } from '../rows.ts';
@@ -28,7 +29,7 @@ import { knownRedisErrors, probeRedisAsClient, withRedisSession } from './client
 import { countRedisCommands } from './command-counts.ts';
 import { droppedClientRules } from './dropped-clients.ts';
 import { checkRedisLink, listPeerLinks } from './link.ts';
-import { readRedisPrerequisites } from './prerequisites.ts';
+import { listMasterauthNotes, readPasswordUse, readRedisPrerequisites } from './prerequisites.ts';
 import { findRepeatedResyncs, judgeTransfer, repeatedResyncs } from './resynchronisation.ts';
 import { readMemberSettings, readRedisSettings } from './settings.ts';
 
@@ -57,11 +58,13 @@ export const redisInspection: SystemInspection = {
         ),
       ),
     );
+    const passwordUses = results.flatMap((result) => result?.passwordUse ?? []);
+    const notes = listMasterauthNotes(passwordUses, context);
 
     return {
       entryPoints,
       gauges: results.flatMap((result) => result?.gauges ?? []),
-      findings: [...results.flatMap((result) => result?.findings ?? []), ...(await queueFindings)],
+      findings: [...results.flatMap((result) => result?.findings ?? []), ...notes, ...(await queueFindings)],
     };
   },
   prerequisites: [readRedisPrerequisites],
@@ -127,7 +130,9 @@ function listQueueServers({
     });
 }
 
-const inspectServer = ({ access, details }: ExaminedMember, context: InspectionContext): Promise<SystemFindings> =>
+type ServerFindings = SystemFindings & { readonly passwordUse: PasswordUse | null };
+
+const inspectServer = ({ access, details }: ExaminedMember, context: InspectionContext): Promise<ServerFindings> =>
   withRedisSession(access, async (session) => {
     const member = access.member.name;
     const [reply] = await session.send(['info']);
@@ -151,7 +156,9 @@ const inspectServer = ({ access, details }: ExaminedMember, context: InspectionC
       if (resyncFindings !== null) findings.push(...resyncFindings);
     }
 
-    return { gauges: buildGauges(member, info), findings };
+    const readsPasswords = context.snapshot.sentinel?.length && !context.hasKnownProblem('redis', member);
+    const passwordUse = readsPasswords ? await readPasswordUse(session, member) : null;
+    return { gauges: buildGauges(member, info), findings, passwordUse };
   });
 
 function findPeers(member: string, { clustersOf, members }: InspectionContext) {

@@ -16,6 +16,7 @@ import { optionValue } from '../../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
 import type { DiscoveryRules } from '../../find/discovery-types.ts';
 import { redisDiscovery, sentinelDiscovery } from '../discovery.ts';
+import { listMissingMasterauth, type PasswordUse } from '../masterauth.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import type { RedisSession } from '../probes/session.ts';
 import { createHostNamesNote, mayLoseNames } from '../sentinel/host-names.ts';
@@ -91,10 +92,8 @@ export const readRedisPrerequisites: PrerequisiteReader = async (target, context
  */
 async function findLoginObstacle(session: RedisSession, member: string): Promise<Finding | null> {
   const { masterauth } = await readSettings(session, 'masterauth');
-  if (masterauth === '') return findMissingMasterauth(session, member);
-
   const password = stringOrEmpty(masterauth);
-  if (password === '') return null; // it may not be read
+  if (password === '') return null; // it is not set, or may not be read
 
   const { masteruser } = await readSettings(session, 'masteruser');
   const name = stringOrEmpty(masteruser) || 'default';
@@ -108,13 +107,21 @@ async function findLoginObstacle(session: RedisSession, member: string): Promise
   return createObstacle('redis', member, text, `On ${member}, run CONFIG SET masterauth PASSWORD and CONFIG REWRITE.`);
 }
 
-/** It is only a note, because the first failover works. */
-async function findMissingMasterauth(session: RedisSession, member: string): Promise<Finding | null> {
+/** A setting that may not be read gets the value that causes no finding. */
+export async function readPasswordUse(session: RedisSession, member: string): Promise<PasswordUse> {
+  const { masterauth } = await readSettings(session, 'masterauth');
   const { requirepass } = await readSettings(session, 'requirepass');
-  if (stringOrEmpty(requirepass) === '') return null;
+  return { member, masterauthSet: masterauth !== '', requirepassSet: stringOrEmpty(requirepass) !== '' };
+}
 
-  const text = `${member} could not replicate after a failover: the nodes require a password, and it has no masterauth`;
-  return createReason('redis.masterauth', 'ok', member, text);
+/** They are only notes, because the first failover works. */
+export function listMasterauthNotes(
+  nodes: readonly PasswordUse[],
+  { snapshot }: InspectionContext,
+): readonly Finding[] {
+  const text = 'could not replicate after a failover: the nodes require a password, and it has no masterauth';
+  const members = listMissingMasterauth(nodes, snapshot);
+  return members.map((member) => createReason('redis.masterauth', 'ok', member, `${member} ${text}`));
 }
 
 export const readSentinelPrerequisites: PrerequisiteReader = async (target, context) => {

@@ -14,6 +14,7 @@ import { quorumSearch, sentinelQuorumChecks } from './checks-votes.ts';
 import { readSentinelFacts, type SentinelFacts } from './examine.ts';
 import { hostNamesFix, unresolvedNameSearch } from './host-names.ts';
 import { adviseOnSharedId } from './peers.ts';
+import { tiltText } from './rules.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
@@ -80,7 +81,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     why: 'After a clock jump or a stall, a Sentinel keeps monitoring but does not fail over for 30 s.',
     fix: 'Wait 30 s. If it lasts, find what stalls the Sentinel: a CPU limit, slow DNS, a slow disk or a changing clock.',
     source: `${docs} (TILT mode)`,
-    find: (facts) => restateVerdict(facts, 'sentinel.tilt', 'warning', 'INFO sentinel: sentinel_tilt'),
+    find: (facts) => restateVerdict(facts, 'sentinel.tilt', 'warning', 'INFO sentinel: sentinel_tilt', tiltText),
   },
   {
     id: 'sentinel.masters-differ',

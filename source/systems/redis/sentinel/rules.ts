@@ -267,6 +267,8 @@ function disagreementReasons(current: readonly MasterView[]): readonly Finding[]
   return [degraded('sentinel.leader-disagreement', `Sentinels disagree on the master: ${descriptions.join('; ')}`)];
 }
 
+export const tiltText = 'entered TILT mode, which suspends failovers for at least 30 s';
+
 /** Reports problems with the master or with the Sentinels themselves, according to the responding Sentinels. */
 function masterReasons(
   current: readonly MasterView[],
@@ -286,7 +288,7 @@ function masterReasons(
   const reasons: Finding[] = [];
   const add = (code: FindingCode, text: string) => reasons.push(degraded(code, text));
   if (tilted.length > 0) {
-    const text = `${formatList(tilted)} entered TILT mode, which suspends failovers for at least 30 s`;
+    const text = `${formatList(tilted)} ${tiltText}`;
     reasons.push({ ...degraded('sentinel.tilt', text), members: tilted });
   }
   if (idle.length > 0) add('sentinel.not-monitoring', `${withVerb(idle, 'monitor')} no master`);
