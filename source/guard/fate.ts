@@ -90,21 +90,35 @@ export function findDetachedData(
 export const describeUnreadSetup = (source: string): string =>
   sanitizeLine(`its data directory depends on ${source}, which paws-top cannot check`);
 
-/** A Redis that is restarted with `appendonly yes` ignores its snapshot, and later overwrites it. */
-function findFateOfFile(change: ContainerChange, { files = [], nextFile }: MemberData): DataFate | undefined {
-  const next = change.nextFile ?? nextFile;
-  if (next === undefined || files.length === 0 || files.includes(next)) return undefined;
-  const why = `its next start would load ${next}, instead of ${files[0]}, unless the running server is reconfigured first`;
-  return { outcome: 'lost', why: sanitizeLine(why), keepsFiles: true };
+/** Only that file is in a folder, since `dbfilename` cannot be a path (Redis's src/config.c, isValidDBfilename). */
+const isAppendOnlyFile = (name: string): boolean => name.includes('/');
+
+function findFateOfFile(change: ContainerChange, data: MemberData): DataFate | undefined {
+  const { files = [], areFilesCertain } = data;
+  const { name, isCertain } = change.nextFile ?? data.nextFile ?? {};
+  if (name === undefined || files.length === 0 || files.includes(name)) return undefined;
+
+  // A Redis that starts with `appendonly yes` ignores its snapshot, and later overwrites it. Nothing checks the start
+  // that follows a removal, so that needs consent too.
+  const enablesLog = isAppendOnlyFile(name) && !files.some(isAppendOnlyFile);
+  const isLost = isCertain && areFilesCertain && (enablesLog || change.disruption !== 'remove');
+  const why = sanitizeLine(`its next start ${isLost ? 'would' : 'may'} load ${name}, instead of ${files[0]}`);
+  const fix = enablesLog
+    ? 'run CONFIG SET appendonly yes on the running server first, or undo the edit'
+    : 'configure it to load the file that it writes now';
+  return isLost ? { outcome: 'lost', why, keepsFiles: true, fix } : { outcome: 'unknown', why: `${why}; ${fix}` };
+}
+
+function findFateOfDirectory({ disruption, move, doubt }: ContainerChange, { nextStart }: MemberData): DataFate {
+  // `findDetachedData` judges a replacement that gets another directory than the present file gives.
+  if (move !== undefined || nextStart === undefined || nextStart.outcome === 'kept')
+    return doubt === undefined ? { outcome: 'kept' } : { outcome: 'unknown', why: doubt };
+  // A removal starts nothing, so the file can still be corrected.
+  return disruption === 'remove' ? { outcome: 'unknown', why: nextStart.why } : nextStart;
 }
 
 /** Whether a server whose files survive a change would find them afterwards. */
 export function findFateAtNextStart(change: ContainerChange, data: MemberData): DataFate {
-  const { disruption, move, doubt } = change;
-  // `findDetachedData` judges a replacement that gets another directory than the present file gives.
-  const fateOfDirectory = move === undefined ? data.nextStart : undefined;
-  const fate: DataFate = findFateOfFile(change, data) ?? fateOfDirectory ?? { outcome: 'kept' };
-  if (fate.outcome === 'kept') return doubt === undefined ? fate : { outcome: 'unknown', why: doubt };
-  // A removal starts nothing, so the file can still be corrected.
-  return disruption === 'remove' ? { outcome: 'unknown', why: fate.why } : fate;
+  const fate = findFateOfDirectory(change, data);
+  return fate.outcome === 'lost' ? fate : (findFateOfFile(change, data) ?? fate);
 }

@@ -46,7 +46,8 @@ type Cluster = {
 };
 
 type Remark = Danger | { readonly harm: null; readonly text: string };
-const dataLoss = (text: string): Remark => ({ harm: 'data-loss', text });
+const dataLoss = (text: string, fix?: string): Remark =>
+  fix === undefined ? { harm: 'data-loss', text } : { harm: 'data-loss', text: `${text}; ${fix}`, hasFix: true };
 const warning = (text: string): Remark => ({ harm: null, text });
 
 /** Several changes happen one after the other. Without a `state`, any member may hold the only copy. Pure. */
@@ -191,7 +192,7 @@ const isExpectedBack = ({ change }: Member): boolean => change !== undefined && 
 const formatNames = (members: readonly Member[]): string => formatList(members.map(({ name }) => name));
 
 const describePossiblyOnlyCopy = ({ name, fate }: Wiped): Remark =>
-  dataLoss(`${name} would lose its data, which may be the only copy: ${fate.why}`);
+  dataLoss(`${name} would lose its data, which may be the only copy: ${fate.why}`, fate.fix);
 
 function describeUnknown(members: readonly Member[]): Remark[] {
   const remarks: Remark[] = [];
@@ -217,7 +218,8 @@ function assessQuorum({ system, members }: Cluster, quorum: ReturnType<NonNullab
   if (wiped[0] === undefined || intact.length >= needed) return [];
 
   const loss = intact.length === 0 ? 'all its data' : 'its quorum for good';
-  return [dataLoss(`${system.title} would lose ${loss} with the data of ${formatNames(wiped)}: ${wiped[0].fate.why}`)];
+  const { why, fix } = wiped[0].fate;
+  return [dataLoss(`${system.title} would lose ${loss} with the data of ${formatNames(wiped)}: ${why}`, fix)];
 }
 
 /** Returns the members whose data the others copy: normally just the leader. */
@@ -265,7 +267,7 @@ function assessSources(cluster: Cluster, sources: readonly Member[]): Remark[] {
   const remarks: Remark[] = [];
   for (const { name, fate, losesRecentWrites } of sources) {
     if (fate.outcome === 'lost' && !survivesEmptyLeader) {
-      remarks.push(dataLoss(`${describeLostSource(name, replicas)}: ${fate.why}`));
+      remarks.push(dataLoss(`${describeLostSource(name, replicas)}: ${fate.why}`, fate.fix));
     } else if (losesRecentWrites) {
       const text = `${name} has no append-only file, so the writes since its last snapshot are lost`;
       remarks.push(failsOver ? warning(`${text} if it returns before the failover`) : dataLoss(text));
@@ -289,7 +291,7 @@ function assessReturn({ name, fate, change }: Wiped, { rules, report }: Cluster)
 
   const text = `${name} would lose its data, and could not rejoin its cluster by itself: ${fate.why}`;
   // A member that is removed is not expected back.
-  return [change?.disruption === 'remove' ? warning(text) : dataLoss(text)];
+  return [change?.disruption === 'remove' ? warning(text) : dataLoss(text, fate.fix)];
 }
 
 function assessSplitBrain(cluster: Cluster, state: StackState | null): Remark[] {
@@ -326,9 +328,9 @@ export const harmCodes = {
 } as const satisfies Record<Harm, string>;
 
 /** Adds what the user can do on the command line. */
-export function describeRefusal({ harm, text }: Danger): string {
+export function describeRefusal({ harm, text, hasFix }: Danger): string {
   const fix =
-    harm === 'data-loss'
+    harm === 'data-loss' && !hasFix
       ? 'keep the data on persistent storage, such as a named volume, or pass'
       : 'to run this anyway, pass';
   return `${text}; ${fix} --allow-${harm}`;

@@ -114,9 +114,25 @@ async function readMemberData(
   const nextStart = await predictNextStart(rules, member, setup, located.isReported ? directories?.[0] : undefined);
   const running =
     located.isReported && access ? await rules.askSetup?.(access).catch(fallbackOnStackError(null)) : null;
-  const configuredFiles = setup.isCertain ? setup.files : undefined;
-  return { ...data, nextStart, files: running?.files ?? configuredFiles, nextFile: configuredFiles?.[0] };
+  const { source, isCertain } = setup;
+  const predicted = { ...data, nextStart, nextFile: { name: setup.loads, isCertain } };
+  if (running) return { ...predicted, files: running.files, areFilesCertain: true };
+
+  // A file may have been edited since the server started, so it does not show what the server writes.
+  const stored = source === null ? undefined : await rules.findFiles?.(member, setup).catch(fallbackOnStackError(null));
+  const isUnconfirmed = stored === null && nextStart.outcome === 'kept';
+  return {
+    ...predicted,
+    nextStart: isUnconfirmed ? unconfirmedFile : nextStart,
+    files: stored ?? setup.files,
+    areFilesCertain: isCertain,
+  };
 }
+
+const unconfirmedFile: DataFate = {
+  outcome: 'unknown',
+  why: 'it does not report its settings, and paws-top cannot find the file that its next start would load',
+};
 
 /** Compares the configuration file with the directory `inUse`, or without that, with where there are files. */
 async function predictNextStart(
@@ -131,7 +147,9 @@ async function predictNextStart(
 
   const toFate = (isLost: boolean, place: string): DataFate => {
     const why = sanitizeLine(`according to ${source}, its next start would look for the data in ${place}`);
-    return isLost ? { outcome: 'lost', why, keepsFiles: false } : { outcome: 'unknown', why };
+    return isLost
+      ? { outcome: 'lost', why, keepsFiles: false, fix: 'correct that file first' }
+      : { outcome: 'unknown', why };
   };
   const path = posix.resolve(workingDirectory || '/', directory);
   if (inUse === undefined) {

@@ -2,11 +2,17 @@
 import type { SystemName } from '../base/topology.ts';
 import type { Disruption, Remount } from '../platform/storage.ts';
 
-/** `why` is a clause such as `/data is in a tmpfs`. `keepsFiles`: only what the member held in memory is lost. */
+/**
+ * `why` is a clause such as `/data is in a tmpfs`. `keepsFiles`: only what the member held in memory is lost. `fix` is
+ * the way out, if better storage is not.
+ */
 export type DataFate =
   | { readonly outcome: 'kept' }
   | { readonly outcome: 'unknown'; readonly why: string }
-  | { readonly outcome: 'lost'; readonly why: string; readonly keepsFiles: boolean };
+  | { readonly outcome: 'lost'; readonly why: string; readonly keepsFiles: boolean; readonly fix?: string };
+
+/** The file that a server loads at its next start. It has no name if there is not even a guess. */
+type NextFile = { readonly name: string | undefined; readonly isCertain: boolean };
 
 export type MemberData = {
   readonly fates: Readonly<Record<Disruption, DataFate>>;
@@ -16,7 +22,8 @@ export type MemberData = {
   readonly nextStart?: DataFate;
   /** For a server that loads one file of its directory: those that it writes now, and the one that a restart loads. */
   readonly files?: readonly string[] | undefined;
-  readonly nextFile?: string | undefined;
+  readonly areFilesCertain?: boolean;
+  readonly nextFile?: NextFile;
   /** The member saves its data only now and then, so a crash loses what it has received since. */
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
@@ -53,8 +60,8 @@ export type ContainerChange = {
   readonly remounts?: readonly Remount[];
   /** Its replacement has another data directory. Null stands for a default that is not known. */
   readonly move?: { readonly from: string | null; readonly to: string | null };
-  /** The file that its replacement loads, if that is known. */
-  readonly nextFile?: string | undefined;
+  /** The file that its replacement loads. */
+  readonly nextFile?: NextFile;
   /** Why the data directory of its replacement is unknown. */
   readonly doubt?: string | undefined;
   /** It gets no chance to shut down. */
@@ -77,7 +84,8 @@ export type StackChange = {
 /** What only the user can allow, each by an option of that name. */
 export type Harm = 'data-loss' | 'split-brain';
 
-export type Danger = { readonly harm: Harm; readonly text: string };
+/** `hasFix`: the text ends with the way out, so general advice does not apply. */
+export type Danger = { readonly harm: Harm; readonly text: string; readonly hasFix?: true };
 
 /** `warnings` says what is lost and comes back by itself, and what the guard cannot tell. */
 export type GuardAnswer = { readonly dangers: readonly Danger[]; readonly warnings: readonly string[] };

@@ -2,11 +2,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { assertNoDangers } from '../../source/actions/project/guard.ts';
 import { describeReplacement } from '../../source/actions/project/next-container.ts';
 import { findDataInUse } from '../../source/actions/project/shared-data.ts';
-import { guardChanges } from '../../source/guard/guard.ts';
+import { describeRefusal, guardChanges } from '../../source/guard/guard.ts';
 import { readStackStorage, toMemberData } from '../../source/guard/storage.ts';
+import type { MemberAccess } from '../../source/model/access.ts';
 import type { ContainerChange } from '../../source/model/guard.ts';
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ResolvedLaunchService } from '../../source/platform/compose/project/compare.ts';
@@ -14,8 +16,10 @@ import type { ContainerDetails } from '../../source/platform/container.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { describeEngineStorage } from '../../source/platform/docker/storage.ts';
 import type { Platform } from '../../source/platform/platform.ts';
+import { patroniDataRules } from '../../source/systems/patroni/data.ts';
 import { postgresDataRules } from '../../source/systems/postgres/data.ts';
 import { redisDataRules } from '../../source/systems/redis/data.ts';
+import * as sessions from '../../source/systems/redis/probes/session.ts';
 
 /**
  * `mount` is `SOURCE:TARGET[:SUBPATH]`, and has no source for an anonymous volume. `env` comes from the image, and
@@ -23,6 +27,12 @@ import { redisDataRules } from '../../source/systems/redis/data.ts';
  */
 type Server = {
   command: string;
+  /** One more argument, which may have spaces. */
+  script?: string;
+  isBuilt?: true;
+  isStopped?: true;
+  /** What a running Redis answers to CONFIG GET. */
+  reports?: Record<string, string>;
   image?: string;
   env?: Record<string, string>;
   mount?: string;
@@ -32,6 +42,9 @@ type Server = {
 
 const root = mkdtempSync(join(tmpdir(), 'paws-top-places-'));
 afterAll(() => rmSync(root, { recursive: true }));
+afterEach(() => void vi.restoreAllMocks());
+
+const toArgv = ({ command, script }: Server): string[] => command.split(' ').concat(script ?? []);
 
 function mountFiles(files: Record<string, string>) {
   const source = mkdtempSync(join(root, 'conf-'));
@@ -52,8 +65,8 @@ function inspect(server: Server): ContainerDetails {
   const volumes = listVolumes(server);
   return toContainerDetails({
     Name: 'old',
-    Args: server.command.split(' '),
-    State: { Status: 'running' },
+    Args: toArgv(server),
+    State: { Status: server.isStopped ? 'exited' : 'running' },
     Config: {
       Image: server.image ?? 'own',
       WorkingDir: '/data',
@@ -72,10 +85,10 @@ function inspect(server: Server): ContainerDetails {
 }
 
 function define(server: Server): ResolvedLaunchService {
-  const { image = 'own', env = {}, command, isPulled = true } = server;
+  const { image = 'own', env = {}, isPulled = true } = server;
   return {
     declared: parseComposeFile('services: { next: {} }', {})?.services[0],
-    resolved: { image, command: command.split(' '), volumes: listVolumes(server) },
+    resolved: { image, command: toArgv(server), build: server.isBuilt && {}, volumes: listVolumes(server) },
     config: { services: {} },
     imageName: image,
     image: isPulled ? { id: 'image', env, volumes: [], entrypoint: [], workingDirectory: '/data' } : null,
@@ -87,14 +100,26 @@ function define(server: Server): ResolvedLaunchService {
 const platform = {
   local: true,
   isFolderEmpty: async (_: string, path: string) => path.endsWith('/new'),
-  readFile: async () => null,
+  readFile: async (_: string, path: string) => (path.endsWith('entrypoint.sh') ? '# --dir stays\nexec "$@"' : null),
   listeningPorts: async () => [],
   storage: (details: ContainerDetails) => describeEngineStorage(details, async () => false),
-} as unknown as Platform;
+} as unknown as Required<Platform>;
+
+function connect({ reports }: Server): MemberAccess[] {
+  if (reports === undefined) return [];
+  const settings: Record<string, string> = { dir: '/data', appendonly: 'no', save: '60 1', ...reports };
+  const send = async (...commands: string[][]) => commands.map(([, , name = '']) => [name, settings[name]]);
+  vi.spyOn(sessions, 'openRedisSession').mockReturnValue({ send, close() {} } as unknown as sessions.RedisSession);
+  return [{ member: { system: 'redis', container: 'old' } } as MemberAccess];
+}
+
+async function ask(server: Server, change: Omit<ContainerChange, 'container'>) {
+  const storage = await readStackStorage(platform, [inspect(server)], connect(server));
+  return guardChanges([{ containers: [{ container: 'old', ...change }] }], null, storage);
+}
 
 async function judge(server: Server, change: Omit<ContainerChange, 'container'>): Promise<string> {
-  const storage = await readStackStorage(platform, [inspect(server)], []);
-  const { dangers, warnings } = guardChanges([{ containers: [{ container: 'old', ...change }] }], null, storage);
+  const { dangers, warnings } = await ask(server, change);
   return [...dangers.map(() => 'danger'), ...warnings.map(() => 'warning')].join() || 'safe';
 }
 
@@ -226,6 +251,7 @@ const patroniWith = (directory: string): Server => ({
   command: 'patroni /conf/main.yml',
   files: { 'main.yml': `postgresql: { data_dir: ${directory} }` },
 });
+const inline = (script: string): Server => ({ ...redis, command: 'sh -c', script });
 const unreadable = { ...redisWith(''), files: {} };
 
 test.each<[string, string, Server, Server]>([
@@ -240,6 +266,11 @@ test.each<[string, string, Server, Server]>([
   ['a script that computes', 'doubt', scripted('redis-server --dir /data/$(hostname)'), redis],
   ['an unreadable file', 'doubt', redis, unreadable],
   ['an unreadable include', 'doubt', redis, redisWith('include /conf/*.part')],
+  ['branches', 'doubt', redis, inline('if [ -f a ]; then redis-server; else redis-server --dir b; fi')],
+  ['standard input', 'doubt', redis, inline('cat /conf/a | redis-server -')],
+  ['an entry point that is yet to be built', 'doubt', redis, { ...redisWith(''), isBuilt: true }],
+  ['a replica', 'doubt', redis, inline('redis-server --replicaof old 6379')],
+  ['a master', 'doubt', redisWith('slaveof next 6379'), redis],
   ['other volumes', '', unreadable, { ...unreadable, mount: 'other:/data' }],
   ['another data_directory', '', postgres, postgresWith("data_directory = '/pg/b'")],
 ])('two configured servers with %s: %s', async (_, expected, first, second) => {
@@ -254,6 +285,16 @@ test.each<[string, string, Server, Server]>([
   ['a first file', 'danger', redis, redisWith('dir /data/b')],
   ['a former option', 'safe', { ...redis, command: 'redis-server --dir /data/b' }, redisWith('dir /data/b')],
   ['a first append-only file', 'danger', redis, { ...redis, command: 'redis-server --appendonly yes' }],
+  ['no file at all', 'danger', inline('redis-server --appendonly yes --save ""'), inline('redis-server --save ""')],
+  ['a variable', 'warning', redis, { ...redis, env: { REDIS_ARGS: '--appendonly yes' } }],
+  ['a computed option', 'warning', redis, inline('redis-server --bind $(hostname -i) --appendonly yes')],
+  [
+    'no file and a new image',
+    'danger',
+    { ...redisWith('dir /data/b'), reports: { dir: '/data/b' } },
+    { ...redis, isPulled: false },
+  ],
+  ['a new image alone', 'safe', redis, { ...redis, isPulled: false }],
   ['snapshots alone', 'safe', redisWith('appendonly yes'), redis],
   ['another dbfilename', 'danger', redis, redisWith('dbfilename b.rdb')],
   ['another setting', 'safe', redisWith(''), redisWith('maxmemory 1gb')],
@@ -279,7 +320,6 @@ test.each<[Server, string | null, string]>([
   [etcdWith('data-dir: /data/new'), null, 'danger'],
   [etcdWith('data-dir: /data/a'), null, 'safe'],
 ])('a new start of %j, which reports the directory %s: %s', async (server, reported, expected) => {
-  onTestFinished(() => void vi.restoreAllMocks());
   if (reported !== null) {
     const location = { directories: [reported], isReported: true };
     for (const rules of [redisDataRules, postgresDataRules]) vi.spyOn(rules, 'locate').mockResolvedValue(location);
@@ -287,4 +327,72 @@ test.each<[Server, string | null, string]>([
   expect(await judge(server, { disruption: 'restart' })).toBe(expected);
   expect(await judgeEdit(server, {})).toBe(expected);
   expect(await judge(server, { disruption: 'remove' })).toBe(expected.replace('danger', 'warning'));
+});
+
+const withLog = redisWith('appendonly yes');
+
+test.each<[Server, string, string]>([
+  [withLog, 'dump.rdb', 'danger'],
+  [withLog, '', 'danger'],
+  [{ ...withLog, isStopped: true }, 'dump.rdb', 'danger'],
+  [{ ...withLog, isStopped: true }, '', 'safe'],
+  [withLog, 'appendonlydir/appendonly.aof.manifest', 'safe'],
+  [withLog, 'appendonly.aof', 'safe'],
+  [redisWith('dbfilename b.rdb'), 'dump.rdb', 'warning'],
+  [{ ...withLog, reports: {} }, 'appendonly.aof', 'danger'],
+  [{ ...withLog, reports: { appendonly: 'yes' } }, '', 'safe'],
+])('a replacement or removal of %j, with "%s" on disk: %s', async (server, file, expected) => {
+  vi.spyOn(platform, 'isFolderEmpty').mockImplementation(async (_, path) => !['/data', `/data/${file}`].includes(path));
+  expect(await judgeEdit(server, {})).toBe(expected);
+  expect(await judge(server, { disruption: 'remove' })).toBe(expected);
+});
+
+test('a restart would forget an append-only file that was switched on at run time', async () => {
+  const server = { ...inline('redis-server --save ""'), reports: { save: '', appendonly: 'yes' } };
+  expect(await judge(server, { disruption: 'restart' })).toBe('danger');
+  expect(await judgeEdit(server, inline('redis-server --save "" --appendonly yes'))).toBe('safe');
+});
+
+test('a refusal names the way out, and gives no general advice', async () => {
+  const { dangers } = await ask({ ...withLog, reports: {} }, { disruption: 'restart' });
+  const advice = /CONFIG SET appendonly yes(?!.*(volume|back the data up)).*--allow-data-loss/s;
+  expect(dangers.map(describeRefusal).join()).toMatch(advice);
+  expect(() => assertNoDangers(dangers)).toThrow(advice);
+});
+
+test.each(['$([ -n "$PW" ] && echo "--requirepass $PW")', `"\${PW:+--requirepass $PW}"`])(
+  '%s is not taken for a path',
+  async (argument) => {
+    const argv = toArgv(inline(`exec redis-server ${argument}`));
+    const setup = await redisDataRules.readSetup({ argv, env: { PW: 'secret' } }, async () => null);
+    expect(setup).toMatchObject({ source: null, isCertain: false });
+  },
+);
+
+test("a user's own entry point may choose the directory", async () => {
+  vi.spyOn(platform, 'readFile').mockResolvedValue('exec "$@" --dir /data/$NODE');
+  expect(await judge({ ...redisWith(''), reports: { dir: '/data/a' } }, { disruption: 'restart' })).toBe('warning');
+});
+
+test.each([
+  ['docker-entrypoint.sh', 'exec "$@"', true],
+  ['docker-entrypoint.sh', 'export PATRONI_POSTGRESQL_DATA_DIR=/b', false],
+  ['docker-entrypoint.sh', null, false],
+  ['PATRONI_POSTGRESQL_DATA_DIR=/b', null, false],
+])("after %s with the script %s, Patroni's directory is certain: %s", async (prefix, script, isCertain) => {
+  const argv = toArgv(inline(`${prefix} patroni /main.yml`));
+  const read = async (path: string) => (path === '/main.yml' ? 'postgresql: { data_dir: /a }' : script);
+  expect(await patroniDataRules.readSetup({ argv, env: {} }, read)).toMatchObject({ isCertain });
+});
+
+test.each<[Server, number]>([
+  [redis, 0],
+  [{ ...redis, isStopped: true }, 1],
+  [{ ...redis, mount: 'other:/data' }, 1],
+])("a service that has the container %j and starts on another's data has %d conflicts", async (current, count) => {
+  const containers = [inspect(current)];
+  const all = [inspect(redis), ...containers];
+  const { blockers, doubts } = await findDataInUse(platform, [{ ...define(redis), containers }], all, []);
+  expect(blockers).toHaveLength(count);
+  expect(doubts).toHaveLength(1 - count);
 });

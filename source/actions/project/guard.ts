@@ -162,7 +162,8 @@ export async function guardChange(
 /** @throws StackError `precondition` that lists the dangers, if there are any */
 export function assertNoDangers(dangers: GuardAnswer['dangers']): void {
   if (dangers.length === 0) return;
-  const hint = 'undo the edit or back the data up; to go on regardless, pass --allow-data-loss';
+  const advice = dangers.every(({ hasFix }) => hasFix) ? '' : 'undo the edit or back the data up; ';
+  const hint = `${advice}to go on regardless, pass --allow-data-loss`;
   const lines = ['nothing was changed:', ...dangers.map(({ text }) => text), hint];
   throw new StackError(harmCodes['data-loss'], lines.join('\n'));
 }

@@ -14,11 +14,22 @@ import {
   listNextMounts,
   listRemounts,
   type Mounts,
+  type Place,
 } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ReadContainerFile } from '../../systems/find/discovery-types.ts';
+import { imageEntrypointPath } from '../../systems/find/start-script.ts';
 import type { ProjectRequest } from './types.ts';
+
+/** Returns the part of a container's `argv` that a new command, which begins with `first`, does not replace. */
+function guessEntrypoint(argv: readonly string[], first: string | undefined): readonly string[] {
+  if (first === undefined) return argv;
+  const isOption = first.startsWith('-');
+  const start = isOption ? argv.findIndex((word) => /^--?\w/.test(word)) : argv.indexOf(first);
+  if (start !== -1) return argv.slice(0, start);
+  return isOption ? argv : argv.slice(0, 1);
+}
 
 /** Until the image is pulled, `current` stands in for it. */
 export function predictStartup(
@@ -32,8 +43,9 @@ export function predictStartup(
 
   // Another entry point discards the image's command (docs.docker.com/reference/compose-file/services).
   const defaultCommand = resolved.entrypoint ? [] : (image?.command ?? []);
-  const entrypoint = resolved.entrypoint?.map(unescapeDollars) ?? image?.entrypoint ?? current?.argv ?? [];
   const command = resolved.command?.map(unescapeDollars) ?? defaultCommand;
+  const entrypoint =
+    resolved.entrypoint?.map(unescapeDollars) ?? image?.entrypoint ?? guessEntrypoint(current?.argv ?? [], command[0]);
   return {
     argv: [...entrypoint, ...command],
     env,
@@ -52,6 +64,18 @@ export function createNextReader(
   current?: ContainerDetails,
 ): ReadContainerFile {
   const { resolved, config, image } = service;
+
+  async function readInherited(path: string, place: Place | null): Promise<string | null> {
+    // An image that is not built here is taken to have its predecessor's entry point, or else the official one.
+    const isUsualEntrypoint = path === imageEntrypointPath && place === null && resolved.build === undefined;
+    if (current === undefined) return isUsualEntrypoint ? '' : null;
+
+    const currentPlace = findPlace(path, listMounts(current));
+    const isInImage = place === null && currentPlace === null;
+    const isSameFile = isInImage ? image?.id.endsWith(current.imageId ?? '') : isSamePlace(place, currentPlace);
+    return isSameFile || isUsualEntrypoint ? createRestartReader(platform, current)(path) : null;
+  }
+
   return async (name) => {
     const path = posix.resolve(predictStartup(service, current).workingDirectory || '/', name);
     const entry = resolved.configs?.find(({ source, target }) => posix.resolve('/', target ?? source) === path);
@@ -60,13 +84,7 @@ export function createNextReader(
     if (environment !== undefined) return null;
 
     const place = file ? { type: 'bind', source: file, subpath: '', target: path } : findPlace(path, mounts);
-    const bound = await readBoundFile(platform, place);
-    if (bound !== null || current === undefined) return bound;
-
-    const currentPlace = findPlace(path, listMounts(current));
-    const isInImage = place === null && currentPlace === null;
-    const isSameFile = isInImage ? image?.id.endsWith(current.imageId ?? '') : isSamePlace(place, currentPlace);
-    return isSameFile ? createRestartReader(platform, current)(path) : null;
+    return (await readBoundFile(platform, place)) ?? readInherited(path, place);
   };
 }
 
@@ -79,7 +97,7 @@ async function compareDirectories(
 ): Promise<NonNullable<ContainerChange['move']> & Pick<ContainerChange, 'doubt' | 'nextFile'>> {
   const before = await readDataSetup(current, createRestartReader(platform, current));
   const after = await readDataSetup(next, readNext, current);
-  const nextFile = after?.isCertain ? after.files?.[0] : undefined;
+  const nextFile = { name: after?.loads, isCertain: after?.isCertain === true };
   const declared = { from: findDataDirectory(current), to: findDataDirectory(next, current), nextFile };
   const source = after?.source ?? before?.source;
   if (!source) return declared;

@@ -40,6 +40,9 @@ type DataUser = {
   readonly place: Place | null;
   /** Set for a server that needs only some files of its directory, as in `DataSetup`. */
   readonly files?: readonly string[] | 'unknown';
+  readonly isReplica?: boolean | undefined;
+  /** It runs on the same data as another server now, so a refusal would protect nothing. */
+  readonly isSharing?: boolean;
 };
 
 function toDataUser(name: string, startup: Startup, mounts: Mounts, setup: DataSetup | null): DataUser {
@@ -49,7 +52,7 @@ function toDataUser(name: string, startup: Startup, mounts: Mounts, setup: DataS
   // The container's shell may make another directory of it each time, as with $HOSTNAME.
   const place = directory?.includes('$') ? null : findPlace(directory, mounts);
   if (!mayShare) return { name, mounts, place };
-  return { name, mounts, place, files: setup.isCertain ? (setup.files ?? []) : 'unknown' };
+  return { name, mounts, place, files: setup.isCertain ? (setup.files ?? []) : 'unknown', isReplica: setup.isReplica };
 }
 
 async function predictDataUser(platform: Platform, service: ResolvedLaunchService): Promise<DataUser> {
@@ -76,7 +79,9 @@ async function readRunningSetup(
 
   const { access } = await runStackDiscovery(platform, all, { project }).catch(fallbackOnStackError({ access: [] }));
   const server = access.find(({ member }) => member.container === details.container.name);
-  return (server && (await ask(server).catch(fallbackOnStackError(null)))) ?? setup;
+  const running = server && (await ask(server).catch(fallbackOnStackError(null)));
+  // A replica that was promoted still has the same data as its former master.
+  return running ? { ...running, isReplica: Boolean(running.isReplica || setup.isReplica) } : setup;
 }
 
 /** Whether a container with these mounts could reach the place. */
@@ -97,6 +102,9 @@ function haveSameData({ place, files }: DataUser, other: DataUser): boolean {
   if (files === undefined || other.files === undefined) return files === other.files;
   return files.includes(other.files[0] ?? '') || other.files.includes(files[0] ?? '');
 }
+
+/** A replica saves the same keys as its master, which it may reach by any alias or through another replica. */
+const mayReplicate = (user: DataUser, other: DataUser): boolean => Boolean(user.isReplica || other.isReplica);
 
 function describeDoubt(user: DataUser, other: DataUser): string | null {
   const files = [user.files, other.files];
@@ -129,10 +137,38 @@ function describeUse(user: DataUser, holder: DataUser, isOrphan: boolean): strin
   return isOrphan ? describeOrphanUse(user, holder) : null;
 }
 
-const toBlocker = (problem: string, hint: string): Blocker => ({
+/** `problem` completes "cannot start". A tolerated conflict is only a warning. */
+type Conflict = { readonly problem: string; readonly hint: string; readonly isTolerated: boolean | undefined };
+
+const toBlocker = ({ problem, hint }: Conflict): Blocker => ({
   code: 'precondition.data-in-use',
-  message: sanitizeLine(`${problem}, and two servers would damage it; ${hint}`),
+  message: sanitizeLine(`cannot start ${problem}, and two servers would damage it; ${hint}`),
 });
+
+const toWarning = ({ problem, hint }: Conflict): string =>
+  sanitizeLine(`It is risky to start ${problem}, and two servers may damage it; ${hint}.`);
+
+function listConflicts(user: DataUser, holder: DataUser, isOrphan: boolean): readonly Conflict[] {
+  const use = describeUse(user, holder, isOrphan);
+  if (use === null) return [];
+  const hint = isOrphan ? `stop ${holder.name} first` : 'give each its own directory';
+  const isTolerated = user.isSharing || (!isOrphan && mayReplicate(user, holder));
+  return [{ problem: `${user.name}: ${holder.name} ${use}`, hint, isTolerated }];
+}
+
+/** Whether a container of the service already runs on the data of all the `rivals`. */
+async function isAlreadySharing(
+  platform: Platform,
+  { containers, project }: ResolvedLaunchService,
+  rivals: readonly DataUser[],
+  all: readonly ContainerDetails[],
+): Promise<boolean> {
+  const details = containers.find(({ container }) => isAlive(container));
+  if (details === undefined || rivals.length === 0) return false;
+  const setup = await readRunningSetup(platform, details, all, project.name);
+  const current = toDataUser(details.container.name, details, listMounts(details), setup);
+  return rivals.every((rival) => haveSameData(current, rival));
+}
 
 /** Reads the configuration only of those running containers that could reach the data of `user`. */
 async function readHolders(
@@ -165,34 +201,40 @@ export async function findDataInUse(
   all: readonly ContainerDetails[],
   orphans: readonly ContainerDetails[],
 ): Promise<{ readonly blockers: readonly Blocker[]; readonly doubts: readonly string[] }> {
-  const blockers: Blocker[] = [];
+  const conflicts: Conflict[] = [];
   const doubts: (string | null)[] = [];
   const earlier: DataUser[] = [];
 
   for (const service of starting) {
     const user = await predictDataUser(platform, service);
     const holders = await readHolders(platform, service, user, all);
-    for (const [details, holder] of holders) {
-      const use = describeUse(user, holder, orphans.includes(details));
-      if (use !== null)
-        blockers.push(toBlocker(`cannot start ${user.name}: ${holder.name} ${use}`, `stop ${holder.name} first`));
-    }
+    const rivals = [...holders.values()].filter((holder) => haveSameData(user, holder));
+    const isSharing = await isAlreadySharing(platform, service, rivals, all);
+    for (const [details, holder] of holders)
+      conflicts.push(...listConflicts({ ...user, isSharing }, holder, orphans.includes(details)));
 
-    const rival = earlier.find((other) => haveSameData(user, other));
-    if (rival?.place) {
-      const problem = `cannot start ${rival.name} and ${user.name}: both keep their data in ${formatPlace(rival.place)}`;
-      blockers.push(toBlocker(problem, 'give each its own volume or directory'));
+    for (const rival of earlier) {
+      // Two that share their data already were reported as holders.
+      if (rival.place === null || !haveSameData(user, rival) || (isSharing && rival.isSharing)) continue;
+      const problem = `${rival.name} and ${user.name}: both keep their data in ${formatPlace(rival.place)}`;
+      conflicts.push({
+        problem,
+        hint: 'give each its own volume or directory',
+        isTolerated: mayReplicate(user, rival),
+      });
     }
     const addsReplicas = service.declared.scale > Math.max(1, service.containers.length);
     if (addsReplicas && user.place !== null && haveSameData(user, user)) {
-      const problem = `cannot start replicas of ${user.name}: all keep their data in ${formatPlace(user.place)}`;
-      blockers.push(toBlocker(problem, 'make each a service with its own volume'));
+      const problem = `replicas of ${user.name}: all keep their data in ${formatPlace(user.place)}`;
+      conflicts.push({ problem, hint: 'make each a service with its own volume', isTolerated: user.isReplica });
     }
 
     const others = [...holders.values(), ...earlier, ...(addsReplicas ? [user] : [])];
     doubts.push(...others.map((other) => describeDoubt(user, other)));
-    earlier.push(user);
+    earlier.push({ ...user, isSharing });
   }
+  const blockers = conflicts.filter(({ isTolerated }) => !isTolerated).map(toBlocker);
+  doubts.push(...conflicts.filter(({ isTolerated }) => isTolerated).map(toWarning));
   // The engine's order varies, and a changed preview needs another confirmation.
   return { blockers, doubts: doubts.filter((doubt) => doubt !== null).sort() };
 }

@@ -308,7 +308,9 @@ export async function takeDown(plan: TakeDownPlan, options: TakeDownOptions): Pr
   const hasWork = before.containers.length + before.networks.length + plan.volumes.length > 0;
   if (hasWork) await removeProject(plan, before, options);
   const after = hasWork ? await listResources(plan) : before;
-  if (options.volumes && after.volumes.length === 0) await forgetStack(plan);
+  // A namesake's volume does not need the included stack's passwords.
+  const remaining = after.volumes.filter((volume) => !plan.ownsLabel || plan.volumes.includes(volume));
+  if (options.volumes && remaining.length === 0) await forgetStack(plan);
   return summariseRemoval(before, after);
 }
 

@@ -15,6 +15,8 @@ export type DataRules<Report = never> = {
   readSetup(settings: ServerSettings, read: ReadContainerFile): Promise<DataSetup | null>;
   /** For a system whose servers may share a directory: asks a running one. Null if it does not tell. @throws StackError */
   askSetup?(access: MemberAccess): Promise<DataSetup | null>;
+  /** For a server that cannot be asked: the files that hold its data, judging by those on disk. Null if they do not show it. */
+  findFiles?(member: LocatedMember, setup: DataSetup): Promise<readonly string[] | null>;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
   readonly writesAtStart?: true;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
@@ -45,8 +47,12 @@ export type ServerSettings = Pick<ContainerDetails, 'argv' | 'env'>;
 export type DataSetup = {
   /** Null if it is unknown. A relative path starts at the container's working directory. */
   readonly directory: string | null;
-  /** The files that it writes there, of which it loads the first. By default, it needs the whole directory. */
+  /** The files that it writes there. By default, it needs the whole directory. */
   readonly files?: readonly string[];
+  /** The file that it loads, and the name of its snapshot. It may write neither. */
+  readonly loads?: string;
+  readonly snapshot?: string;
+  readonly isReplica?: boolean;
   /** The path of the configuration file or script that decides this, if there is one. */
   readonly source: string | null;
   /** False if a file cannot be read, or a script may override it. */

@@ -1,8 +1,9 @@
 import { posix } from 'node:path';
 import type { DataRules } from '../contract/data-rules.ts';
-import { extractCommands, hasStartScript, optionValue } from '../find/command.ts';
+import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
+import { mayOverrideDirectory } from '../find/start-script.ts';
 import { configFileOf, etcdDiscovery, etcdSetting } from './discovery.ts';
 import type { EtcdReport } from './types.ts';
 
@@ -33,7 +34,11 @@ export const etcdDataRules: DataRules<EtcdReport> = {
 
     const file = await etcdDiscovery.readConfigFile(given, read);
     const directory = file && findDataDirectory({ ...given, file });
-    return { directory, source, isCertain: file !== null && !hasStartScript(commands, 'etcd') };
+    return {
+      directory,
+      source,
+      isCertain: file !== null && !(await mayOverrideDirectory('etcd', { argv, env }, read)),
+    };
   },
   writesAtStart: true,
   // An empty member must be removed and added again (etcd.io, "Runtime reconfiguration").

@@ -72,14 +72,6 @@ function extractFromScript(
 export const isScript = ({ program }: ProgramCommand): boolean =>
   /\.sh$|entrypoint|^(run|start|init|launch)$/.test(program);
 
-/** The official images install their entry point under this name. */
-export const isImageEntrypoint = ({ path }: ProgramCommand): boolean =>
-  /^(\/usr\/local\/bin\/)?docker-entrypoint\.sh$/.test(path);
-
-/** Whether a script or another command runs with the server, which may then get other settings than those that show. */
-export const hasStartScript = (commands: readonly ProgramCommand[], server: string): boolean =>
-  commands.some((command) => command.program !== server && !isImageEntrypoint(command));
-
 /** Whether the arguments name no program, but begin with an option or a configuration file. */
 const hasOnlyOptions = (args: readonly string[]): boolean => /^-|\.(conf|cfg|ini|ya?ml)$/.test(args[0] ?? '');
 

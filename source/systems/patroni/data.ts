@@ -1,8 +1,9 @@
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DataRules } from '../contract/data-rules.ts';
-import { extractCommands, hasStartScript } from '../find/command.ts';
+import { extractCommands } from '../find/command.ts';
 import { parseYamlConfig, readMemberConfig, stringAtPath } from '../find/config.ts';
+import { mayOverrideDirectory } from '../find/start-script.ts';
 import { loadPostgresData, loadUnloggedTables } from '../postgres/index.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniReport } from './types.ts';
@@ -25,7 +26,11 @@ export const patroniDataRules: DataRules<PatroniReport> = {
     if (source === undefined || env.PATRONI_POSTGRESQL_DATA_DIR) return null;
 
     const directory = stringAtPath(await parseYamlConfig(await read(source)), 'postgresql', 'data_dir');
-    return { directory, source, isCertain: directory !== null && !hasStartScript(commands, 'patroni') };
+    return {
+      directory,
+      source,
+      isCertain: directory !== null && !(await mayOverrideDirectory('patroni', { argv, env }, read)),
+    };
   },
   describeCrashLoss: async (access) => (await loadUnloggedTables()).describeUnloggedTables(access),
   // In maintenance mode it does neither.

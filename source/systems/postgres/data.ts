@@ -1,9 +1,10 @@
 import { posix } from 'node:path';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import type { DataLocation, DataRules, DataSetup, LocatedMember, ServerSettings } from '../contract/data-rules.ts';
-import { extractCommands, hasStartScript } from '../find/command.ts';
+import { extractCommands } from '../find/command.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
 import { expandIncludes } from '../find/includes.ts';
+import { mayOverrideDirectory } from '../find/start-script.ts';
 import { queryPostgresOnce } from './query-once.ts';
 import type { PostgresReport } from './types.ts';
 import { describeUnloggedTables } from './unlogged-tables.ts';
@@ -63,7 +64,7 @@ async function readPostgresSetup({ argv, env }: ServerSettings, read: ReadContai
   return {
     directory: configured ?? declared,
     source,
-    isCertain: !mayBeIncluded && !hasStartScript(commands, 'postgres'),
+    isCertain: !mayBeIncluded && !(await mayOverrideDirectory('postgres', { argv, env }, read)),
   };
 }
 

@@ -2,37 +2,65 @@
 import { posix } from 'node:path';
 import { arrayOrEmpty } from '../../base/fields.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import type { DataSetup, ServerSettings } from '../contract/data-rules.ts';
-import { extractCommands, isImageEntrypoint, isScript, optionValue, type ProgramCommand } from '../find/command.ts';
+import type { DataSetup, LocatedMember, ServerSettings } from '../contract/data-rules.ts';
+import { extractCommands, isScript, optionValue, type ProgramCommand } from '../find/command.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
 import { expandIncludes } from '../find/includes.ts';
+import { isImageEntrypoint, mayEntrypointSet } from '../find/start-script.ts';
 import { optionsInVariables, parseRedisConf, redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
 
 const dataSettings = ['dir', 'save', 'dbfilename', 'appendonly', 'appenddirname', 'appendfilename'];
+/** In a script: a change of directory, or a data setting as an option or as a line for a configuration file. */
+const dataSettingInScript = new RegExp(`\\bcd\\s|(--|["'^/]|^[ \\t]*)(${dataSettings.join('|')})\\s`, 'm');
 
 /** `save` is null if it has its default, which takes snapshots (redis.io, "Redis persistence"). */
 export const areSnapshotsOff = (save: string | null): boolean => save === '' || save === '""' || save === "''";
 
-/** With an append-only file, Redis does not load its snapshot (redis.io, "Redis persistence"). */
-function listDataFiles(setting: (name: string) => string | null): readonly string[] {
-  const snapshots = areSnapshotsOff(setting('save')) ? [] : [setting('dbfilename') ?? 'dump.rdb'];
-  if (setting('appendonly')?.toLowerCase() !== 'yes') return snapshots;
+/** Redis loads its append-only file if that is on, and else its snapshot, even with `save ""` (src/server.c, loadDataFromDisk). */
+function describeFiles(setting: (name: string) => string | null): Pick<DataSetup, 'files' | 'loads' | 'snapshot'> {
+  const snapshot = setting('dbfilename') ?? 'dump.rdb';
+  const snapshots = areSnapshotsOff(setting('save')) ? [] : [snapshot];
+  if (setting('appendonly')?.toLowerCase() !== 'yes') return { files: snapshots, loads: snapshot, snapshot };
   const log = posix.join(setting('appenddirname') ?? 'appendonlydir', setting('appendfilename') ?? 'appendonly.aof');
-  return [log, ...snapshots];
+  return { files: [log, ...snapshots], loads: log, snapshot };
+}
+
+/** @throws StackError */
+export async function findRedisFiles(
+  { platform, details: { container, workingDirectory } }: LocatedMember,
+  { directory, files = [], loads, snapshot }: DataSetup,
+): Promise<readonly string[] | null> {
+  if (!platform.isFolderEmpty || !directory || !loads || !snapshot) return null;
+  const exists = async (name: string): Promise<boolean> =>
+    !(await platform.isFolderEmpty?.(container.id, posix.resolve(workingDirectory || '/', directory, name)));
+  if (loads === snapshot) return files.length === 0 || (await exists(snapshot)) ? files : null;
+
+  // Before Redis 7, the append-only file has neither a folder nor a manifest (redis.io, "Redis persistence").
+  if ((await exists(`${loads}.manifest`)) || (await exists(posix.basename(loads)))) return files;
+  // A server creates that file when it starts, but may write its first snapshot only when it stops.
+  return container.state === 'running' || (await exists(snapshot)) ? [snapshot] : [];
 }
 
 /** Returns null if the server does not tell. @throws StackError, also if CONFIG is renamed or denied */
 export async function askRedisSetup(access: MemberAccess): Promise<DataSetup | null> {
-  const commands = dataSettings.map((name): RedisCommand => ['config', 'get', name]);
+  const names = [...dataSettings, 'slaveof'];
+  const commands = names.map((name): RedisCommand => ['config', 'get', name]);
   const replies = await withRedisSession(access, (session) => session.send(...commands));
   function setting(name: string): string | null {
-    const [, value] = arrayOrEmpty(replies[dataSettings.indexOf(name)]);
+    const [, value] = arrayOrEmpty(replies[names.indexOf(name)]);
     return typeof value === 'string' ? value : null;
   }
   const directory = setting('dir');
-  return directory === null ? null : { directory, files: listDataFiles(setting), source: null, isCertain: true };
+  if (directory === null) return null;
+  return {
+    directory,
+    ...describeFiles(setting),
+    isReplica: Boolean(setting('slaveof')),
+    source: null,
+    isCertain: true,
+  };
 }
 
 /** Whether a command neither branches, nor changes the working directory or a file's content. */
@@ -67,11 +95,11 @@ async function readDirectives(path: string, read: ReadContainerFile): Promise<Re
   return isComplete ? parseRedisConf(text) : null;
 }
 
-/** A shell may still expand or split an argument, and an entry point may add the options in a variable. */
+/** A shell may still expand or split an argument, `-` reads standard input, and an entry point may add the options in a variable. */
 function hasHiddenOptions(args: readonly string[], env: ServerSettings['env']): boolean {
   const withoutPasswords = args.filter((_, index) => !/^--.*(pass|auth)$/.test(args[index - 1] ?? ''));
   return (
-    withoutPasswords.some((arg) => /[$`<]|\s--|^--include/.test(arg)) ||
+    withoutPasswords.some((arg) => /[$`<]|\s--|^--include|^-$/.test(arg)) ||
     dataSettings.some((name) => optionValue(optionsInVariables(env), name) !== null)
   );
 }
@@ -80,18 +108,27 @@ export async function readRedisSetup(settings: ServerSettings, read: ReadContain
   const { commands, script } = await followScript(settings, read);
   // The official entry point passes options or a file on to the server (docker-library/redis, docker-entrypoint.sh).
   const server = commands.find(redisDiscovery.matchesCommand) ?? commands.slice(-1).find(isImageEntrypoint);
-  if (server === undefined) return { directory: null, source: null, isCertain: false };
 
-  // One variable may hold several options, and a path that is printed must not include a password.
-  const args = server.args.flatMap((arg) => arg.split(/\s+(?=--)/));
-  const path = args.slice(0, 1).find((arg) => !arg.startsWith('-'));
+  // One argument may hold several options or a shell's expression, and what is printed must not include a password.
+  const args = server?.args.flatMap((arg) => arg.split(/\s+(?=--|[$`])/)) ?? [];
+  const operand = args.slice(0, 1).find((arg) => !arg.startsWith('-'));
+  const path = operand?.match(/^[\p{L}\w./@+-]+$/u)?.[0];
   const source = path ?? script;
   const directives = path === undefined ? {} : await readDirectives(path, read);
-  if (directives === null) return { directory: optionValue(args, 'dir'), source, isCertain: false };
+  const setting = (name: string): string | null => optionValue(args, name) ?? directives?.[name] ?? null;
+  const files = describeFiles((name) => optionValue(optionsInVariables(settings.env), name) ?? setting(name));
+  if (server === undefined || directives === null) {
+    const showsAppendOnly = files.loads !== files.snapshot;
+    return { directory: setting('dir'), ...(showsAppendOnly && files), source, isCertain: false };
+  }
 
-  const setting = (name: string): string | null => optionValue(args, name) ?? directives[name] ?? null;
   const others = commands.filter((command) => command !== server && !isNeutral(command));
-  const mayBeOverridden = others.some((command) => source !== null || command.program === 'cd' || isScript(command));
-  const isCertain = !mayBeOverridden && !hasHiddenOptions(server.args, settings.env);
-  return { directory: setting('dir') ?? '.', files: listDataFiles(setting), source, isCertain };
+  const mayBeOverridden =
+    others.some((command) => source !== null || command.program === 'cd' || isScript(command)) ||
+    others.some(redisDiscovery.matchesCommand) ||
+    (await mayEntrypointSet(dataSettingInScript, commands, read));
+  const isCertain = operand === path && !mayBeOverridden && !hasHiddenOptions(server.args, settings.env);
+  const options = [...args, ...optionsInVariables(settings.env)];
+  const isReplica = ['replicaof', 'slaveof'].some((name) => optionValue(options, name) ?? directives[name]);
+  return { directory: setting('dir') ?? '.', ...files, isReplica, source, isCertain };
 }

@@ -5,7 +5,7 @@ import type { DataLocation, DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import { areSnapshotsOff, askRedisSetup, readRedisSetup } from './data-setup.ts';
+import { areSnapshotsOff, askRedisSetup, findRedisFiles, readRedisSetup } from './data-setup.ts';
 import { redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
@@ -79,6 +79,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   findDeclaredDirectory: ({ argv, env }) => optionValue(argv, 'dir') ?? env.REDIS_DATA_DIR ?? '.',
   readSetup: readRedisSetup,
   askSetup: askRedisSetup,
+  findFiles: findRedisFiles,
   isEmpty,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").

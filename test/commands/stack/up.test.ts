@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -369,8 +369,15 @@ test.each([
   const { volumes, allowDataLoss = false, hasPasswords, code, deleted } = row;
   mkdirSync(join(folder, 'state/paws-top/theirs'), { recursive: true });
   if (hasPasswords) writeFileSync(join(folder, 'state/paws-top/theirs/secrets.env'), 'A=b');
-  const fake = fakeDocker([], [], { 'docker volume ls': volumes });
-  const result = downWith(fake, { composeFile: null, volumes: true, allowDataLoss });
+  const answers = { 'docker volume ls': volumes };
+  const fake = fakeDocker([], [], answers);
+  writeFileSync(join(folder, 'state/paws-top/theirs/secrets.env.engines'), (await fake.engine.connect()).machine.name);
+  const run: RunSubprocess = (argv, options) => {
+    const left = answers['docker volume ls'].split(' ').filter((volume) => !argv.includes(volume));
+    if (argv.includes('rm')) answers['docker volume ls'] = left.join(' ');
+    return fake.run(argv, options);
+  };
+  const result = downWith({ ...fake, run }, { composeFile: null, volumes: true, allowDataLoss });
   expect(await result.catch((error: StackError) => error.code)).toBe(code);
   const removals = fake.changed().filter((line) => line.startsWith('docker volume rm'));
   expect(
@@ -379,6 +386,7 @@ test.each([
       .match(/theirs_\w+/g)
       ?.join(' '),
   ).toBe(deleted);
+  expect(existsSync(join(folder, 'state/paws-top/theirs/secrets.env'))).toBe(false);
 });
 
 test('the table of a take-down names services', () => {
