@@ -148,12 +148,17 @@ function skipArgumentGap(text: string, index: number): number {
   return index + (gap.exec(text)?.[0].length ?? 0);
 }
 
-/** After `>>>`, Redis quotes a line that it rejects, whose directive may be misspelt. */
-const redisDirective =
-  /\b(?:(?<=>>> ')[\w-]{0,30}(?:requ|pass|auth|mastera)\w{0,30}|requirepass|masterauth|primaryauth|auth-pass \S+|sentinel-pass)["']?\s+/gi;
+const redisDirective = /\b(?:requirepass|masterauth|primaryauth|auth-pass \S+|sentinel-pass)["']?\s+/gi;
+/** After `>>>`, Redis quotes a line that it rejects, whose directive may be misspelt or lack an argument. */
+const rejectedDirective = />>> '(?:sentinel )?([\w-]+) (.+?)'?$/dgim;
 
 /** Finds `requirepass SECRET`, and each password of an ACL rule such as `user ann on >SECRET`. */
 function* findRedisPasswords(text: string): Iterable<Span> {
+  for (const { 1: name = '', 2: values = '', indices } of text.matchAll(rejectedDirective)) {
+    const [start = 0, end = 0] = indices?.[2] ?? [];
+    if (/requ|pass|auth|mastera/i.test(name) || values.includes(' >')) yield { start, end };
+  }
+
   let end = 0;
   for (const { 0: directive, index } of text.matchAll(redisDirective)) {
     const start = index + directive.length;
