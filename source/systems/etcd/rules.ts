@@ -46,7 +46,7 @@ export function assessEtcd(
   const unknownPeers = (peers ?? []).filter((peer) => !isMonitored(peer, nodes, peers));
   const unknownVoters = unknownPeers.filter((peer) => !peer.learner);
   // An unchecked voter on another member's host lowers the tolerance, but must not look like a lost quorum.
-  const size = voters.length + unknownVoters.filter((peer) => findMemberForEtcdPeer(peer, nodes) === null).length;
+  const size = voters.length + unknownVoters.filter((peer) => !mayRunOnListedHost(peer, nodes)).length;
   const needed = majorityOf(size);
 
   const agreed = agreedLeader(nodes);
@@ -116,6 +116,10 @@ function isMonitored(peer: EtcdPeer, nodes: readonly EtcdNode[], peers: MemberLi
   return !isOtherMember || findOriginal(node, nodes, peers) !== null;
 }
 
+/** A member has no name until it first starts. */
+const mayRunOnListedHost = (peer: EtcdPeer, nodes: readonly EtcdNode[]): boolean =>
+  peer.name !== '' && findMemberForEtcdPeer(peer, nodes) !== null;
+
 function unknownPeerReasons(
   peers: readonly EtcdPeer[],
   nodes: readonly EtcdNode[],
@@ -128,10 +132,9 @@ function unknownPeerReasons(
   return reported.map((peer) => {
     const { name, memberId, learner } = peer;
     // A healthy setup may leave out a learner, or list only one of the members on a host.
-    const isNote = learner || findMemberForEtcdPeer(peer, nodes) !== null;
+    const isNote = learner || mayRunOnListedHost(peer, nodes);
     const role = learner ? 'learner' : 'voter';
     const text = `etcd lists ${sanitizeLine(name) || memberId} as a ${role}, but ${isNote ? 'it is not checked' : problem}`;
-    // A member has no name until it first starts.
     const mayRun = (isByAddress || isNote) && name !== '';
     const fix = mayRun
       ? 'If it runs, restart paws-top, or add it to the members in .paws-top.yaml. To see its address, run: etcdctl member list'

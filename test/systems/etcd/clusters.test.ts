@@ -31,11 +31,12 @@ test('two members with default configuration are separate clusters, although the
 });
 
 test.each([
-  ['voter', 'http://10.9.9.9:2380', 'degraded', 4],
-  ['voter', 'http://etcd1:12380', 'ok', 3],
-  ['learner', 'http://10.9.9.9:2380', 'ok', 3],
-])('by address, a new %s at %s that is not monitored has the level %s', (role, url, level, size) => {
-  const added = { memberId: 'abc', name: 'new', learner: role === 'learner', clientUrls: [], peerUrls: [url] };
+  ['voter', 'http://10.9.9.9:2380', 'degraded', 4, 'new'],
+  ['voter', 'http://etcd1:12380', 'degraded', 4, ''],
+  ['voter', 'http://etcd1:12380', 'ok', 3, 'new'],
+  ['learner', 'http://10.9.9.9:2380', 'ok', 3, 'new'],
+])('by address, a new %s at %s that is not monitored has the level %s', (role, url, level, size, peerName) => {
+  const added = { memberId: 'abc', name: peerName, learner: role === 'learner', clientUrls: [], peerUrls: [url] };
   const changes = ['etcd1', 'etcd2', 'etcd3'].map((name) =>
     withMemberStatus('etcd', name, ({ roster }) => ({ roster: [...(roster ?? []), added] })),
   );
