@@ -32,7 +32,7 @@ export async function waitUntilServing(running: ActionRunContext, target: Action
 
 /**
  * Returns the wait that follows each of several restarts. An application that does not serve may need one of the `later`
- * targets, so it gets a second chance after the last. If only its own replicas remain, they are spared.
+ * targets, so it gets a second chance after the last. But if a replica of it is next, that is spared, since it may still serve.
  */
 export function createRestartWait(
   running: ActionRunContext,
@@ -45,8 +45,9 @@ export function createRestartWait(
     try {
       await waitUntilServing(running, target);
     } catch (error) {
-      const mayNeedLater = later.some((other) => serviceOf(other) !== serviceOf(target));
-      if (!mayNeedLater || running.signal.aborted || !(error instanceof StackError)) throw error;
+      const [next] = later;
+      const mayGoOn = next !== undefined && serviceOf(next) !== serviceOf(target);
+      if (!mayGoOn || running.signal.aborted || !(error instanceof StackError)) throw error;
       postponed.push(target);
     }
     if (later.length === 0) for (const earlier of postponed) await waitUntilServing(running, earlier);
