@@ -253,6 +253,12 @@ const patroniWith = (directory: string): Server => ({
 });
 const inline = (script: string): Server => ({ ...redis, command: 'sh -c', script });
 const unreadable = { ...redisWith(''), files: {} };
+const built = (args: string): Server => ({
+  ...redis,
+  command: `docker-entrypoint.sh redis-server${args}`,
+  isBuilt: true,
+  isPulled: false,
+});
 
 test.each<[string, string, Server, Server]>([
   ['equal files', 'refused', redisWith('dir /data'), redisWith('dir ./')],
@@ -285,6 +291,7 @@ test.each<[string, string, Server, Server]>([
   ['a first file', 'danger', redis, redisWith('dir /data/b')],
   ['a former option', 'safe', { ...redis, command: 'redis-server --dir /data/b' }, redisWith('dir /data/b')],
   ['a first append-only file', 'danger', redis, { ...redis, command: 'redis-server --appendonly yes' }],
+  ['a rebuild and appendonly', 'danger', built(''), built(' --appendonly yes')],
   ['no file at all', 'danger', inline('redis-server --appendonly yes --save ""'), inline('redis-server --save ""')],
   ['a variable', 'warning', redis, { ...redis, env: { REDIS_ARGS: '--appendonly yes' } }],
   ['a computed option', 'warning', redis, inline('redis-server --bind $(hostname -i) --appendonly yes')],

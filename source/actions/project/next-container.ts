@@ -66,9 +66,9 @@ export function createNextReader(
   const { resolved, config, image } = service;
 
   async function readInherited(path: string, place: Place | null): Promise<string | null> {
-    // An image that is not built here is taken to have its predecessor's entry point, or else the official one.
-    const isUsualEntrypoint = path === imageEntrypointPath && place === null && resolved.build === undefined;
-    if (current === undefined) return isUsualEntrypoint ? '' : null;
+    // An image is taken to have its predecessor's entry point, or else, unless it is built here, the official one.
+    const isUsualEntrypoint = path === imageEntrypointPath && place === null;
+    if (current === undefined) return isUsualEntrypoint && resolved.build === undefined ? '' : null;
 
     const currentPlace = findPlace(path, listMounts(current));
     const isInImage = place === null && currentPlace === null;

@@ -151,7 +151,7 @@ const toWarning = ({ problem, hint }: Conflict): string =>
 function listConflicts(user: DataUser, holder: DataUser, isOrphan: boolean): readonly Conflict[] {
   const use = describeUse(user, holder, isOrphan);
   if (use === null) return [];
-  const hint = isOrphan ? `stop ${holder.name} first` : 'give each its own directory';
+  const hint = isOrphan ? `stop ${holder.name} first` : `stop ${holder.name} first, or give each its own directory`;
   const isTolerated = user.isSharing || (!isOrphan && mayReplicate(user, holder));
   return [{ problem: `${user.name}: ${holder.name} ${use}`, hint, isTolerated }];
 }
