@@ -23,7 +23,7 @@ export function guardAction(action: Action): Action {
   async function askGuard(context: ActionContext, choices: readonly string[]): Promise<readonly GuardAnswer[]> {
     const { dependencies, stackState } = context;
     const planned = await Promise.all(choices.map(async (id) => (await changes?.(context, id)) ?? []));
-    if (planned.flat().every(({ containers }) => containers.length === 0))
+    if (planned.flat().every(({ containers, dangers = [] }) => containers.length + dangers.length === 0))
       return planned.map(() => ({ dangers: [], warnings: [] }));
 
     const [{ guardChanges }, { readStackStorage }, containers, access] = await Promise.all([

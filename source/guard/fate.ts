@@ -98,8 +98,8 @@ function findFateOfFile(change: ContainerChange, data: MemberData): DataFate | u
   const { name, isCertain } = change.nextFile ?? data.nextFile ?? {};
   if (name === undefined || files.length === 0 || files.includes(name)) return undefined;
 
-  // A Redis that starts with `appendonly yes` ignores its snapshot, and later overwrites it. Nothing checks the start
-  // that follows a removal, so that needs consent too.
+  // A Redis that starts with `appendonly yes` ignores its snapshot, and later overwrites it. Another tool may start it
+  // after a removal, so that needs consent too.
   const enablesLog = isAppendOnlyFile(name) && !files.some(isAppendOnlyFile);
   const isLost = isCertain && areFilesCertain && (enablesLog || change.disruption !== 'remove');
   const why = sanitizeLine(`its next start ${isLost ? 'would' : 'may'} load ${name}, instead of ${files[0]}`);

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { assertNoDangers } from '../../source/actions/project/guard.ts';
+import { findIgnoredData } from '../../source/actions/project/ignored-data.ts';
 import { describeReplacement } from '../../source/actions/project/next-container.ts';
 import { findDataInUse } from '../../source/actions/project/shared-data.ts';
 import { describeRefusal, guardChanges } from '../../source/guard/guard.ts';
@@ -402,4 +403,22 @@ test.each<[Server, number]>([
   const { blockers, doubts } = await findDataInUse(platform, [{ ...define(redis), containers }], all, []);
   expect(blockers).toHaveLength(count);
   expect(doubts).toHaveLength(1 - count);
+});
+
+const withKey = { 'dump.rdb': 'fe00fb01000001610162ff0000000000000000' };
+
+test.each<[string, Server, Record<string, string>, boolean]>([
+  ['keys', withLog, withKey, true],
+  ['no keys', withLog, { 'dump.rdb': 'fffe00fb0000000000' }, false],
+  ['a manifest', withLog, { ...withKey, 'appendonlydir/appendonly.aof.manifest': '' }, false],
+  ['the log of Redis 6', withLog, { ...withKey, 'appendonly.aof': '' }, false],
+  ['a master', redisWith('appendonly yes\nreplicaof main 6379'), withKey, false],
+  ['snapshots alone', redis, withKey, false],
+])('the start of a removed Redis with %s', async (_, server, stored, isRefused) => {
+  const toEntry = (hex?: string) => (hex === undefined ? null : { head: Buffer.from(hex, 'hex') });
+  const readInStorage = async (_image: unknown, files: { subpath: string }[]) =>
+    files.map(({ subpath }) => toEntry(stored[subpath]));
+  const engine = { ...platform, openFiles: async () => ({ readInStorage }) } as unknown as Platform;
+  const danger = await findIgnoredData(engine, define(server), { container: 'next', kind: 'create', outcome: 'runs' });
+  expect(danger !== null).toBe(isRefused);
 });

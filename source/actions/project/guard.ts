@@ -5,7 +5,7 @@ import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import { describeRemoval } from '../../guard/removal.ts';
 import { readStackStorage } from '../../guard/storage.ts';
-import type { ContainerChange, GuardAnswer, StackChange } from '../../model/guard.ts';
+import type { ContainerChange, Danger, GuardAnswer, StackChange } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -13,6 +13,7 @@ import type { ActionDependencies } from '../../systems/contract/actions/types.ts
 import { labelConfiguredMembers, loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { attachProcessLists, runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import { findIgnoredData } from './ignored-data.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { describeReplacement } from './next-container.ts';
 import type { PreparedChange } from './prepare.ts';
@@ -32,9 +33,15 @@ const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' 
 /** Tells the guard what a plan does. All of it may happen at once. */
 export async function describeToGuard({ plan, services, request, engine }: PreparedChange): Promise<StackChange> {
   const containers: ContainerChange[] = [];
-  for (const { container, kind, service: name } of plan.changes) {
-    if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
+  const dangers: Danger[] = [];
+  for (const change of plan.changes) {
+    const { container, kind, service: name } = change;
     const service = services.find(({ declared }) => declared.name === name);
+    const danger =
+      service && (await findIgnoredData(engine.platform, service, change).catch(fallbackOnStackError(null)));
+    if (danger) dangers.push(danger);
+
+    if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
     const current = service?.containers.find((details) => details.container.name === container);
     const replacement =
       kind === 'replace' && service && current
@@ -42,7 +49,7 @@ export async function describeToGuard({ plan, services, request, engine }: Prepa
         : {};
     containers.push({ container, disruption: disruptions[kind], ...replacement });
   }
-  return { containers };
+  return { containers, dangers };
 }
 
 type Question = Pick<Removal, 'platform' | 'project'> & {
@@ -65,7 +72,7 @@ async function askGuard(
   const changed = containers.filter(({ container }) =>
     change.containers.some((other) => other.container === container.name),
   );
-  if (changed.length === 0) return { dangers: [], warnings: [] };
+  if (changed.length === 0) return { dangers: change.dangers ?? [], warnings: [] };
 
   if (!(await includesMember(platform, all, changed)))
     return guardChanges([change], null, await readStackStorage(platform, changed, []));
@@ -152,7 +159,7 @@ export async function guardChange(
   { switchesOverFirst = false }: { readonly switchesOverFirst?: boolean } = {},
 ): Promise<GuardAnswer> {
   const stackChange = { ...(await describeToGuard(change)), switchesOverFirst };
-  if (stackChange.containers.length === 0) return { dangers: [], warnings: [] };
+  if (stackChange.containers.length === 0) return { dangers: stackChange.dangers ?? [], warnings: [] };
 
   const project = change.launch.project.name;
   const question = { platform: change.engine.platform, project, describe: () => stackChange };

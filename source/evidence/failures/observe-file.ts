@@ -25,7 +25,7 @@ export type FileFacts = {
   readonly architecture?: string;
 };
 
-export type FileAccess = Omit<FileInspector, 'findInImage'> & {
+export type FileAccess = Omit<FileInspector, 'findInImage' | 'readInStorage'> & {
   readonly findInImage: (imageId: string, paths: readonly string[]) => Promise<readonly string[] | null>;
   /** Whether the sources of bind mounts are paths of this machine. */
   readonly sharesHostFiles: boolean;

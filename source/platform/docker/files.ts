@@ -1,12 +1,12 @@
 import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
-import type { FileEntry, FileInspector } from '../files.ts';
+import type { FileEntry, FileInspector, HelperImage, StoredFile } from '../files.ts';
 import { createdAtLabel, removeHelper, removeOrphanedHelpers } from './control.ts';
 import { helperContainerLabel } from './details.ts';
 import { getJson, sendMutatingRequest } from './request.ts';
 import { firstTarEntry, readTarHeaders } from './tar.ts';
-import { readArchiveHead } from './volumes.ts';
+import { isVolumeInMemory, readArchiveHead } from './volumes.ts';
 
 const timeoutMs = 10_000;
 const maxLinks = 8;
@@ -18,6 +18,7 @@ export function createFileInspector(docker: Docker): FileInspector {
   return {
     readEntry: (id, path) => readEntry(docker, id, path, maxLinks),
     findInImage: (imageId, paths) => findInImage(docker, imageId, paths),
+    readInStorage: (image, files) => readInStorage(docker, image, files),
     async readArchitecture() {
       const response = await getJson(docker, { operation: 'version', path: '/version', timeoutMs });
       return (response as { Arch?: string }).Arch ?? '';
@@ -40,8 +41,39 @@ async function readEntry(docker: Docker, id: string, path: string, linksLeft: nu
   return { ...header, head: entry.content, isEmpty: entry.size === 0 };
 }
 
-/** The API serves single files only from containers, and with their mounts in place. */
 async function findInImage(docker: Docker, imageId: string, paths: readonly string[]): Promise<readonly string[]> {
+  const read = (id: string) => Promise.all(paths.map((path) => readArchiveHead(docker, id, path)));
+  const archives = await withHelper(docker, imageId, [], read);
+  return paths.filter((_, index) => archives[index] !== null);
+}
+
+async function readInStorage(
+  docker: Docker,
+  image: HelperImage,
+  files: readonly StoredFile[],
+): Promise<readonly (FileEntry | null)[]> {
+  // The engine would create a volume for each of the image's that has no mount (moby daemon/create_unix.go).
+  const mounts = new Map<string, object>(image.volumes.map((path) => [posix.resolve('/', path), { Type: 'tmpfs' }]));
+  for (const { type, source, target } of files) {
+    // This throws for a missing volume, which a mount would create.
+    if (type === 'volume' && (await isVolumeInMemory(docker, source))) return files.map(() => null);
+    const options = type === 'volume' ? { VolumeOptions: { NoCopy: true } } : {};
+    mounts.set(target, { Type: type, Source: source, ReadOnly: true, ...options });
+  }
+
+  const specs = [...mounts].map(([target, mount]) => ({ ...mount, Target: target }));
+  const paths = files.map(({ target, subpath }) => posix.join(target, subpath));
+  const read = (id: string) => Promise.all(paths.map((path) => readEntry(docker, id, path, maxLinks)));
+  return withHelper(docker, image.id, specs, read);
+}
+
+/** The API serves single files only from containers, and with their mounts in place. */
+async function withHelper<Result>(
+  docker: Docker,
+  imageId: string,
+  mounts: readonly object[],
+  read: (id: string) => Promise<Result>,
+): Promise<Result> {
   await removeOrphanedHelpers(docker, helperOwner, helperLifetimeMs);
   const body = {
     Image: imageId,
@@ -52,13 +84,12 @@ async function findInImage(docker: Docker, imageId: string, paths: readonly stri
       [createdAtLabel]: `${Date.now()}`,
       'com.docker.compose.project': '',
     },
-    HostConfig: { NetworkMode: 'none', AutoRemove: true },
+    HostConfig: { NetworkMode: 'none', AutoRemove: true, Mounts: mounts },
   };
   const call = { method: 'POST', operation: 'create helper', path: '/containers/create', body, timeoutMs } as const;
   const { Id } = (await sendMutatingRequest(docker, call)) as { Id: string };
   try {
-    const archives = await Promise.all(paths.map((path) => readArchiveHead(docker, Id, path)));
-    return paths.filter((_, index) => archives[index] !== null);
+    return await read(Id);
   } finally {
     await removeHelper(docker, `/containers/${Id}`);
   }

@@ -1,6 +1,7 @@
 import type { MemberAccess } from '../../model/access.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { FileEntry } from '../../platform/files.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
@@ -17,6 +18,8 @@ export type DataRules<Report = never> = {
   askSetup?(access: MemberAccess): Promise<DataSetup | null>;
   /** For a server that cannot be asked: the files that hold its data, judging by those on disk. Null if they do not show it. */
   findFiles?(member: LocatedMember, setup: DataSetup): Promise<readonly string[] | null>;
+  /** Completes "NAME" with the stored data that its start would ignore, and the way out; null if none shows. @throws StackError */
+  describeIgnoredData?(setup: DataSetup, read: ReadDataFiles): Promise<string | null>;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
   readonly writesAtStart?: true;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
@@ -40,6 +43,9 @@ export type DataRules<Report = never> = {
   /** Whether a standby takes over while the leader is away, and the leader then returns as a second one; null if unknown. */
   leavesTwoLeaders?(report: Report, snapshot: Snapshot): boolean | null;
 };
+
+/** Reads files of a data directory. A missing one is null, and the list is empty if they are out of reach. */
+export type ReadDataFiles = (names: readonly string[]) => Promise<readonly (FileEntry | null)[]>;
 
 export type ServerSettings = Pick<ContainerDetails, 'argv' | 'env'>;
 

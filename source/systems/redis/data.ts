@@ -5,7 +5,13 @@ import type { DataLocation, DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import { areSnapshotsOff, askRedisSetup, findRedisFiles, readRedisSetup } from './data-setup.ts';
+import {
+  areSnapshotsOff,
+  askRedisSetup,
+  describeIgnoredSnapshot,
+  findRedisFiles,
+  readRedisSetup,
+} from './data-setup.ts';
 import { redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
@@ -80,6 +86,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   readSetup: readRedisSetup,
   askSetup: askRedisSetup,
   findFiles: findRedisFiles,
+  describeIgnoredData: describeIgnoredSnapshot,
   isEmpty,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").
