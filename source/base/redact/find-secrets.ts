@@ -150,7 +150,7 @@ function skipArgumentGap(text: string, index: number): number {
 
 const redisDirective = /\b(?:requirepass|masterauth|primaryauth|auth-pass \S+|sentinel-pass)["']?\s+/gi;
 /** After `>>>`, Redis quotes a line that it rejects, whose directive may be misspelt or lack an argument. */
-const rejectedDirective = />>> '(?:sentinel )?([\w-]+) (.+?)'?$/dgim;
+const rejectedDirective = />>> '(?:sentinel )?([\w-]+) (.+?)(?:'(?!\S)|$)/dgim;
 
 /** Finds `requirepass SECRET`, and each password of an ACL rule such as `user ann on >SECRET`. */
 function* findRedisPasswords(text: string): Iterable<Span> {
