@@ -187,37 +187,39 @@ test("a job that only runs psql has no data in its image's volumes, unlike one t
   expect(output).not.toMatch(/seed .*anonymous volume/);
 });
 
-test.runIf(runsLongScenarios())('appendonly needs consent after down, if only a snapshot has the keys', async () => {
-  const image = await resolveImage('redis:7.4');
-  const redisOn = (volume: string) => ({
-    image,
-    command: 'redis-server --appendonly no',
-    volumes: [`${volume}:/data`],
+if (runsLongScenarios()) {
+  test('appendonly needs consent after down, if only a snapshot has the keys', async () => {
+    const image = await resolveImage('redis:7.4');
+    const redisOn = (volume: string) => ({
+      image,
+      command: 'redis-server --appendonly no',
+      volumes: [`${volume}:/data`],
+    });
+    const project = projectWith(
+      { saved: redisOn('saved'), blank: redisOn('blank'), logged: redisOn('logged') },
+      { saved: null, blank: null, logged: null },
+    );
+    async function enableLog(service: string): Promise<void> {
+      await project.exec(service, 'redis-cli', 'config', 'set', 'appendonly', 'yes');
+      const readStatus = () => project.exec(service, 'redis-cli', 'info', 'persistence');
+      await expect.poll(readStatus, { timeout: 30_000 }).toMatch(/aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/);
+    }
+
+    await expectExit(project, 'up . --yes');
+    for (const service of ['saved', 'logged']) await project.exec(service, 'redis-cli', 'set', 'order', '42');
+    await enableLog('logged');
+    await expectExit(project, 'down . --yes');
+    project.edit('compose.yaml', 'appendonly no', 'appendonly yes');
+    const refusal = await expectExit(project, 'up . --yes', 1);
+    expect(refusal.match(/\w+(?= would start empty)/g)).toEqual(['saved']);
+    expect(await docker(`ps --all --quiet --filter volume=${project.name}_saved`)).toBe('');
+
+    project.edit('compose.yaml', 'appendonly yes', 'appendonly no');
+    await expectExit(project, 'up . --yes');
+    await enableLog('saved');
+    await expectExit(project, 'down . --yes');
+    project.edit('compose.yaml', 'appendonly no', 'appendonly yes');
+    await expectExit(project, 'up . --yes');
+    expect(await project.exec('saved', 'redis-cli', 'get', 'order')).toBe('42');
   });
-  const project = projectWith(
-    { saved: redisOn('saved'), blank: redisOn('blank'), logged: redisOn('logged') },
-    { saved: null, blank: null, logged: null },
-  );
-  async function enableLog(service: string): Promise<void> {
-    await project.exec(service, 'redis-cli', 'config', 'set', 'appendonly', 'yes');
-    const readStatus = () => project.exec(service, 'redis-cli', 'info', 'persistence');
-    await expect.poll(readStatus, { timeout: 30_000 }).toMatch(/aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/);
-  }
-
-  await expectExit(project, 'up . --yes');
-  for (const service of ['saved', 'logged']) await project.exec(service, 'redis-cli', 'set', 'order', '42');
-  await enableLog('logged');
-  await expectExit(project, 'down . --yes');
-  project.edit('compose.yaml', 'appendonly no', 'appendonly yes');
-  const refusal = await expectExit(project, 'up . --yes', 1);
-  expect(refusal.match(/\w+(?= would start empty)/g)).toEqual(['saved']);
-  expect(await docker(`ps --all --quiet --filter volume=${project.name}_saved`)).toBe('');
-
-  project.edit('compose.yaml', 'appendonly yes', 'appendonly no');
-  await expectExit(project, 'up . --yes');
-  await enableLog('saved');
-  await expectExit(project, 'down . --yes');
-  project.edit('compose.yaml', 'appendonly no', 'appendonly yes');
-  await expectExit(project, 'up . --yes');
-  expect(await project.exec('saved', 'redis-cli', 'get', 'order')).toBe('42');
-});
+}

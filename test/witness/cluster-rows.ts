@@ -39,7 +39,12 @@ const withFile =
   (name: string) =>
   async ({ folder }: Context) => ({ input: join(folder, name) });
 
-const onServer = { on: 'haproxy', input: 'replicas/patroni1', mustDiffer: ['settings: haproxy replicas/patroni1'] };
+/** Among the replicas, the leader is DOWN, which hides DRAIN. */
+const onServer = {
+  on: 'haproxy',
+  prepare: async ({ report }: Context) => ({ input: `replicas/${findFollower(report, 'patroni')}` }),
+  mustDiffer: ['settings: haproxy replicas/patroni'],
+};
 const onPooler = { on: 'pgbouncer', mustDiffer: ['settings: pgbouncer'] };
 
 /** The rows run in this order, and some need the state that the previous one leaves. */
