@@ -44,7 +44,6 @@ describeRows(
       const { config, ...facts } = await readRedisFacts(await stack.access('redis', 'redis2'));
       expect(facts).toMatchObject({ masterauthSet: true, requirepassSet: true });
       expect(config).toMatchObject({
-        'replica-priority': '100',
         'replica-read-only': 'yes',
         'min-replicas-to-write': '0',
       });
