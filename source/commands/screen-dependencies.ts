@@ -7,6 +7,7 @@ import type { StackScope } from '../drills/plan/scope.ts';
 import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
+import { isFirstPollComplete } from '../monitor/store.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { platformTraitsAt } from '../platform/address.ts';
@@ -161,12 +162,12 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
 /** The included stack, which has a profile, is shown in place of a folder's project that is down. */
 function warnIfIncludedStackStandsIn({ flags, env, monitor }: ScreenDependenciesOptions): void {
   const unsubscribe = monitor.store.subscribe(async () => {
-    const { stack, profile } = monitor.store.get()?.snapshot ?? {};
-    if (!stack || !profile) return;
+    const view = monitor.store.get();
+    if (!isFirstPollComplete(view) || view.snapshot.profile === null) return;
 
     unsubscribe();
     const { warnIfOtherProject } = await import('./target/other-project.ts');
-    await warnIfOtherProject({ flags, env }, stack).catch(fallbackOnStackError(null));
+    await warnIfOtherProject({ flags, env }, view.snapshot.stack).catch(fallbackOnStackError(null));
   });
 }
 

@@ -59,7 +59,9 @@ test("status and the screen warn if the included stack stands in for the folder'
 
   const terminal = openTerminal({ ...options, columns: 200, rows: 70 });
   onTestFinished(() => terminal.close());
-  await expect.poll(() => terminal.screen()).toContain(file);
+  await terminal.waitFor(/ ● OK /, 60_000);
+  terminal.press('v');
+  await terminal.waitFor((screen) => screen.includes(file), 30_000);
 });
 
 test('the doctor reads everything and finds no problem, and neither it nor status prints a password', async () => {
