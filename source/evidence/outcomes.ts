@@ -89,7 +89,7 @@ export class OutcomeWatch {
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
       const symptoms = [
         judgeRefusals(log, period, changedAt),
-        judgeRequests(log, period, changedAt),
+        judgeRequests(log, period, changedAt, () => this.#isStillDenied(log)),
         isClosed ? judgeWait(log, running, period) : null,
       ].filter((symptom) => symptom !== null);
       // A note must not hide a problem.
@@ -107,6 +107,17 @@ export class OutcomeWatch {
     for (const log of this.#listRunningClients())
       failures.set(`whether ${log.name} listens`, this.#listeners.get(log)?.failure);
     return [...failures].filter(([, failure]) => failure != null).map((entry) => sanitizeLine(entry.join(': ')));
+  }
+
+  /** Whether the catalog confirms that a client still lacks the privilege that its last failed request needed. */
+  #isStillDenied(log: ClassifiedLog): boolean {
+    return this.#collector.listLastDenials(log).some((group) => {
+      const series = this.#statements.get(group);
+      const sample = series?.failure === null ? series.samples.at(-1) : undefined;
+      // A function's statement may run with the privileges of its owner.
+      if (sample === undefined || group.last.context || !group.last.text.endsWith(` ${sample.table}`)) return false;
+      return sample.deniedAddresses?.some((address) => hasAddress(log.details, address));
+    });
   }
 
   #listCounts(member: string): CommandSeries['samples'] {
@@ -142,8 +153,8 @@ export class OutcomeWatch {
 
   /** The queries take turns, so that they need only one connection. */
   async #observeStatements(context: Context): Promise<void> {
-    const groups = this.#collector
-      .listRecurring()
+    const denials = this.#listRunningClients().flatMap((log) => this.#collector.listLastDenials(log));
+    const groups = [...new Set([...this.#collector.listRecurring(), ...denials])]
       .filter(isAboutWork)
       .sort((a, b) => b.count - a.count)
       .slice(0, maxStatements);

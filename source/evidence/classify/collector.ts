@@ -116,6 +116,15 @@ export class ErrorCollector {
     return this.#listGroups().filter((group) => this.#isRecurring(group));
   }
 
+  /** Lists the refusals for lack of a privilege that were logged with a client's last failed request. */
+  listLastDenials({ lastFailure, source }: ClassifiedLog): readonly ErrorGroup[] {
+    if (lastFailure === null) return [];
+    const failedAt = lastFailure.at - source.skewMs;
+    return this.#listGroups().filter(
+      ({ last, lastAt }) => last.kind === 'privilege' && Math.abs(lastAt - failedAt) < sameAttemptMs,
+    );
+  }
+
   listRows(judge: Parameters<typeof toErrorRows>[3]): readonly ErrorRow[] {
     const isOngoing = (group: ErrorGroup): boolean => this.#isRecurring(group) || this.#isFatalNow(group);
     const rows = toErrorRows(this.#listGroups(), isOngoing, this.#now(), judge);

@@ -4,7 +4,7 @@ import { clip, sanitizeLine } from '../../base/format.ts';
 import { redactSql } from '../../base/redact/sql.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import { classifyError, isRoutineError } from '../../systems/advice/client-errors/classify.ts';
-import type { Occurrence } from './occurrences.ts';
+import { logfmtPattern, type Occurrence } from './occurrences.ts';
 import { isLongRun, isOverdue, maxPauseMs, measureRun, minSeconds, minSpanMs } from './recurrence.ts';
 
 /** Where occurrences were read. */
@@ -210,6 +210,24 @@ function withoutSecretColumn(message: string, statement: string, redact: ErrorOr
     const countIn = (text: string): number => text.split(name).length - 1;
     return countIn(redact(statement)) < countIn(statement) ? '"…"' : name;
   });
+}
+
+/** Returns the wording of a logged error without its values. In logfmt, the outer quotes do not mark a value. */
+export function summarizeError(line: string): string {
+  const mask = (text: string): string => withoutValues({ kind: 'unknown', text, statement: null });
+  if (!logfmtPattern.test(line)) return mask(line);
+
+  const message = [...line.matchAll(/([\w.]+)="((?:[^"\\]|\\.)*)/g)]
+    .filter(([, name = '']) => ['msg', 'err', 'error'].includes(name))
+    .map(([, , value = '']) => value.replaceAll('\\"', '"'))
+    .join(': ');
+  // Masking drops all that follows the first value, and Go puts the cause last.
+  const start = mask(message);
+  const known = classifyError(message);
+  if (known === null || known.kind === 'unknown') return start;
+
+  const cause = mask(known.match[0]);
+  return start.includes(cause) ? start : `${start}: ${cause}`;
 }
 
 /** Errors quote values, which may be secret. Knex and others also put the whole statement before the error. */

@@ -178,7 +178,7 @@ function findFirstError(line: string, env: Variables, getTrace: () => string): O
 }
 
 /** A record in logfmt whose message is quoted. The error may be in any of its strings. */
-const logfmtPattern = /^(?:\w+=(?:"[^"]*"|[^\s"]+) ){1,6}msg="/;
+export const logfmtPattern = /^(?:\w+=(?:"[^"]*"|[^\s"]+) ){1,6}msg="/;
 
 /** Of a record in JSON or logfmt, returns the lines of each string. Quotes are unescaped. */
 function splitIntoMessages(line: string): readonly string[] {

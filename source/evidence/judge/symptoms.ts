@@ -6,7 +6,7 @@ import { findLastError } from '../../logs/last-error.ts';
 import type { Finding, FindingCode } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
-import { withoutValues } from '../classify/error-list.ts';
+import { summarizeError } from '../classify/error-list.ts';
 import { toLineTemplate } from '../classify/log-entries.ts';
 import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
 import { describeFailedResponses, sumResponses } from '../classify/responses.ts';
@@ -39,7 +39,12 @@ const quote = ({ name, redact }: ClassifiedLog, text: string): string =>
  * Failed requests are over when one succeeds. If they have only stopped, they remain the last known result, which is
  * a note once a service has restarted or reloaded (at `changedAt`), because that may have been the repair.
  */
-export function judgeRequests(log: ClassifiedLog, { since, now }: Period, changedAt: number): Finding | null {
+export function judgeRequests(
+  log: ClassifiedLog,
+  { since, now }: Period,
+  changedAt: number,
+  hasLastingCause: () => boolean,
+): Finding | null {
   const startedAt = findStartedAt(log);
   const responses = log.responses.filter(({ at }) => at > Math.max(since, startedAt));
   const failures = responses.filter(
@@ -62,12 +67,12 @@ export function judgeRequests(log: ClassifiedLog, { since, now }: Period, change
     return report('containers.requests-failing', 'degraded', text);
   if (log.lastFailure === null) return null;
 
-  // A program that logs failed requests as errors may log no others, and would never show its repair.
+  // A program that logs failed requests as errors may log no others, so only the server can show its repair.
   const logsSuccesses = !/\berror\b/i.test(log.lastFailure.text) || sumResponses(log.responses, 'served') > 0;
   const isCurrent = run.lastAt + 1_000 > changedAt && now - run.lastAt < logWindowMs;
   const isRepeated = failedCount >= minFailedRequests && failedCount >= minFailedShare * totalCount;
   const lastKnown = `last known result, ${formatDuration(now - run.lastAt)} ago: ${text}`;
-  if (hasStopped && isRepeated && isCurrent && logsSuccesses)
+  if (hasStopped && isRepeated && isCurrent && (logsSuccesses || hasLastingCause()))
     return { ...report('containers.requests-failing', 'degraded', lastKnown), isLastKnown: true };
   return report('containers.last-failure', 'ok', lastKnown);
 }
@@ -98,7 +103,7 @@ function withLastError(finding: Finding, log: ClassifiedLog, failedAt: number): 
   const around = lines.filter(({ at }) => Math.abs(at - skewMs - failedAt) < 1_000).slice(-100);
   const error = findLastError(around.map(({ text }) => text));
   if (error === null) return finding;
-  return { ...finding, evidence: [quote(log, withoutValues({ kind: 'unknown', text: error, statement: null }))] };
+  return { ...finding, evidence: [quote(log, summarizeError(log.redact(error)))] };
 }
 
 /** Returns the wait that a client keeps logging, if it has logged nothing new meanwhile. */

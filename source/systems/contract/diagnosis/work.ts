@@ -38,6 +38,8 @@ export type WorkReading<Catalog = unknown> = {
   readonly table: string | null;
   /** Null if the server does not count. */
   readonly counters: TableCounters | null;
+  /** The addresses of connected clients that lack the privilege for the operation on that table. */
+  readonly deniedAddresses?: readonly string[];
   readonly catalog: Catalog;
 };
 

@@ -84,11 +84,19 @@ const timeoutsSql = `select json_build_object('setting', setting, 'role', rolnam
   where setting ~ '^(statement|lock|transaction|idle_session|idle_in_transaction_session)_timeout=[^0]'
   order by setrole desc nulls last, setdatabase desc limit 50`;
 
+/** A session may have used SET ROLE, and a grant on some columns may be enough, so either counts as the privilege. */
+const deniedAddressesSql = `select host(client_addr) from pg_stat_activity, target, named t
+  where datname = current_database() and client_addr is not null and is_exact
+  group by client_addr having not bool_or(exists (select from pg_roles r where pg_has_role(usesysid, r.oid, 'member')
+    and case operation when 'other' then true when 'delete' then has_table_privilege(r.oid, t.oid, operation)
+      else has_any_column_privilege(r.oid, t.oid, operation) end))`;
+
 /** Counts the table with its partitions. A view or a function has no counters, so all tables stand in for it. */
 export const buildWorkSql = (target: StatementTarget): string => `${preamble}
-with recursive target as (select * from json_to_record(${toJsonLiteral(target)}) as target(schema text, "table" text)),
+with recursive target as (select * from json_to_record(${toJsonLiteral(target)}) as target(operation text, schema text, "table" text)),
   named as (select c.oid, relname, nspname, relname = "table" as is_exact from target, pg_class c join pg_namespace n on n.oid = relnamespace
     where relkind in ('r', 'p', 'm') and relpersistence <> 't' and lower(relname) = lower("table") and nspname = coalesce(schema, nspname)),
   counted as (select oid from named where is_exact union select inhrelid from pg_inherits join counted on inhparent = oid)
 select (select min(relname::text) from named where is_exact) as "table", (${countersSql}) as counters,
+  array(${deniedAddressesSql}) as "deniedAddresses",
   json_build_object('tables', array(select ${tableFactsSql} from named t limit 2), 'timeouts', array(${timeoutsSql})) as catalog`;

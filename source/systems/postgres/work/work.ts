@@ -10,7 +10,7 @@ type SessionRow = {
   readonly session: (WorkReading['session'] & { readonly database: string }) | null;
   readonly databases: readonly string[];
 };
-type WorkRow = Pick<WorkReading<Catalog>, 'table' | 'counters' | 'catalog'>;
+type WorkRow = Pick<WorkReading<Catalog>, 'table' | 'counters' | 'deniedAddresses' | 'catalog'>;
 
 async function queryRow<Row>(access: Parameters<typeof withMonitoringClient>[0], sql: string): Promise<Row> {
   const [row] = await withMonitoringClient(access, probeTimeoutMs, (client) => client.query<Row>(sql));
