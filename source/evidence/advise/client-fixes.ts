@@ -81,8 +81,19 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
     error.protocol !== 'postgres' && links.length > 0 && links.every(({ login }) => login === null);
   const login = isRedisDefault ? 'default' : findOnly(links.map((link) => link.login).filter(Boolean));
   const [role = 'ROLE', database = 'NAME'] = login?.split(/@(?=[^@]*$)/) ?? [];
-  const names = { role, database, member: member ?? 'SERVICE', client: error.client ?? 'the client' };
+  const names = {
+    role,
+    database,
+    member: member ?? describeUnknownServer(links),
+    service: member,
+    client: error.client ?? 'the client',
+  };
   return sanitizeLine(known.fix({ ...names, statement: error.statement, name: known.match[1] ?? '' }));
+}
+
+function describeUnknownServer(links: readonly Link[]): string {
+  const candidates = [...new Set(links.flatMap(({ member }) => member ?? []))];
+  return candidates.length > 1 ? `the affected server (${candidates.join(' or ')})` : 'the affected server';
 }
 
 const leadsToProxy = ({ system }: Link): boolean => systemByName(system ?? '')?.writes?.serversOf !== undefined;

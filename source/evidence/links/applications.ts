@@ -27,6 +27,7 @@ export type Application = {
 };
 /** `error` is what shows that the link fails. */
 export type JudgedLink = { readonly link: Link; readonly error?: ErrorRow | undefined };
+type Suspect = JudgedLink & { readonly judgeWithoutError: () => Promise<JudgedLink> };
 type Check = (attempt: Attempt) => Promise<LinkCheck>;
 
 const maxTargets = 10;
@@ -101,7 +102,7 @@ export async function judgeApplication(
     if (settings !== null) targets.push(toTarget(client, settings, stack));
   }
 
-  const judged: JudgedLink[] = [];
+  const suspects: Suspect[] = [];
   for (const target of targets) {
     const own = errors.filter(
       (error) => concerns(error, target, stack) && !hasLikelierTarget(error, target, targets, stack),
@@ -111,8 +112,10 @@ export async function judgeApplication(
     );
     const judge = (candidates: readonly ErrorRow[]) =>
       judgeTarget(application, target, candidates, check, stack.snapshot.at);
-    judged.push(await judgeWithRejections(judge, own, rejections));
+    const result = await judgeWithRejections(judge, own, rejections);
+    suspects.push({ ...result, judgeWithoutError: () => judge([]) });
   }
+  const judged = await preferConfirmedCauses(suspects);
 
   // An error that may have come over a correct setting does not show that a wrong one is in use.
   const validTargets = targets.filter((_, index) => judged[index]?.link.problem === null);
@@ -160,6 +163,26 @@ async function judgeWithRejections(
   if (rejections.length === 0 || current.link.state === 'failing' || current.link.connections) return current;
   const rejected = await judge(rejections);
   return rejected.link.problem === null ? current : rejected;
+}
+
+/**
+ * An error that names no server may suggest a problem on the links to several. If one of those problems shows even
+ * without the error, it explains the error, and the problems that rest on the error alone are dropped.
+ */
+async function preferConfirmedCauses(suspects: readonly Suspect[]): Promise<JudgedLink[]> {
+  const blamed = suspects.filter(({ link, error }) => link.problem !== null && error?.address === null);
+  const listRivals = ({ link, error }: Suspect): readonly Suspect[] =>
+    blamed.filter((other) => other.error === error && other.link.member !== link.member);
+
+  const unconfirmed = new Map<Suspect, JudgedLink>();
+  for (const suspect of blamed.filter((candidate) => listRivals(candidate).length > 0)) {
+    const result = await suspect.judgeWithoutError();
+    if (result.link.problem?.step !== suspect.link.problem?.step) unconfirmed.set(suspect, result);
+  }
+  return suspects.map((suspect) => {
+    const hasConfirmedRival = listRivals(suspect).some((rival) => !unconfirmed.has(rival));
+    return hasConfirmedRival ? (unconfirmed.get(suspect) ?? suspect) : suspect;
+  });
 }
 
 /** Of several links that lead to a replica, the writes take one that is not named for reads, and then one that is in use. */

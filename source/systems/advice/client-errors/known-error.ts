@@ -1,12 +1,14 @@
 import type { ErrorKind } from '../../../model/errors.ts';
 
-/** What a fix may name. Each is a placeholder in capitals if it is unknown. */
+/** What a fix may name. An unknown role or database is a placeholder in capitals; an unknown member or client is described. */
 export type FixContext = {
   /** What the first group of the pattern has captured. */
   readonly name: string;
   readonly role: string;
   readonly database: string;
   readonly member: string;
+  /** The member as a command's argument, if it is known. */
+  readonly service?: string | null;
   readonly client: string;
   readonly statement?: string | null;
 };

@@ -60,7 +60,8 @@ export const redisErrors: readonly KnownClientError[] = [
   {
     kind: 'disk',
     pattern: /\bMISCONF\b/,
-    fix: ({ member }) => `${member} cannot save its data, and its log says why: paws-top logs ${member}`,
+    fix: ({ member, service }) =>
+      `The log of ${member} says why it cannot save its data: paws-top logs ${service ?? ''}`.trimEnd(),
   },
   {
     kind: 'connections',

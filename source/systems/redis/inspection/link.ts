@@ -97,7 +97,7 @@ function checkLogin({ settings, server, error }: LinkAttempt, { users }: Facts):
   }
   // Some drivers only warn of a password that is not needed.
   if (rules?.includes('nopass'))
-    return isRejected
+    return fitsOpenServer(error, password)
       ? toProblem(
           `it sends a password, but ${member.name} has none`,
           `Remove ${setting}, or start ${member.name} with --requirepass.`,
@@ -114,6 +114,12 @@ function checkLogin({ settings, server, error }: LinkAttempt, { users }: Facts):
   const text =
     password === null ? `${member.name} requires a password, but ${setting} is not set` : `${setting} is wrong`;
   return toProblem(text, `${adviseSetting(settings, 'password', source)}.`);
+}
+
+/** A server without a password never asks for one, and answers WRONGPASS only to an unknown user's login (src/acl.c). */
+function fitsOpenServer(error: LinkAttempt['error'], password: string | null): boolean {
+  if (error?.kind !== 'login' || /NOAUTH|Authentication required/.test(error.text)) return false;
+  return password !== null || !/WRONGPASS|invalid (?:username-)?password/.test(error.text);
 }
 
 /** Explains why a password that is right is rejected. */
