@@ -52,6 +52,11 @@ export function isWritable(system: SystemName, report: SystemTypes['report']): b
   if (report.writable !== undefined) return report.writable;
   if (report.verdict === 'down') return false;
 
+  const definition = systemByName(system);
+  // Independent servers need no leader. One that rejects writes only degrades the verdict, as other problems do.
+  if (definition?.hasOnlyIndependentServers?.(report) && report.members.every(({ reading }) => reading === 'ok'))
+    return report.verdict === 'ok' ? true : null;
+
   const isSharded = report.masters !== undefined;
-  return isSharded || systemByName(system)?.leader?.(report) !== null;
+  return isSharded || definition?.leader?.(report) !== null;
 }

@@ -134,6 +134,8 @@ type Assessable<S extends SystemTypes> = {
   leader?(report: S['report']): string | null;
   /** Lists the members that take writes of their own, although they are in one report with others. */
   standaloneMembers?(report: S['report']): readonly string[];
+  /** Whether the report has several servers, of which none is known to share its data with another. */
+  hasOnlyIndependentServers?(report: S['report']): boolean;
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
   readonly hasLeaderChanged?: (snapshot: Snapshot) => boolean;
 };

@@ -15,7 +15,7 @@ import { connectPlatform } from '../../platform/connect.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import { filterConnectionsByCluster } from '../cluster-connections.ts';
+import { excludeSilentIndependentServers, filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { parseAppFlags, parseWorkloadFlags, removeInternalVariables } from '../drill/app-flags.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
@@ -112,7 +112,10 @@ async function openTarget(
 
   /** Opens the paths through which test writes are sent. `run` is the run's id; each address gets its own suffix. */
   async function openRoutes(run: string) {
-    if (addresses.length === 0) return openRoutesTo(await discoverMembers(), run, flags.table);
+    if (addresses.length === 0) {
+      const members = excludeSilentIndependentServers(await discoverMembers(), monitor.latest());
+      return openRoutesTo(members, run, flags.table);
+    }
     const routes = await Promise.all(
       addresses.map((address, index) => openRoutesAt(address, `${run}a${index}`, env, flags.table)),
     );

@@ -53,7 +53,7 @@ export function findUnmetPreconditions(
     ...candidateBlockers(drill, state),
     ...drill.breaks
       .filter((_, index) => breaks[index]?.targets.length === 0)
-      .map(({ target }) => noTargetBlocker(target)),
+      .map(({ target }) => noTargetBlocker(target, state)),
     ...breaks.flatMap(({ fault, targets }) => targets.flatMap((target) => containerBlockers(target, fault, state))),
     ...toleranceBlockers(drill, breaks, state),
     ...(faultOfferOf(state).kinds.includes('delay') ? netemBlockers(drill, facts) : []),
@@ -119,10 +119,11 @@ function candidateBlockers(drill: Drill, state: StackState): readonly DrillReaso
   });
 }
 
-function noTargetBlocker(target: TargetSelector): DrillReason {
+function noTargetBlocker(target: TargetSelector, { report }: StackState): DrillReason {
   const code = 'precondition.no-target';
   if (typeof target !== 'string') return { code, text: `unknown member "${target.member}"` };
-  return { code, text: findRoleDefinition(target).role?.missingMessage ?? `unknown role "${target}"` };
+  const { role } = findRoleDefinition(target);
+  return { code, text: role?.explainMissing?.(report) ?? role?.missingMessage ?? `unknown role "${target}"` };
 }
 
 function containerBlockers(target: DrillTarget, fault: Fault, state: StackState): readonly DrillReason[] {

@@ -21,6 +21,7 @@ import {
   toStringLiteral,
 } from '../clients/connection-strings.ts';
 import type { ConnectionString } from '../contract/actions/console-types.ts';
+import { explainIndependentServers } from './replication-sets.ts';
 import type { RedisReport } from './types.ts';
 
 /** Builds connection strings for Redis and for its Sentinels, which clients use to find the master. */
@@ -43,10 +44,16 @@ export const buildRedisConnectionStrings: ConnectionStringsBuilder = (memberConn
     natMappings: listNatMappings(groupAddresses, memberConnections),
   };
 
+  const ambiguity = explainIndependentServers(report?.redis);
+  const environment =
+    ambiguity === null
+      ? buildEnvironment(groupServers, redis, memberConnections)
+      : { variables: {}, notes: [`REDIS_URL is not set: ${ambiguity}`] };
+
   return {
     local: hostConnections(redis),
     inNetwork: networkConnections(listNetworkMemberAddresses(sentinels, memberConnections, 26_379), redis.masterName),
-    ...(allServers.length > 0 && { environment: buildEnvironment(groupServers, redis, memberConnections) }),
+    ...(allServers.length > 0 && { environment }),
   };
 };
 

@@ -8,7 +8,7 @@ import { splitRedisByMaster } from './clusters.ts';
 import { redisDiscovery } from './discovery.ts';
 import type { RedisFacts } from './doctor/examine.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
-import { findRedisReplicationSets } from './replication-sets.ts';
+import { findRedisReplicationSets, hasOnlyIndependentServers } from './replication-sets.ts';
 import { assessRedis } from './rules.ts';
 import { findSentinelWait } from './sentinel/rules.ts';
 import type { RedisProbeResult, RedisReport, RedisRow } from './types.ts';
@@ -69,6 +69,7 @@ export const redis: System<Redis> = {
   leader: ({ master }) => master,
   standaloneMembers: ({ members }) =>
     members.filter(({ role, replicated }) => role === 'master' && !replicated).map(({ name }) => name),
+  hasOnlyIndependentServers,
   changes: diffRedisReports,
   interpretFact: interpretRedisFact,
   status: async () => (await import('./status.ts')).redisStatusTable,

@@ -1,7 +1,8 @@
+import { formatList } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { mergeOverlappingGroups } from '../contract/clusters.ts';
-import type { RedisProbeResult } from './types.ts';
+import type { RedisProbeResult, RedisReport } from './types.ts';
 
 /**
  * Groups the names of Redis nodes that hold the same data. Nodes belong together if one replicates from the other, if
@@ -40,6 +41,20 @@ export function findRedisReplicationSets({ redis, sentinel }: Pick<Snapshot, 're
   // Require two members: a running backup also appears as a replica of an otherwise standalone server.
   const byReplication = [...byLink, ...byHistory].filter((names) => names.length > 1);
   return mergeOverlappingGroups([...bySentinel, ...byCluster, ...byReplication]);
+}
+
+/** Whether there are several servers, and no sign of replication, Sentinels or shards. A stopped server gives no sign. */
+export function hasOnlyIndependentServers({ members, masterName, masters }: RedisReport): boolean {
+  if (members.length < 2 || masterName !== null || masters !== undefined) return false;
+  if (members.some(({ role, replicated }) => replicated || role === 'slave')) return false;
+  return members.some(({ role, reading }) => role === 'master' && reading === 'ok');
+}
+
+/** Explains why no server is the master, and how to select one. Null unless independent servers are the reason. */
+export function explainIndependentServers(report: RedisReport | null | undefined): string | null {
+  if (report == null || report.master !== null || !hasOnlyIndependentServers(report)) return null;
+  const names = formatList(report.members.map(({ name }) => name));
+  return `${names} are independent Redis servers; leave out all but one with "services: {NAME: none}" in .paws-top.yaml`;
 }
 
 const shareHistory = (a: RedisProbeResult | null, b: RedisProbeResult | null): boolean =>

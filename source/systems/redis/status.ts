@@ -1,13 +1,20 @@
 import * as format from '../../base/format.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../contract/status.ts';
+import { hasOnlyIndependentServers } from './replication-sets.ts';
 import type { RedisReport } from './types.ts';
 
 const numericTitles = ['OFFSET', 'LAG', 'OPS/S', 'MEM', 'CLIENTS'];
 
+function describeMasters(report: RedisReport): string {
+  if (report.masters !== undefined) return `masters ${format.formatList(report.masters)}`;
+  if (report.master !== null) return `master ${report.master}`;
+  return hasOnlyIndependentServers(report) ? `${report.members.length} independent servers` : 'master none';
+}
+
 export const redisStatusTable: StatusTableSpec<RedisReport> = {
   facts: (report) => [
-    report.masters === undefined ? `master ${report.master ?? 'none'}` : `masters ${format.formatList(report.masters)}`,
+    describeMasters(report),
     ...(report.provider === undefined ? [] : [`managed by ${report.provider}`]),
     ...(report.masterName === null ? [] : [`master name ${report.masterName}`]),
   ],

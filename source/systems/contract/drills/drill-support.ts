@@ -41,6 +41,8 @@ export type DrillTargetRole = {
   readonly membersIn: (report: Report) => readonly string[];
   /** Explains what to do if no member has the role. */
   readonly missingMessage: string;
+  /** Replaces `missingMessage` if the report shows a more specific reason. */
+  readonly explainMissing?: (report: Report) => string | null;
   /** Returns why no member of this kind of cluster can ever have the role; null if one can. */
   readonly describeUnsupported?: (report: Report) => string | null;
 };

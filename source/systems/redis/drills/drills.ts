@@ -8,6 +8,7 @@ import {
   nothingToUndo,
   optionalNameToList,
 } from '../../contract/drills/drill-support.ts';
+import { explainIndependentServers } from '../replication-sets.ts';
 import { predictRedisDowntime } from './predict.ts';
 
 /** The old master is demoted after the Sentinel's next INFO poll, sent every 10 s (sentinel.c, SENTINEL_INFO_PERIOD). */
@@ -21,6 +22,7 @@ export const redisDrills: DrillSupport = {
     master: {
       membersIn: ({ redis }) => optionalNameToList(redis?.master),
       missingMessage: 'Redis has no master: wait until there is one',
+      explainMissing: ({ redis }) => explainIndependentServers(redis),
       describeUnsupported: ({ redis }) =>
         redis?.masters === undefined ? null : 'this drill needs a single master, but a Redis Cluster has one per shard',
     },
