@@ -7,6 +7,7 @@ import { restoreStartAddress } from '../../config/start-address.ts';
 import { startAddressPrefix, startAddressSeparator } from '../../config/startup.ts';
 import type { UserCommand } from '../../drills/measure/command.ts';
 import { type MeasurementOptions, measurementId, runMeasurement } from '../../drills/measure/measurement.ts';
+import { accountForSilentServers } from '../../drills/measure/silent-servers.ts';
 import { waitForFirstState } from '../../drills/plan/when-ready.ts';
 import { saveDrillReport } from '../../drills/report/history.ts';
 import { type MeasuredRoute, openRoutesAt, openRoutesTo } from '../../ledger/routes.ts';
@@ -15,7 +16,7 @@ import { connectPlatform } from '../../platform/connect.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import { excludeSilentIndependentServers, filterConnectionsByCluster } from '../cluster-connections.ts';
+import { filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { parseAppFlags, parseWorkloadFlags, removeInternalVariables } from '../drill/app-flags.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
@@ -113,8 +114,8 @@ async function openTarget(
   /** Opens the paths through which test writes are sent. `run` is the run's id; each address gets its own suffix. */
   async function openRoutes(run: string) {
     if (addresses.length === 0) {
-      const members = excludeSilentIndependentServers(await discoverMembers(), monitor.latest());
-      return openRoutesTo(members, run, flags.table);
+      const routes = await openRoutesTo(await discoverMembers(), run, flags.table);
+      return routes.map((route) => accountForSilentServers(route, monitor.latest()?.report));
     }
     const routes = await Promise.all(
       addresses.map((address, index) => openRoutesAt(address, `${run}a${index}`, env, flags.table)),

@@ -196,8 +196,8 @@ async function readFrom(
 async function assertOneWritableServer(route: MeasuredRoute): Promise<void> {
   if (route.targets.length > 1 && hasSeveralServers(await findWritableServers(route, ledgerRequestTimeoutMs))) {
     const message =
-      `several servers of ${route.name} accept writes; give the address of one. ` +
-      'If they are independent, you can also leave out the others with "services: {NAME: none}" in .paws-top.yaml';
+      `several servers of ${route.name} accept writes; give the address of one, or use --cluster. ` +
+      'If they are independent Redis servers, leave out the others with "services: {NAME: none}" in .paws-top.yaml';
     throw new StackError('precondition.ambiguous-cluster', message);
   }
 }

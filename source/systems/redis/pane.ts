@@ -20,6 +20,7 @@ import {
   type SystemPane,
   sparklineColumn,
 } from '../contract/pane.ts';
+import { hasOnlyIndependentServers } from './replication-sets.ts';
 import type { SentinelRow } from './sentinel/types.ts';
 import type { RedisReport, RedisRow } from './types.ts';
 
@@ -68,9 +69,11 @@ function listTitleFacts({ report: { redis, sentinel } }: StackView): TextSpan[] 
 }
 
 /** Names the master, or counts the masters of a Redis Cluster, where each holds a share of the keys. */
-function describeMasters({ master, masters }: RedisReport): string {
+function describeMasters(report: RedisReport): string {
+  const { master, masters, members } = report;
   if (masters !== undefined) return `cluster of ${plural(masters.length, 'master')}`;
-  return master === null ? 'no master' : `master ${sanitizeText(master)}`;
+  if (master !== null) return `master ${sanitizeText(master)}`;
+  return hasOnlyIndependentServers(report) ? `${members.length} independent servers` : 'no master';
 }
 
 const formatAgreement = (agreeing: number, size: number, majority: number): TextSpan =>

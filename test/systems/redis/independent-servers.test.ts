@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { excludeSilentIndependentServers } from '../../../source/commands/cluster-connections.ts';
+import { accountForSilentServers } from '../../../source/drills/measure/silent-servers.ts';
+import type { MeasuredRoute } from '../../../source/ledger/routes.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
@@ -45,9 +46,9 @@ test.each([
   ['all independent servers answer', independent, names],
   ['a replica is stopped', h.withChanges(replicated, h.stopped('redis3')), names],
   ['Sentinels monitor the only running server', { ...neverSeen, sentinel: h.healthySnapshot().sentinel }, names],
-])('chooses the servers to measure when %s', (_, snapshot, expected) => {
-  const kept = excludeSilentIndependentServers(access, { report: assessSnapshot(snapshot) });
-  expect(kept.map(({ member }) => member.name)).toEqual(expected);
+])('keeps every failover address, and names the measured servers, when %s', (_, snapshot, expected) => {
+  const route = { system: 'redis', name: names.join(', '), targets: names } as unknown as MeasuredRoute;
+  expect(accountForSilentServers(route, assessSnapshot(snapshot))).toEqual({ ...route, name: expected.join(', ') });
 });
 
 test.each([

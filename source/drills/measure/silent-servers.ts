@@ -1,0 +1,22 @@
+import { sanitizeLine } from '../../base/format.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import type { MeasuredRoute } from '../../ledger/routes.ts';
+import type { Report } from '../../model/report.ts';
+import { systemByName } from '../../systems/systems.ts';
+
+/**
+ * A server that does not answer may be a stopped replica, so it stays a failover address. But it must not look
+ * measured, so it gets a warning, and is left out of the route's name if nothing suggests replication.
+ */
+export function accountForSilentServers(route: MeasuredRoute, stack: Report | undefined): MeasuredRoute {
+  const report = stack?.[route.system];
+  if (report == null) return route;
+
+  const silent = report.members.filter(({ reading }) => reading !== 'ok');
+  for (const { name } of silent)
+    warnOnce(sanitizeLine(`${name} does not answer, and is measured only if it takes over`));
+  if (silent.length === 0 || !systemByName(route.system)?.hasOnlyIndependentServers?.(report)) return route;
+
+  const answering = report.members.filter(({ reading }) => reading === 'ok');
+  return { ...route, name: answering.map(({ name }) => name).join(', ') };
+}
