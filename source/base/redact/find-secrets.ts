@@ -156,7 +156,8 @@ const rejectedDirective = />>> '(?:sentinel )?([\w-]+) (.+?)(?:'(?!\S)|$)/dgim;
 function* findRedisPasswords(text: string): Iterable<Span> {
   for (const { 1: name = '', 2: values = '', indices } of text.matchAll(rejectedDirective)) {
     const [start = 0, end = 0] = indices?.[2] ?? [];
-    if (/requ|pass|auth|mastera/i.test(name) || values.includes(' >')) yield { start, end };
+    const isMisspeltRule = name !== 'user' && values.includes(' >');
+    if (/requ|pass|auth|mastera/i.test(name) || isMisspeltRule) yield { start, end };
   }
 
   let end = 0;
