@@ -2,6 +2,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { MeasuredRoute } from '../../ledger/routes.ts';
 import type { Report } from '../../model/report.ts';
+import { systemNames } from '../../systems/by-system.ts';
 import { systemByName } from '../../systems/systems.ts';
 
 /**
@@ -9,7 +10,8 @@ import { systemByName } from '../../systems/systems.ts';
  * measured, so it gets a warning, and is left out of the route's name if nothing suggests replication.
  */
 export function accountForSilentServers(route: MeasuredRoute, stack: Report | undefined): MeasuredRoute {
-  const report = stack?.[route.system];
+  const system = systemNames.find((name) => name === route.system);
+  const report = system && stack?.[system];
   if (report == null) return route;
 
   const silent = report.members.filter(({ reading }) => reading !== 'ok');
