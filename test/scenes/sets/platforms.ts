@@ -6,7 +6,7 @@ import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { createCluster, shippedImages } from '../../platform/kubernetes/cluster.ts';
 import { type Defer, defineSet } from '../scene-set.ts';
 import { openShell, type Shell } from '../shell.ts';
-import { formatConsole } from '../transcripts.ts';
+import { excerpt, formatConsole, paragraph } from '../transcripts.ts';
 
 async function startSwarm(defer: Defer): Promise<Shell> {
   const db = { image: await resolveImage('postgres:17'), environment: { POSTGRES_PASSWORD: 'shop-secret' } };
@@ -34,8 +34,11 @@ async function startKubernetes(defer: Defer): Promise<Shell> {
 }
 
 export const swarm = defineSet(startSwarm, {
-  'podman-and-swarm': async ({ run }) =>
-    formatConsole(await run('docker stack ls'), await run('paws-top status --project shop')),
+  async 'podman-and-swarm'({ run }) {
+    const stacks = await run('docker stack ls');
+    const status = await run('paws-top status --project shop');
+    return formatConsole(stacks, excerpt(status, paragraph('OK'), paragraph('SERVICE')));
+  },
 });
 
 export const kubernetes = defineSet(startKubernetes, {

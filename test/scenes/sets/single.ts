@@ -93,7 +93,8 @@ export const single = defineSet(startProject, {
     try {
       const [sshFolder] = env.PATH.split(':');
       await run(`PATH=${sshFolder}:$PATH`);
-      return formatConsole(await run(`paws-top status --host ${address} --project ${project}`));
+      const status = await run(`paws-top status --host ${address} --project ${project}`);
+      return formatConsole(excerpt(status, paragraph('OK')));
     } finally {
       stop();
     }
