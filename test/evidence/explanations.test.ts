@@ -287,6 +287,10 @@ test.each([
   ["'sentinel authpass mymaster hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
   ["'sentinel auth-pass hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
   ["'usr app on >hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
+  ["'user  app on >hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
+  ["'user app on > hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
+  ["'user app on >two hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
+  ["'user app on >new <hunter2222'", 'Bad directive or wrong number of arguments', /^Correct the line/],
   ["'logfile /r.log'", "Can't open the log file: Permission denied", /owner/],
 ])('the rejected line %s gets the fix of its reason, and shows no password', async (line, reason, fix) => {
   const redis2 = stamp(3_000, `>>> ${line}`) + stamp(3_000, reason);

@@ -152,12 +152,19 @@ const redisDirective = /\b(?:requirepass|masterauth|primaryauth|auth-pass \S+|se
 /** After `>>>`, Redis quotes a line that it rejects, whose directive may be misspelt or lack an argument. */
 const rejectedDirective = />>> '(?:sentinel )?([\w-]+) (.+?)(?:'(?!\S)|$)/dgim;
 
+/** Whether only permissions follow an ACL rule's password, so that masking one word is enough. */
+function hasPlainPassword(rule: string): boolean {
+  const [password, ...rest] = rule.slice(rule.indexOf(' >') + 2).split(' ');
+  const isIrregular = password === '' || /^\s|["'<]/.test(rule);
+  return !isIrregular && rest.every((word) => /^[+~&%-]/.test(word));
+}
+
 /** Finds `requirepass SECRET`, and each password of an ACL rule such as `user ann on >SECRET`. */
 function* findRedisPasswords(text: string): Iterable<Span> {
   for (const { 1: name = '', 2: values = '', indices } of text.matchAll(rejectedDirective)) {
     const [start = 0, end = 0] = indices?.[2] ?? [];
-    const isMisspeltRule = name !== 'user' && values.includes(' >');
-    if (/requ|pass|auth|mastera/i.test(name) || isMisspeltRule) yield { start, end };
+    const isMalformedRule = values.includes(' >') && (name !== 'user' || !hasPlainPassword(values));
+    if (/requ|pass|auth|mastera/i.test(name) || isMalformedRule) yield { start, end };
   }
 
   let end = 0;
