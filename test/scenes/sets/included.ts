@@ -24,7 +24,7 @@ export const included = defineSet(start, {
       project,
       rows: 44,
       description:
-        'The screen shows the included stack: the verdict OK, the containers, the members of etcd, Patroni and Redis with their roles, the log, and the timeline.',
+        'The screen shows the included stack: the verdict OK, the containers, the members of etcd, Patroni and Redis with their roles, the log, start-up errors, and the timeline.',
       async play({ watch, waitFor }) {
         await watch(15);
         await waitFor(/ ● OK /);
