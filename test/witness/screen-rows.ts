@@ -60,6 +60,8 @@ const consoleRows: readonly Row[] = [
     async start(user) {
       await openShell(user, 'db');
       await user.type('psql\r', /=#\s*$/);
+      // Readline prints its prompt before it waits for input, and may defer a signal that arrives in between.
+      await waitForProcess(user, 'db', 'psql');
       await user.type('^Z', /Stopped[\s\S]*\$\s*$/);
     },
     async finish(user) {
