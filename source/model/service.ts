@@ -10,7 +10,10 @@ export type LogSigns = {
   readonly phase: 'starting' | 'booting' | 'waiting' | 'ready' | 'error' | 'crashed' | 'unknown';
   /** The ports on which it has said that it listens. */
   readonly announcedPorts: readonly number[];
-  /** It logged requests. Those that go on at a closed port do not count: it sends them, or gets them over a Unix socket. */
+  /**
+   * It logged requests. They do not count if it has never accepted a connection, or if they go on at a closed port: it
+   * sends them, or gets them over a Unix socket.
+   */
   readonly hasAnswered: boolean;
   /** The time since it last logged something new, or else since the container started. */
   readonly quietMs: number;

@@ -44,6 +44,19 @@ export function countTcpSockets(pid: number): number | null {
 /** The ninth value is CurrEstab, which covers both families (RFC 1213; net/ipv4/proc.c). */
 export const hasNoConnections = (pid: number): boolean => readCounter(pid, 'snmp', /^Tcp:(?: -?\d+){8} (\d+)/m) === 0;
 
+/** The sixth value is PassiveOpens. A container gets a new network, with new counters, at each start. */
+const acceptedPattern = /^Tcp:(?: -?\d+){5} (\d+)/m;
+
+/** Counts the TCP connections that a container has accepted since it started. Null if unknown. @throws StackError */
+export async function countAcceptedConnections(platform: Platform, { id, pid }: ContainerRef): Promise<number | null> {
+  const localCount = platform.local && pid !== null ? readCounter(pid, 'snmp', acceptedPattern) : null;
+  if (localCount !== null) return localCount;
+
+  const { output } = await requireCapability(platform, 'control').command(id, ['cat', '/proc/net/snmp']);
+  const count = acceptedPattern.exec(output)?.[1];
+  return count === undefined ? null : Number(count);
+}
+
 /** Once `isEnough` holds, the result may lack further ports. @throws StackError if the sockets cannot be read */
 export async function readListeners(
   platform: Platform,

@@ -6,7 +6,7 @@ import type { LogSigns, ServiceExit, ServiceObservation } from '../../model/serv
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
 import { readLogLines, type TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { countTcpSockets, type Listeners, readListeners } from '../../platform/sockets.ts';
+import { countAcceptedConnections, countTcpSockets, type Listeners, readListeners } from '../../platform/sockets.ts';
 import { isServed, listExpectedPorts } from '../../stack/services/ports.ts';
 import { judgeService, recentExitMs } from '../../stack/services/state.ts';
 import type { ServiceInput } from '../../stack/services/types.ts';
@@ -110,6 +110,8 @@ export class ServiceRun {
     const exitAt = details.lastExitAt ?? details.container.finishedAt ?? 0;
     const boundary = isRunning ? Math.min(exitAt + 100, startedAt ?? now) : now;
     const lastSigns = hasExited ? readSigns(exitAt - lastWordsMs, boundary) : null;
+    const signs = isRunning ? readSigns(boundary, Infinity) : null;
+    const log = listeners === null ? signs : await this.#confirmAnswers(signs, service, context);
     this.observed = {
       id,
       state,
@@ -120,7 +122,7 @@ export class ServiceRun {
       networkFix: adviseIfDetached(details),
       listeners,
       closedMs: this.#closedAt === null ? null : Math.round(now - this.#closedAt),
-      log: isRunning ? readSigns(boundary, Infinity) : null,
+      log,
       exits: hasExited ? await this.#readExits(details, lines, context) : [],
       lastWords: this.observed?.lastWords ?? (lastSigns && { error: lastSigns.error }),
     };
@@ -157,6 +159,19 @@ export class ServiceRun {
     const staysServed = this.#isServed && listeners !== null && isServed(container, listeners);
     this.#socketCount = count !== null && staysServed ? Math.min(count, this.#socketCount ?? count) : count;
     return listeners;
+  }
+
+  /** A program that sends requests may log them just as a server does. */
+  async #confirmAnswers(
+    signs: LogSigns | null,
+    { details }: ObservedService,
+    { platform }: RunContext,
+  ): Promise<LogSigns | null> {
+    if (!signs?.hasAnswered || this.#unservedSince === undefined) return signs;
+
+    const container = { id: details.container.id, pid: details.pid };
+    const acceptedCount = await this.#attempt('ports', countAcceptedConnections(platform, container));
+    return { ...signs, hasAnswered: acceptedCount !== 0 };
   }
 
   /** The shared reader has only the last minutes, and a program under a watcher may have crashed long before. */

@@ -13,6 +13,7 @@ export const listen = (host: string, port = 3000): string =>
   `require('http').createServer((_, response) => response.end()).on('connection', () => console.log('knock'))
     .listen(${port}, '${host}', () => console.log('listening on port ${port}'));`;
 export const published = { ports: ['127.0.0.1::3000'] };
+const keepRunning = 'setInterval(() => {}, 9999)';
 
 export const mixedServices = {
   loopback: node(listen('127.0.0.1'), published),
@@ -21,6 +22,13 @@ export const mixedServices = {
   spare: node(listen('::'), { ports: ['127.0.0.1::3000', '127.0.0.1::5173'], depends_on: ['store', 'seed'] }),
   workspace: { ...server, ...published, command: 'bash', tty: true },
   worker: { ...server, command: ['sh', '-c', 'echo worked; sleep 2'], restart: 'always' },
+  crawler: node(`console.log('GET /feed 200'); ${keepRunning}`, published),
+  ended: node(
+    `const http = require('http');
+    const server = http.createServer((_, response) => { console.log('GET /feed 200'); response.end(); server.close(); });
+    server.listen(3000, () => http.get('http://127.0.0.1:3000', (response) => response.resume())); ${keepRunning}`,
+    published,
+  ),
   seed: { ...server, command: 'true' },
   store: server,
 };
@@ -46,12 +54,15 @@ export async function expectMixedServices(status: () => Promise<Report>): Promis
       spare: 'serving',
       workspace: 'running',
       worker: 'running',
+      crawler: 'running',
+      ended: 'failing',
       seed: 'finished',
       store: 'stopped',
     },
     problems: [
       'daemon containers.not-running',
       'elsewhere containers.not-serving',
+      'ended containers.not-serving',
       'loopback containers.not-serving',
       'store containers.not-running',
     ],
