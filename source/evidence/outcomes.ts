@@ -14,7 +14,8 @@ import type { ErrorCollector } from './classify/collector.ts';
 import type { ErrorGroup } from './classify/error-list.ts';
 import type { Inspections } from './inspect.ts';
 import { findFailingCommands, mayCommandFail, minCommandFailures } from './judge/commands.ts';
-import { isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts';
+import { isUnresolved } from './judge/later-work.ts';
+import { describeCause, isUndecided, judgeOutcome, type OutcomeInput, type SampledError } from './judge/outcome.ts';
 import { findWait, judgeRefusals, judgeRequests, judgeWait, type Period } from './judge/symptoms.ts';
 import { findLeaderOf } from './leaders.ts';
 import { hasAddress } from './links/stack.ts';
@@ -36,6 +37,8 @@ export class OutcomeWatch {
   readonly #now: () => number;
   readonly #judgedAt: () => number;
   #statements = new Map<ErrorGroup, StatementSeries>();
+  /** Those of the statements that are only the last known result of a client. */
+  #stopped = new Set<ErrorGroup>();
   /** By member. `total` is the number of its errors when it was last asked. */
   readonly #commands = new Map<string, { readonly series: CommandSeries; total: number }>();
   readonly #listeners = new WeakMap<ClassifiedLog, Series<{ readonly isListening: boolean }>>();
@@ -89,7 +92,7 @@ export class OutcomeWatch {
       const isClosed = this.#listeners.get(log)?.samples.at(-1)?.isListening === false;
       const symptoms = [
         judgeRefusals(log, period, changedAt),
-        judgeRequests(log, period, changedAt, () => this.#isStillDenied(log)),
+        this.#judgeRequests(log, period, changedAt),
         isClosed ? judgeWait(log, running, period) : null,
       ].filter((symptom) => symptom !== null);
       // A note must not hide a problem.
@@ -109,15 +112,21 @@ export class OutcomeWatch {
     return [...failures].filter(([, failure]) => failure != null).map((entry) => sanitizeLine(entry.join(': ')));
   }
 
-  /** Whether the catalog confirms that a client still lacks the privilege that its last failed request needed. */
-  #isStillDenied(log: ClassifiedLog): boolean {
-    return this.#collector.listLastDenials(log).some((group) => {
-      const series = this.#statements.get(group);
-      const sample = series?.failure === null ? series.samples.at(-1) : undefined;
-      // A function's statement may run with the privileges of its owner.
-      if (sample === undefined || group.last.context || !group.last.text.endsWith(` ${sample.table}`)) return false;
-      return sample.deniedAddresses?.some((address) => hasAddress(log.details, address));
-    });
+  #judgeRequests(log: ClassifiedLog, period: Period, changedAt: number): Finding | null {
+    const errors = this.#listLastErrors(log);
+    const unresolved = errors.filter((error) => isUnresolved(log, error));
+    const finding = judgeRequests(log, period, changedAt, unresolved.length > 0);
+    const cause = unresolved.map(describeCause).find((described) => described !== undefined);
+    if (finding === null || cause === undefined) return finding;
+
+    const evidence = [...(finding.evidence ?? []), cause.text];
+    return { ...finding, evidence, fix: `${cause.fix}\nThen repeat the request.` };
+  }
+
+  #listLastErrors(log: ClassifiedLog): readonly SampledError[] {
+    return this.#collector
+      .listLastErrors(log)
+      .map((group) => ({ group, samples: this.#statements.get(group)?.samples ?? [] }));
   }
 
   #listCounts(member: string): CommandSeries['samples'] {
@@ -143,6 +152,8 @@ export class OutcomeWatch {
   }
 
   #isStatementOpen(group: ErrorGroup): boolean {
+    if (this.#stopped.has(group)) return false;
+
     const { kind } = group.last;
     return (isRoutineError(kind) || kind === 'read-only') && isUndecided(this.#describe(group, group.origin.client));
   }
@@ -153,21 +164,17 @@ export class OutcomeWatch {
 
   /** The queries take turns, so that they need only one connection. */
   async #observeStatements(context: Context): Promise<void> {
-    const denials = this.#listRunningClients().flatMap((log) => this.#collector.listLastDenials(log));
-    const groups = [...new Set([...this.#collector.listRecurring(), ...denials])]
-      .filter(isAboutWork)
-      .sort((a, b) => b.count - a.count)
-      .slice(0, maxStatements);
+    const recurring = this.#collector.listRecurring().toSorted((a, b) => b.count - a.count);
+    this.#stopped = new Set(this.#listRunningClients().flatMap((log) => this.#collector.listLastErrors(log)));
+    const groups = [...recurring, ...this.#stopped].filter(isAboutWork).slice(0, maxStatements);
     this.#statements = new Map(groups.map((group) => [group, this.#statements.get(group) ?? new Series()]));
     for (const [group, series] of this.#statements) {
       const access = findServerToAsk(group, context);
       const load = access && context.inspections.get(access.member.system)?.loadStatementWork;
-      if (
-        access === undefined ||
-        load === undefined ||
-        !this.#isDue(series, deservesRetry(series) || this.#isStatementOpen(group))
-      )
-        continue;
+      // Only a sample from after the last failure shows what the client did next.
+      const isOutdated = this.#stopped.has(group) && series.triedAt < group.lastAt + intervalMs.open;
+      const isOpen = isOutdated || deservesRetry(series) || this.#isStatementOpen(group);
+      if (access === undefined || load === undefined || !this.#isDue(series, isOpen)) continue;
 
       const pid = access.member.name === group.origin.member ? group.last.pid : undefined;
       await series.add(this.#now(), () => readStatementWork(load, access, group.last, pid));

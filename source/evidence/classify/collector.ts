@@ -116,13 +116,14 @@ export class ErrorCollector {
     return this.#listGroups().filter((group) => this.#isRecurring(group));
   }
 
-  /** Lists the refusals for lack of a privilege that were logged with a client's last failed request. */
-  listLastDenials({ lastFailure, source }: ClassifiedLog): readonly ErrorGroup[] {
+  /** Lists the errors that were logged with a client's last failed request, and that have stopped. */
+  listLastErrors({ lastFailure, source }: ClassifiedLog): readonly ErrorGroup[] {
     if (lastFailure === null) return [];
     const failedAt = lastFailure.at - source.skewMs;
-    return this.#listGroups().filter(
-      ({ last, lastAt }) => last.kind === 'privilege' && Math.abs(lastAt - failedAt) < sameAttemptMs,
-    );
+    // The user may have repeated the statement by hand. Of earlier occurrences, only the second is known.
+    const coincides = ({ lastAt, seconds }: ErrorGroup): boolean =>
+      lastAt > failedAt - sameAttemptMs && seconds.some(({ at }) => Math.abs(at - failedAt) < 1_000 + sameAttemptMs);
+    return this.#listGroups().filter((group) => coincides(group) && !this.#isRecurring(group));
   }
 
   listRows(judge: Parameters<typeof toErrorRows>[3]): readonly ErrorRow[] {

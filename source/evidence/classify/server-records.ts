@@ -11,6 +11,8 @@ export type ServerRecord = {
   readonly sqlState?: string | undefined;
   /** The function or the parameter in which the error arose. */
   readonly context?: string | undefined;
+  /** The integer that violated a unique constraint. The rest of the detail has the user's data, and is dropped. */
+  readonly duplicateKey?: string | undefined;
   readonly pid?: string | undefined;
   /** The address from which the server saw the client. */
   readonly clientAddress?: string | undefined;
@@ -34,6 +36,7 @@ const csvStartPattern = /^\d{4}-\d\d-\d\d [\d:.]+ [\w+-]+,/;
 
 const isError = (severity = ''): boolean => ['ERROR', 'FATAL', 'PANIC'].includes(severity);
 const findIpAddress = (text = ''): string | undefined => /\b\d{1,3}(?:\.\d{1,3}){3}\b/.exec(text)?.[0];
+const findDuplicateKey = (detail = ''): string | undefined => /^Key \([^,)]+\)=\((\d+)\) already/.exec(detail)?.[1];
 
 /** Returns null unless an error begins at this line. */
 export function parseServerRecord(lines: readonly TimedLine[], index: number): ServerRecord | null {
@@ -56,8 +59,17 @@ function parseJson(line: string): ServerRecord | null {
   if (record === null) return null;
 
   const { message, severity, sqlState, remoteHost } = record;
-  const { statement = null, context, pid } = Object.fromEntries(record.fields);
-  return { text: message, statement, severity, sqlState, context, pid, clientAddress: findIpAddress(remoteHost) };
+  const { statement = null, context, detail, pid } = Object.fromEntries(record.fields);
+  return {
+    text: message,
+    statement,
+    severity,
+    sqlState,
+    context,
+    pid,
+    duplicateKey: findDuplicateKey(detail),
+    clientAddress: findIpAddress(remoteHost),
+  };
 }
 
 /** The columns are those of the manual's "Using CSV-Format Log Output". */
@@ -78,6 +90,7 @@ function parseCsv(line: string, following: readonly TimedLine[]): ServerRecord |
     severity: columns[11],
     sqlState: columns[12],
     text: columns[13],
+    duplicateKey: findDuplicateKey(columns[14]),
     context: columns[18],
     statement: columns[19] || null,
   };
@@ -94,6 +107,7 @@ function parseText(line: string, following: readonly TimedLine[]): ServerRecord 
     statement: parts.get('STATEMENT')?.trim() ?? null,
     severity: label[1],
     sqlState: label[2] ?? prefixStatePattern.exec(prefix)?.[1],
+    duplicateKey: findDuplicateKey(parts.get('DETAIL')),
     context: parts.get('CONTEXT'),
     pid: /\[(\d{1,9})[\]-]/.exec(prefix)?.[1],
     clientAddress: findIpAddress(prefix),

@@ -33,6 +33,7 @@ export type OutcomeInput = {
   /** The server is being asked about this statement, and has not failed to answer. */
   readonly isSampled: boolean;
 };
+export type SampledError = Pick<OutcomeInput, 'group' | 'samples'>;
 type Sample = OutcomeInput['samples'][number];
 
 type Decision = ErrorOutcome & { readonly isOpen?: true };
@@ -60,7 +61,8 @@ const maxInvalidInputRate = 0.25;
 /** No person repeats one mistake this often. */
 const minRepetitions = 10;
 
-const consolePattern = /^(?:psql|pgcli|pgAdmin|DBeaver|DataGrip|IntelliJ|TablePlus|Postico|Adminer|Navicat|Beekeeper)/i;
+export const consolePattern =
+  /^(?:psql|pgcli|pgAdmin|DBeaver|DataGrip|IntelliJ|TablePlus|Postico|Adminer|Navicat|Beekeeper)/i;
 /** Rails and Phoenix name their database `shop_test`, and Django `test_shop`. A plain `test` is often an application's. */
 const testDatabasePattern = /^test_|[_-]test(?:s|ing)?(?:[_-]?\d+)?$/i;
 const testClientPattern = /(?:^|[_-])(?:tests?|r?specs?|pytest|jest|vitest|phpunit)(?:-runner)?(?:-\d+)?$/i;
@@ -74,16 +76,20 @@ export function hasStalled(spanMs: number, failures: number, hasSucceeded: boole
 }
 
 export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
-  const { group, samples } = input;
   const { isOpen: _, ...outcome } = decide(input);
-  const cause = samples.at(-1)?.cause;
-  const toLine = (text: string): string => group.origin.redact(sanitizeLine(text));
   return {
     ...outcome,
-    text: toLine(outcome.text),
+    text: toLine(input.group, outcome.text),
     client: outcome.client ?? input.client ?? undefined,
-    cause: cause && { text: toLine(cause.text), fix: toLine(cause.fix) },
+    cause: describeCause(input),
   };
+}
+
+const toLine = ({ origin }: ErrorGroup, text: string): string => origin.redact(sanitizeLine(text));
+
+export function describeCause({ group, samples }: SampledError): ErrorOutcome['cause'] {
+  const cause = samples.at(-1)?.cause;
+  return cause && { text: toLine(group, cause.text), fix: toLine(group, cause.fix) };
 }
 
 export const isUndecided = (input: OutcomeInput): boolean => decide(input).isOpen === true;

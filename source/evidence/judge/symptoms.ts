@@ -43,7 +43,7 @@ export function judgeRequests(
   log: ClassifiedLog,
   { since, now }: Period,
   changedAt: number,
-  hasLastingCause: () => boolean,
+  isUnresolvedOnServer: boolean,
 ): Finding | null {
   const startedAt = findStartedAt(log);
   const responses = log.responses.filter(({ at }) => at > Math.max(since, startedAt));
@@ -72,9 +72,10 @@ export function judgeRequests(
   const isCurrent = run.lastAt + 1_000 > changedAt && now - run.lastAt < logWindowMs;
   const isRepeated = failedCount >= minFailedRequests && failedCount >= minFailedShare * totalCount;
   const lastKnown = `last known result, ${formatDuration(now - run.lastAt)} ago: ${text}`;
-  if (hasStopped && isRepeated && isCurrent && (logsSuccesses || hasLastingCause()))
+  if (hasStopped && isRepeated && isCurrent && (logsSuccesses || isUnresolvedOnServer))
     return { ...report('containers.requests-failing', 'degraded', lastKnown), isLastKnown: true };
-  return report('containers.last-failure', 'ok', lastKnown);
+  const doubt = logsSuccesses ? '' : '; it may log no successes, so a recovery is not confirmed';
+  return report('containers.last-failure', 'ok', lastKnown + doubt);
 }
 
 /** One client's wrong request causes the same error, so it counts only if no request has been served. */

@@ -40,6 +40,7 @@ export class Series<Reading> {
 export type StatementReading = Omit<WorkReading, 'catalog'> & {
   readonly operation: StatementTarget['operation'];
   readonly cause: CatalogCause | undefined;
+  readonly isCauseInPlace: boolean;
 };
 export type StatementSeries = Series<StatementReading>;
 export type CommandSeries = Series<CommandCounts>;
@@ -55,5 +56,10 @@ export async function readStatementWork(
   const target = findStatementTarget(failure);
   const reading = await work.read(access, target, pid);
   const { catalog: _, ...counted } = reading;
-  return { ...counted, operation: target.operation, cause: work.findCause(failure, reading) };
+  return {
+    ...counted,
+    operation: target.operation,
+    cause: work.findCause(failure, reading),
+    isCauseInPlace: work.isCauseInPlace(failure, reading),
+  };
 }

@@ -23,7 +23,7 @@ test('a note on a refused request does not hide that all requests fail', () => {
     lastRefusal: { at: 10_000, text, ...findRefusal(text) },
     redact: String,
   };
-  const collector = { listClientLogs: () => [log], findCalmSince: () => 0 };
+  const collector = { listLastErrors: () => [], listClientLogs: () => [log], findCalmSince: () => 0 };
   const now = () => 30_000;
   const symptoms = new OutcomeWatch(collector as never, new ServiceObserver(), now, now).listSymptoms();
   expect(symptoms).toMatchObject([{ code: 'containers.requests-failing', level: 'degraded' }]);

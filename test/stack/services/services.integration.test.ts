@@ -1,7 +1,8 @@
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { after, createProject, job, server } from '../../actions/project/own-project.ts';
-import { database } from '../../actions/project/shop.ts';
+import { database, sql } from '../../actions/project/shop.ts';
+import { applicationService } from '../../evidence/errors/application.ts';
 import { withActions } from '../../helpers/action-driver.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
@@ -132,6 +133,41 @@ if (runsLongScenarios()) {
     await fetch(`http://127.0.0.1:${port}/200`);
     expect((await project.status()).verdict.reasons).toEqual([]);
   });
+
+  test.for([
+    ['insert into orders select generate_series(1, 50)', "select setval('orders_id_seq', 50)", true],
+    ['alter table orders drop note', 'alter table orders add note text', true],
+    ['alter table orders rename to sales', 'create view orders as table sales; grant all on orders to shop', true],
+    ['revoke insert on orders from shop', 'grant insert on orders to shop', true],
+    ['alter table orders add constraint never check (false)', 'alter table orders drop constraint never', false],
+  ] as const)(
+    'if only failures are logged, %j stays a problem until it is repaired',
+    async ([fault, repair, pings]) => {
+      const port = await freePort();
+      const code = `const session = pool.connect();
+      if (${pings}) setInterval(() => pool.query('select 1'), 500);
+      const log = ({ message }) => console.log('level=ERROR error=%j request.method=POST response.status_code=500', message);
+      require('http').createServer((_, response) =>
+        session.then((client) => client.query('insert into orders (note) values ($$1)', ['a']))
+          .catch(log).then(() => response.end())).listen(3000)`;
+      const web = { ...applicationService(code), init: true, ports: [`127.0.0.1:${port}:3000`] };
+      web.environment.DATABASE_URL = 'postgres://shop:k3Jq8vTz1m@db/postgres';
+      const project = create({ db: await database(), web });
+      await project.compose('up -d --wait db');
+      await sql(
+        project,
+        `create table orders (id serial primary key, note text); create user shop password 'k3Jq8vTz1m'`,
+      );
+      await sql(project, `grant all on orders, orders_id_seq to shop; ${fault}`);
+      expect((await project.paws('up . --yes')).code).toBe(0);
+
+      for (let count = 0; count < 5; count++) await fetch(`http://127.0.0.1:${port}`);
+      expect(listProblems(await project.status())).toEqual(['web containers.requests-failing']);
+      await sql(project, repair);
+      await fetch(`http://127.0.0.1:${port}`);
+      expect(listProblems(await project.status())).toEqual([]);
+    },
+  );
 
   test('a fault that shows only once counts: a refused host name, a missing script and a rejected login', async () => {
     const logging = (...lines: string[]) =>

@@ -14,6 +14,7 @@ export type FailedStatement = {
   readonly text: string;
   readonly statement: string | null;
   readonly context?: string | undefined;
+  readonly duplicateKey?: string | undefined;
 };
 
 /** Only their growth has a meaning. */
@@ -30,6 +31,14 @@ export type TableCounters = {
   readonly storage?: number | null;
 };
 
+/** The open sessions of one program. */
+export type ClientActivity = {
+  readonly address: string | null;
+  readonly application: string;
+  /** By the server's clock. */
+  readonly lastStatementAt: number;
+};
+
 export type WorkReading<Catalog = unknown> = {
   /** The session that had the error; null if it has ended. */
   readonly session: Readonly<{ role: string; application: string; address: string | null }> | null;
@@ -40,6 +49,7 @@ export type WorkReading<Catalog = unknown> = {
   readonly counters: TableCounters | null;
   /** The addresses of connected clients that lack the privilege for the operation on that table. */
   readonly deniedAddresses?: readonly string[];
+  readonly clients?: readonly ClientActivity[];
   readonly catalog: Catalog;
 };
 
@@ -51,6 +61,8 @@ export type StatementWork<Catalog = unknown> = {
   read(access: MemberAccess, target: StatementTarget, pid: string | undefined): Promise<WorkReading<Catalog>>;
   /** Pure. */
   findCause(failure: FailedStatement, reading: WorkReading<Catalog>): CatalogCause | undefined;
+  /** Whether the catalog shows that the error's cause has not been repaired since. Pure. */
+  isCauseInPlace(failure: FailedStatement, reading: WorkReading<Catalog>): boolean;
 };
 
 /** The totals of a server that counts its errors, and does not log them. */

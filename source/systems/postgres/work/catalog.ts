@@ -23,6 +23,10 @@ export type TableFacts = {
 export type Catalog = {
   /** The tables with the statement's name, in any schema and any case. */
   readonly tables: readonly TableFacts[];
+  /** The last values of the sequences that an INSERT's table owns; null if one cannot be read. */
+  readonly sequenceValues?: readonly (string | null)[];
+  /** Whether any schema has a table or a view with exactly that name. */
+  readonly hasRelation?: boolean;
   /** `scope` follows ALTER: `ROLE shop`, `DATABASE shop` or `SYSTEM`. The most specific setting is first. */
   readonly timeouts: readonly Readonly<{ setting: string; role: string | null; scope: string }>[];
 };
@@ -91,6 +95,21 @@ const deniedAddressesSql = `select host(client_addr) from pg_stat_activity, targ
     and case operation when 'other' then true when 'delete' then has_table_privilege(r.oid, t.oid, operation)
       else has_any_column_privilege(r.oid, t.oid, operation) end))`;
 
+/** query_start is null if our role may not see the session, or with track_activities off. */
+const clientsSql = `select json_build_object('address', host(client_addr), 'application', application_name,
+    'lastStatementAt', extract(epoch from max(query_start)) * 1000)
+  from pg_stat_activity where datname = current_database() and backend_type = 'client backend'
+    and application_name !~ '^paws-top' and query_start is not null
+  group by client_addr, application_name order by max(query_start) desc limit 200`;
+
+/** Reading a sequence takes the same lock as nextval(), so one that is being altered or restarted is skipped. */
+const sequenceValuesSql = `select case when has_sequence_privilege(seqrelid, 'select, usage')
+      and not exists (select from pg_locks where relation = seqrelid and mode not in ('AccessShareLock', 'RowExclusiveLock'))
+    then pg_sequence_last_value(seqrelid)::text end
+  from target, named t join pg_depend on refclassid = 'pg_class'::regclass and refobjid = t.oid and classid = refclassid
+    join pg_sequence on seqrelid = objid
+  where operation = 'insert' and is_exact and not pg_is_in_recovery() limit 10`;
+
 /** Counts the table with its partitions. A view or a function has no counters, so all tables stand in for it. */
 export const buildWorkSql = (target: StatementTarget): string => `${preamble}
 with recursive target as (select * from json_to_record(${toJsonLiteral(target)}) as target(operation text, schema text, "table" text)),
@@ -98,5 +117,6 @@ with recursive target as (select * from json_to_record(${toJsonLiteral(target)})
     where relkind in ('r', 'p', 'm') and relpersistence <> 't' and lower(relname) = lower("table") and nspname = coalesce(schema, nspname)),
   counted as (select oid from named where is_exact union select inhrelid from pg_inherits join counted on inhparent = oid)
 select (select min(relname::text) from named where is_exact) as "table", (${countersSql}) as counters,
-  array(${deniedAddressesSql}) as "deniedAddresses",
-  json_build_object('tables', array(select ${tableFactsSql} from named t limit 2), 'timeouts', array(${timeoutsSql})) as catalog`;
+  array(${deniedAddressesSql}) as "deniedAddresses", array(${clientsSql}) as clients,
+  json_build_object('tables', array(select ${tableFactsSql} from named t limit 2), 'timeouts', array(${timeoutsSql}),
+    'sequenceValues', array(${sequenceValuesSql}), 'hasRelation', exists (select from target join pg_class on relname = "table"::name)) as catalog`;

@@ -4,13 +4,13 @@ import { probeTimeoutMs } from '../../contract/diagnosis/inspection.ts';
 import type { StatementWork, WorkReading } from '../../contract/diagnosis/work.ts';
 import { inDatabase, withMonitoringClient } from '../query-once.ts';
 import { buildSessionSql, buildWorkSql, type Catalog } from './catalog.ts';
-import { findCatalogCause } from './causes.ts';
+import { findCatalogCause, isCauseInPlace } from './causes.ts';
 
 type SessionRow = {
   readonly session: (WorkReading['session'] & { readonly database: string }) | null;
   readonly databases: readonly string[];
 };
-type WorkRow = Pick<WorkReading<Catalog>, 'table' | 'counters' | 'deniedAddresses' | 'catalog'>;
+type WorkRow = Omit<WorkReading<Catalog>, 'session' | 'database'>;
 
 async function queryRow<Row>(access: Parameters<typeof withMonitoringClient>[0], sql: string): Promise<Row> {
   const [row] = await withMonitoringClient(access, probeTimeoutMs, (client) => client.query<Row>(sql));
@@ -35,4 +35,5 @@ export const statementWork: StatementWork<Catalog> = {
     return likeliest;
   },
   findCause: findCatalogCause,
+  isCauseInPlace,
 };

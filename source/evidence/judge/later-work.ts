@@ -1,0 +1,37 @@
+/** Decides from the server's view whether a client has got over the database error of its last failed request. */
+import type { ClientActivity } from '../../systems/contract/diagnosis/work.ts';
+import type { ClassifiedLog } from '../classify/classified-log.ts';
+import { hasAddress } from '../links/stack.ts';
+import type { StatementReading } from '../observe/work.ts';
+import { consolePattern, type SampledError } from './outcome.ts';
+
+/** The failed request may still roll back, or save its session, within this time. */
+const cleanUpMs = 300;
+
+/** Whether the error's cause is still in place, or the client has run no statement since. */
+export function isUnresolved(log: ClassifiedLog, { group: { last }, samples }: SampledError): boolean {
+  const sample = samples.at(-1);
+  // An invalid parameter is the fault of one request.
+  if (sample === undefined || last.isAboutParameter) return false;
+
+  // A function's statement may run with the privileges of its owner.
+  const wasDenied = last.kind === 'privilege' && !last.context && last.text.endsWith(` ${sample.table}`);
+  const isStillDenied = wasDenied && sample.deniedAddresses?.some((address) => hasAddress(log.details, address));
+  return isStillDenied || sample.isCauseInPlace || hasBeenIdle(log, sample);
+}
+
+/** A client that has closed the session with the error may have closed others, with their work. */
+function hasBeenIdle(log: ClassifiedLog, sample: StatementReading): boolean {
+  const sessions = listSessions(log, sample);
+  if (log.lastFailure === null || sample.session === null || sessions.length === 0) return false;
+
+  const endedAt = log.lastFailure.at + cleanUpMs;
+  return sessions.every(({ lastStatementAt }) => lastStatementAt <= endedAt);
+}
+
+/** Behind a proxy, a client has the address of the session that got the error. */
+function listSessions(log: ClassifiedLog, { clients = [], session }: StatementReading): readonly ClientActivity[] {
+  const programs = clients.filter(({ application }) => !consolePattern.test(application));
+  const own = programs.filter(({ address }) => hasAddress(log.details, address));
+  return own.length > 0 ? own : programs.filter(({ address }) => address === session?.address);
+}
