@@ -37,12 +37,13 @@ import {
 import type { LeadershipMover } from './leadership-mover.ts';
 import { removalArgs } from './profile/remove-services.ts';
 import { describeContainers, describeFolders, formatNames, listNames, summariseRemoval } from './take-down-text.ts';
+import { omitExternalVolumes, selectOwnVolumes } from './take-down-volumes.ts';
 
 type TakeDownQuery = Omit<ProjectQuery, 'containers' | 'env'> & {
   /** Only these services are removed, and the networks stay. */
   readonly services?: readonly string[] | undefined;
   readonly volumes?: boolean;
-  /** Volumes are deleted even if only their label shows that they are the project's. */
+  /** Without files and containers, even the volumes that seem to be a namesake's are deleted. */
   readonly allowDataLoss?: boolean;
 };
 
@@ -170,17 +171,6 @@ async function readModel(engine: ProjectEngine, launch: ProjectLaunch): Promise<
   return config && { input, profiles, config };
 }
 
-/** Without files and containers, only the included stack can be recognised. @throws StackError `precondition` */
-async function assertVolumesAreKnown(subject: Subject, labelled: readonly string[]): Promise<void> {
-  if (labelled.length === 0) return;
-  const { all, core } = await nameIncludedVolumes(subject);
-  if (labelled.every((volume) => all.includes(volume)) && core.every((volume) => labelled.includes(volume))) return;
-
-  const problem = `nothing was removed: "${subject.name}" has no containers or readable Compose files, so ${formatFullList(labelled)} may belong to another project of that name`;
-  const hint = "name the project's folder, or pass --allow-data-loss to delete that data regardless";
-  throw new StackError('precondition.foreign-project', sanitizeLine(`${problem}; ${hint}`));
-}
-
 /** A label proves little: projects in equally named folders share it, and a volume that became external keeps it. */
 async function planDeletion(
   subject: Subject,
@@ -205,10 +195,10 @@ async function planDeletion(
         'cannot tell which volumes to delete, because Compose cannot read the files; correct them, or leave out --volumes',
       );
     if (containers.length > 0) return labelled.filter((volume) => mounted.includes(volume));
-    if (!query.allowDataLoss) await assertVolumesAreKnown(subject, labelled);
-    return labelled;
+    return query.allowDataLoss ? labelled : selectOwnVolumes(subject, labelled);
   }
-  const selected = await select();
+  const candidates = await select();
+  const selected = model === null && !ownsLabel ? await omitExternalVolumes(subject, candidates) : candidates;
   // Files that were only inferred from a name must not reach a volume that another project has created.
   const volumes = isOnlyNamed(query) ? selected.filter((volume) => labelled.includes(volume)) : selected;
   const leavesToCompose = volumes.length === selected.length;
@@ -220,7 +210,7 @@ async function planDeletion(
   const kept = labelled.filter((volume) => !volumes.includes(volume));
   const why =
     model === null
-      ? "because Compose cannot read the project's files"
+      ? "which may be external or another project's; Compose cannot read the files that would tell"
       : 'which the files mark as external, or which no active service uses';
   const warning = `Keeps ${formatFullList(kept)}, ${why}.`;
   return { volumes, effects, leavesToCompose, warnings: kept.length === 0 ? [] : [sanitizeLine(warning)] };

@@ -16,6 +16,7 @@ import { loadComposeProject } from '../../../source/platform/compose/compose.ts'
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
 import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
+import { saveLastStart } from '../../../source/platform/compose/project/last-start.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
@@ -358,19 +359,38 @@ test('if Compose fails, down removes the planned containers and the networks, bu
 const included = 'theirs_etcd1 theirs_etcd2 theirs_etcd3 theirs_patroni1 theirs_redis1';
 
 test.each([
-  { volumes: 'theirs_db', code: 'precondition.foreign-project' },
-  { volumes: 'theirs_redis1 theirs_redis2', code: 'precondition.foreign-project' },
-  { volumes: `${included} theirs_db`, code: 'precondition.foreign-project' },
-  { volumes: 'theirs_db', allowDataLoss: true, code: 0, deleted: 'theirs_db' },
+  { volumes: 'theirs_db', code: 0, deleted: 'theirs_db' },
+  { volumes: 'theirs_db theirs_redis1', code: 0, deleted: 'theirs_db theirs_redis1' },
+  { volumes: `${included} theirs_db`, code: 0, deleted: included },
+  { volumes: 'theirs_db theirs_mail', remembered: ['theirs_db'], code: 0, deleted: 'theirs_db' },
+  { volumes: 'theirs_mail', remembered: ['theirs_db'], code: 0 },
+  { volumes: 'theirs_mail', remembered: ['theirs_db'], allowDataLoss: true, code: 0, deleted: 'theirs_mail' },
   { volumes: included, code: 0, deleted: included },
   { volumes: `${included} theirs_db`, hasPasswords: true, code: 0, deleted: included },
   { volumes: '', code: 0 },
-])('down --volumes without files or containers spares a namesake: %j', async (row) => {
+])('down --volumes without files or containers goes by the label, but spares an evident namesake: %j', async (row) => {
   const { volumes, allowDataLoss = false, hasPasswords, code, deleted } = row;
   mkdirSync(join(folder, 'state/paws-top/theirs'), { recursive: true });
   if (hasPasswords) writeFileSync(join(folder, 'state/paws-top/theirs/secrets.env'), 'A=b');
   const answers = { 'docker volume ls': volumes };
   const fake = fakeDocker([], [], answers);
+  if (row.remembered)
+    await saveLastStart(base(fake).env, 'theirs', {
+      files: { path: join(folder, 'deleted.yaml'), overrides: [], folder, envFiles: null },
+      profiles: [],
+      profilesOff: [],
+      services: [
+        {
+          name: 'db',
+          scale: 1,
+          declaredScale: 1,
+          createdAt: 1,
+          shellVariables: [],
+          volumes: row.remembered,
+          exit: null,
+        },
+      ],
+    });
   writeFileSync(join(folder, 'state/paws-top/theirs/secrets.env.engines'), (await fake.engine.connect()).machine.name);
   const run: RunSubprocess = (argv, options) => {
     const left = answers['docker volume ls'].split(' ').filter((volume) => !argv.includes(volume));
@@ -387,6 +407,29 @@ test.each([
       ?.join(' '),
   ).toBe(deleted);
   expect(existsSync(join(folder, 'state/paws-top/theirs/secrets.env'))).toBe(false);
+});
+
+test.each([
+  ['shared: { external: false }', ['theirs_db theirs_shared']],
+  ['shared: [ # not external', ['theirs_db theirs_shared']],
+  ['other: { external: true }', ['theirs_db theirs_shared']],
+  ['theirs_shared:\r\n\r\n# kept\r\n    external: true', ['theirs_db']],
+  ['other: { external: true, name: theirs_shared }', ['theirs_db']],
+  ['other: { external: { name: theirs_shared } }', ['theirs_db']],
+  ['shared: { external: true, name: $VOLUME }', ['theirs_db']],
+  ['shared: { external: true', []],
+])('down --volumes by name, with a broken file that declares %j, deletes %j', async (declaration, deleted) => {
+  writeFileSync(join(folder, 'compose.yaml'), `services: [\nvolumes:\n  db:\n  ${declaration}\n`);
+  const mounts = ['theirs_db', 'theirs_shared'].map((name) => ({ type: 'volume', name, destination: `/${name}` }));
+  const fake = fakeDocker([{ ...member('db'), mounts }], [], {
+    'docker volume ls': 'theirs_db\ntheirs_shared',
+    'docker volume inspect': 'db theirs_db\nshared theirs_shared',
+  });
+  const run: RunSubprocess = async (argv, options) =>
+    argv.includes('config') ? { exitCode: 15, stdout: '', stderr: 'invalid' } : fake.run(argv, options);
+  expect(await downWith({ ...fake, run }, { composeFile: null, volumes: true })).toBe(0);
+  const removals = fake.changed().filter((line) => line.includes('volume'));
+  expect(removals).toEqual(deleted.map((names) => `docker volume rm ${names}`));
 });
 
 test('the table of a take-down names services', () => {

@@ -13,7 +13,7 @@ import { observabilityProjectName } from '../../../systems/find/dashboards.ts';
 import { servicesInEveryProfile } from '../core-services.ts';
 import { formatNames, summariseRemoval } from '../take-down-text.ts';
 
-type Stack = {
+export type Stack = {
   readonly engine: ProjectEngine;
   readonly name: string;
   readonly containers: readonly ContainerDetails[];

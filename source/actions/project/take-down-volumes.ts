@@ -1,0 +1,56 @@
+/**
+ * Which volumes does a name stand for if the files cannot be used? Compose then deletes all that have the project's
+ * label (pkg/compose/down.go). So does paws-top, except for those that some evidence speaks against.
+ */
+
+import { fallbackOnStackError } from '../../base/errors.ts';
+import { isRecord, parseYamlMapping } from '../../config/yaml.ts';
+import { readTextOrNull } from '../../platform/address.ts';
+import { listComposePaths } from '../../platform/compose/compose-files.ts';
+import { readLastStart } from '../../platform/compose/project/last-start.ts';
+import { selectProject } from '../../platform/compose/project/select.ts';
+import { openEngineInventory } from '../../platform/providers.ts';
+import { nameIncludedVolumes, type Stack } from './included/take-down.ts';
+
+/** Selects the volumes of a project without containers. The others seem to be a namesake's. @throws StackError */
+export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]): Promise<readonly string[]> {
+  const lastStart = readLastStart(stack.engine.env, stack.name);
+  if (lastStart !== null)
+    return labelled.filter((volume) => lastStart.services.some(({ volumes }) => volumes.includes(volume)));
+
+  const { all, core } = await nameIncludedVolumes(stack);
+  const hasIncludedStack = core.every((volume) => labelled.includes(volume));
+  return hasIncludedStack ? labelled.filter((volume) => all.includes(volume)) : labelled;
+}
+
+/** A top-level key with its indented lines, which can be parsed despite a syntax error elsewhere. */
+const volumesSection = /^volumes:.*(?:[\r\n]+[ \t#].*)*/m;
+const externalKey = /^[^#\n]*\bexternal\b/m;
+
+/** Leaves out the volumes that the broken files mark as external, or all if that part is illegible. @throws StackError */
+export async function omitExternalVolumes(
+  { engine: { env, cli }, name, containers }: Stack,
+  volumes: readonly string[],
+): Promise<readonly string[]> {
+  if (volumes.length === 0) return [];
+  const selection = await selectProject({ project: name, containers, env }).catch(fallbackOnStackError(null));
+  if (!selection?.files) return volumes;
+
+  const inventory = await openEngineInventory(cli);
+  const namesByKey = await inventory.listVolumes(name);
+  const externalNames: unknown[] = [];
+  for (const path of listComposePaths(selection.files)) {
+    const text = readTextOrNull(path) ?? '';
+    const section = volumesSection.exec(text)?.[0] ?? text;
+    const file = parseYamlMapping(text) ?? parseYamlMapping(section);
+    if (file === null && externalKey.test(section)) return [];
+
+    for (const [key, volume] of Object.entries(file?.volumes ?? {})) {
+      if (!isRecord(volume) || !volume.external) continue;
+      // `external.name` is the older syntax. The key finds a volume whose name has variables.
+      const declaredName = isRecord(volume.external) ? volume.external.name : volume.name;
+      externalNames.push(declaredName ?? key, namesByKey.get(key));
+    }
+  }
+  return volumes.filter((volume) => !externalNames.includes(volume));
+}
