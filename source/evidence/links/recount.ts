@@ -25,6 +25,11 @@ export function createRecount(stack: LinkStack): Recount {
   const totals = new Map(stack.servers.map((server) => [server, countClients(stack.report, server)]));
   const findServer = (link: Link): Server | undefined =>
     stack.servers.find(({ system, name }) => system === link.system && name === link.member);
+  /**
+   * A rise may be a brief connection, such as an inspection's login check. If a client takes its place before the next
+   * poll, the total does not rise again. So the idle links of these servers are counted a second time.
+   */
+  const recentlyRisen = new Set<Server>();
   let dueAt = 0;
 
   async function update(link: Link, count: ReturnType<typeof createConnectionCounter>): Promise<Link> {
@@ -37,16 +42,27 @@ export function createRecount(stack: LinkStack): Recount {
   return async (report, links) => {
     if (Date.now() < dueAt) return null;
 
-    /** The state of the links that may have changed. */
-    const doubted = new Map<Server | undefined, Link['state']>();
+    const mayHaveGained = new Set<Server | undefined>(recentlyRisen);
+    const mayHaveLost = new Set<Server | undefined>();
+    recentlyRisen.clear();
     for (const [server, previous] of totals) {
       const total = countClients(report, server);
       totals.set(server, total);
-      if (total !== previous) doubted.set(server, total > previous ? 'idle' : 'connected');
+      if (total < previous) mayHaveLost.add(server);
+      if (total > previous) {
+        mayHaveGained.add(server);
+        recentlyRisen.add(server);
+      }
+    }
+    if (mayHaveGained.size + mayHaveLost.size === 0) return null;
+
+    function isDoubted(link: Link): boolean {
+      if (link.state === 'idle') return mayHaveGained.has(findServer(link));
+      return link.state === 'connected' && mayHaveLost.has(findServer(link));
     }
     const due = links
       .filter(({ kind, problem, isClientStopped }) => kind === 'application' && problem === null && !isClientStopped)
-      .filter((link) => doubted.get(findServer(link)) === link.state);
+      .filter(isDoubted);
     if (due.length === 0) return null;
 
     const localPauseMs = due.reduce((sum, { state }) => sum + (state === 'idle' ? pauseMs.idle : pauseMs.connected), 0);

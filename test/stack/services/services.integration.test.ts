@@ -213,6 +213,7 @@ if (runsLongScenarios()) {
     const session = project.exec('web', 'psql', environment.DATABASE_URL, '-c', 'select pg_sleep(8)');
     await screen.waitFor(/web .*✔ db/, 12_000);
     await session;
-    await screen.waitFor(/web .*→ db/, 12_000);
+    // The clients' pane has an arrow in every state.
+    await screen.waitFor(/web +running .*→ db/, 12_000);
   });
 }
