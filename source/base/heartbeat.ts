@@ -8,7 +8,7 @@ export type HeartbeatState = {
   readonly since: number | null;
   /** Why writes are not acknowledged, as a sentence fragment. Set before `since`, while the last write is overdue. */
   readonly why: string | null;
-  /** Set if a single test write was refused only because of its login or its key. */
+  /** Set if a single test write was refused only because of its login, its command or its key. */
   readonly isForbidden?: true;
 };
 

@@ -82,6 +82,8 @@ export type Snapshot = {
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
   /** The last single test write to each leader. Only commands without a heartbeat send them, so they are never recorded. */
   readonly testWrites?: readonly (HeartbeatState & { readonly system: SystemName })[];
+  /** The single test writes that further servers have forbidden. They say nothing about clients' writes. */
+  readonly forbiddenWrites?: readonly HeartbeatState[];
 } & BySystem<MembersOrNone>;
 
 /** With `--cluster`, any system that is left out is null, also in a recording. */

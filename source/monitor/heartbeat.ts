@@ -33,6 +33,7 @@ export function createHeartbeatController(
   let isClosed = false;
   /** The results of the single writes of `sendTestWrites`. They are reported only while there is no writer. */
   const testWrites = new Map<string, NonNullable<Snapshot['testWrites']>[number]>();
+  const forbiddenWrites = new Map<string, HeartbeatState>();
 
   async function open(load: NonNullable<HeartbeatOptions['open']>): Promise<Heartbeat> {
     const openHeartbeat = await load();
@@ -67,8 +68,12 @@ export function createHeartbeatController(
       if (targets.length > 0 && options.open !== null) opening ??= open(options.open);
       opened?.setMembers(targets);
     },
-    read: (): Pick<Snapshot, 'heartbeat' | 'testWrites'> => {
-      if (opened === null) return testWrites.size === 0 ? {} : { testWrites: [...testWrites.values()] };
+    read: (): Pick<Snapshot, 'heartbeat' | 'testWrites' | 'forbiddenWrites'> => {
+      if (opened === null)
+        return {
+          ...(testWrites.size > 0 && { testWrites: [...testWrites.values()] }),
+          ...(forbiddenWrites.size > 0 && { forbiddenWrites: [...forbiddenWrites.values()] }),
+        };
       const heartbeat = opened.read();
       return Object.keys(heartbeat).length === 0 ? {} : { heartbeat };
     },
@@ -84,10 +89,15 @@ export function createHeartbeatController(
       async function writeTo(target: MemberAccess): Promise<void> {
         const { system, name } = target.member;
         const state = await sendWrite(target);
-        // The login needs permission to write only where the heartbeat writes too.
-        if (state?.isForbidden && !mainTargets.includes(target)) return;
         // If a write could not be sent, keep the result of the previous one, which may be a failure.
-        if (state !== null) testWrites.set(`${system} ${name}`, { ...state, system });
+        if (state === null) return;
+
+        const key = `${system} ${name}`;
+        testWrites.delete(key);
+        forbiddenWrites.delete(key);
+        // The login needs permission to write only where the heartbeat writes too.
+        if (state.isForbidden && !mainTargets.includes(target)) forbiddenWrites.set(key, state);
+        else testWrites.set(key, { ...state, system });
       }
       await Promise.all(targets.map(writeTo));
     },

@@ -54,7 +54,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...(project && { project }),
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
     ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed.map(withErrorCode) }),
-    ...('at' in evidence ? { evidence } : {}),
+    ...('at' in evidence ? { evidence: { ...evidence, unchecked: listUnchecked(snapshot) } } : {}),
     ...(multiClusterSystems.length === 0 ? {} : { clusters: clusterReports }),
     ...buildRecordBySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
   };
@@ -73,6 +73,11 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     withContext(withLocatedSettings(withRestart(finding, snapshot), snapshot), snapshot),
   );
   return addHostRows({ ...result, verdict: { ...verdict, reasons: attributeToStop(linked, snapshot) } }, snapshot);
+}
+
+function listUnchecked({ evidence, forbiddenWrites = [] }: Snapshot): readonly string[] {
+  const writes = forbiddenWrites.map(({ member, why }) => sanitizeLine(`whether ${member} accepts writes: ${why}`));
+  return [...writes.sort(), ...(evidence?.unchecked ?? [])];
 }
 
 /** A member that refuses only paws-top is not down, but out of our reach. */

@@ -88,12 +88,12 @@ test('one of several standalone Redis servers that is full is reported without a
   ]);
 });
 
-/** Sends test writes that are all forbidden. Returns the members that got one, and those that the verdict blames. */
+/** Sends test writes that are all forbidden. Returns the members that got one, those that are blamed, and what is not checked. */
 async function sendForbiddenWrites(system: 'postgres' | 'redis', snapshot: Snapshot, cluster?: string) {
   const written: string[] = [];
   async function send({ member: { name } }: MemberAccess): Promise<HeartbeatState> {
     written.push(name);
-    return { member: name, since: snapshot.at, why: null, isForbidden: true };
+    return { member: name, since: snapshot.at, why: 'denied', isForbidden: true };
   }
   const options = { open: null, loadTestWrite: async () => send, writesToAnyStack: true };
   const controller = createHeartbeatController(
@@ -105,13 +105,23 @@ async function sendForbiddenWrites(system: 'postgres' | 'redis', snapshot: Snaps
   const stack = { access } as unknown as DiscoveredStack;
   controller.follow(stack, stack);
   await controller.sendTestWrites(assessSnapshot(snapshot), cluster);
-  const { reasons } = assessSnapshot({ ...snapshot, ...controller.read() }).verdict;
-  return { written, blamed: reasons.map(({ member }) => member) };
+  const evidence = { at: snapshot.at, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons: [] };
+  const report = assessSnapshot({ ...snapshot, evidence, ...controller.read() });
+  return { written, blamed: report.verdict.reasons.map(({ member }) => member), unchecked: report.evidence?.unchecked };
 }
 
-test('a forbidden test write counts only on the leader of the first cluster', async () => {
-  expect(await sendForbiddenWrites('postgres', databases)).toEqual({ written: ['a', 'users'], blamed: ['a'] });
-  expect(await sendForbiddenWrites('redis', caches)).toEqual({ written: redisNames, blamed: [] });
+test('a forbidden test write counts on the leader of the first cluster, and is listed as not checked elsewhere', async () => {
+  const naming = (name: string) => expect.stringMatching(`${name} .*denied`);
+  expect(await sendForbiddenWrites('postgres', databases)).toEqual({
+    written: ['a', 'users'],
+    blamed: ['a'],
+    unchecked: [naming('users')],
+  });
+  expect(await sendForbiddenWrites('redis', caches)).toEqual({
+    written: redisNames,
+    blamed: [],
+    unchecked: redisNames.map(naming),
+  });
 });
 
 const withCache = withChanges(

@@ -25,6 +25,7 @@ test.each(['patroni', 'redis', 'sentinel'])(
 test.each([
   ['NOPERM', true],
   ['MOVED', true],
+  ["ERR unknown command 'set'", true],
   ['NOREPLICAS', undefined],
 ])('a test write that Redis answers with %s is forbidden: %s', async (error, isForbidden) => {
   const { port } = await startServer((socket) =>

@@ -68,7 +68,8 @@ export const openRedisWriteTest: OpenWriteTest = (access) => {
       if (reply === 'OK') return { outcome: 'acked' };
 
       // A shard that was not recognised as one answers MOVED, because it takes only the keys of its slots.
-      const isForbidden = /^(NOPERM|MOVED)/.test(errorMessageOf(reply));
+      // A command that `rename-command` has renamed or disabled is unknown.
+      const isForbidden = /^(NOPERM|MOVED|ERR unknown command)/.test(errorMessageOf(reply));
       return { ...classifyRedisWriteError(reply), ...(isForbidden && { isForbidden }) };
     },
     close: () => client.close(),
