@@ -14,9 +14,16 @@ import type { ErrorCollector } from './classify/collector.ts';
 import type { ErrorGroup } from './classify/error-list.ts';
 import type { Inspections } from './inspect.ts';
 import { findFailingCommands, mayCommandFail, minCommandFailures } from './judge/commands.ts';
-import { isUnresolved } from './judge/later-work.ts';
-import { describeCause, isUndecided, judgeOutcome, type OutcomeInput, type SampledError } from './judge/outcome.ts';
-import { findWait, judgeRefusals, judgeRequests, judgeWait, type Period } from './judge/symptoms.ts';
+import { listUnresolvedErrors } from './judge/later-work.ts';
+import { describeCause, isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts';
+import {
+  findWait,
+  hasFailedRepeatedly,
+  judgeRefusals,
+  judgeRequests,
+  judgeWait,
+  type Period,
+} from './judge/symptoms.ts';
 import { findLeaderOf } from './leaders.ts';
 import { hasAddress } from './links/stack.ts';
 import type { ServiceObserver } from './observe/services.ts';
@@ -113,20 +120,16 @@ export class OutcomeWatch {
   }
 
   #judgeRequests(log: ClassifiedLog, period: Period, changedAt: number): Finding | null {
-    const errors = this.#listLastErrors(log);
-    const unresolved = errors.filter((error) => isUnresolved(log, error));
+    const groups = this.#collector.listLastErrors(log);
+    const errors = groups.map((group) => ({ group, samples: this.#statements.get(group)?.samples ?? [] }));
+    const unresolved = listUnresolvedErrors(log, errors);
     const finding = judgeRequests(log, period, changedAt, unresolved.length > 0);
-    const cause = unresolved.map(describeCause).find((described) => described !== undefined);
+    const confirmed = unresolved.find(({ samples }) => samples.at(-1)?.isCauseInPlace);
+    const cause = confirmed && describeCause(confirmed);
     if (finding === null || cause === undefined) return finding;
 
-    const evidence = [...(finding.evidence ?? []), cause.text];
+    const evidence = [cause.text, ...(finding.evidence ?? [])];
     return { ...finding, evidence, fix: `${cause.fix}\nThen repeat the request.` };
-  }
-
-  #listLastErrors(log: ClassifiedLog): readonly SampledError[] {
-    return this.#collector
-      .listLastErrors(log)
-      .map((group) => ({ group, samples: this.#statements.get(group)?.samples ?? [] }));
   }
 
   #listCounts(member: string): CommandSeries['samples'] {
@@ -165,7 +168,8 @@ export class OutcomeWatch {
   /** The queries take turns, so that they need only one connection. */
   async #observeStatements(context: Context): Promise<void> {
     const recurring = this.#collector.listRecurring().toSorted((a, b) => b.count - a.count);
-    this.#stopped = new Set(this.#listRunningClients().flatMap((log) => this.#collector.listLastErrors(log)));
+    const failing = this.#listRunningClients().filter(hasFailedRepeatedly);
+    this.#stopped = new Set(failing.flatMap((log) => this.#collector.listLastErrors(log)));
     const groups = [...recurring, ...this.#stopped].filter(isAboutWork).slice(0, maxStatements);
     this.#statements = new Map(groups.map((group) => [group, this.#statements.get(group) ?? new Series()]));
     for (const [group, series] of this.#statements) {

@@ -152,7 +152,7 @@ function findTwin(client: ErrorGroup, ofServers: readonly ErrorGroup[]): ErrorGr
   return candidates.sort((a, b) => distance(b) - distance(a)).at(-1);
 }
 
-function isSameError(server: ErrorGroup, client: ErrorGroup): boolean {
+export function isSameError(server: ErrorGroup, client: ErrorGroup): boolean {
   // Only one of the two may have logged the SQLSTATE.
   const isUnclassified =
     server.origin.side === 'server' && [server, client].some(({ last }) => last.kind === 'unknown');

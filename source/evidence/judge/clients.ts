@@ -217,7 +217,7 @@ function listUnresolved(errors: readonly ErrorRow[], context: ClientContext): re
 function withLastCause(symptom: Finding, errors: readonly ErrorRow[], context: ClientContext): Finding {
   const error = listUnresolved(errors, context).find(({ client }) => client === symptom.member);
   const fix = error && findFix(error, context);
-  if (error === undefined || !fix || symptom.code === 'containers.client-waiting') return symptom;
+  if (error === undefined || !fix || symptom.fix || symptom.code === 'containers.client-waiting') return symptom;
   return { ...symptom, evidence: [quoteError(error, context)], fix: `${fix}\nThen repeat the request.` };
 }
 

@@ -1,6 +1,8 @@
 /** Decides from the server's view whether a client has got over the database error of its last failed request. */
+
 import type { ClientActivity } from '../../systems/contract/diagnosis/work.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
+import { isSameError } from '../classify/error-list.ts';
 import { hasAddress } from '../links/stack.ts';
 import type { StatementReading } from '../observe/work.ts';
 import { consolePattern, type SampledError } from './outcome.ts';
@@ -8,8 +10,17 @@ import { consolePattern, type SampledError } from './outcome.ts';
 /** The failed request may still roll back, or save its session, within this time. */
 const cleanUpMs = 300;
 
+/** `errors` are all that were logged with the client's last failed request, also those of other clients. */
+export function listUnresolvedErrors(log: ClassifiedLog, errors: readonly SampledError[]): readonly SampledError[] {
+  const logged = errors.filter(({ group }) => group.origin.container === log.details.container.name);
+  const isOwn = ({ group, samples }: SampledError): boolean =>
+    hasAddress(log.details, samples.at(-1)?.session?.address ?? null) ||
+    logged.some((error) => isSameError(group, error.group));
+  return errors.filter((error) => isOwn(error) && isUnresolved(log, error));
+}
+
 /** Whether the error's cause is still in place, or the client has run no statement since. */
-export function isUnresolved(log: ClassifiedLog, { group: { last }, samples }: SampledError): boolean {
+function isUnresolved(log: ClassifiedLog, { group: { last }, samples }: SampledError): boolean {
   const sample = samples.at(-1);
   // An invalid parameter is the fault of one request.
   if (sample === undefined || last.isAboutParameter) return false;

@@ -35,6 +35,11 @@ const findStartedAt = ({ details, source }: ClassifiedLog): number =>
 const quote = ({ name, redact }: ClassifiedLog, text: string): string =>
   `${name} logs: ${clip(redact(sanitizeLine(text)), 300)}`;
 
+export function hasFailedRepeatedly(log: ClassifiedLog): boolean {
+  const sinceStart = log.responses.filter(({ at }) => at > findStartedAt(log));
+  return sumResponses(sinceStart, 'failed') >= minFailedRequests;
+}
+
 /**
  * Failed requests are over when one succeeds. If they have only stopped, they remain the last known result, which is
  * a note once a service has restarted or reloaded (at `changedAt`), because that may have been the repair.

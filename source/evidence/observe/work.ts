@@ -53,7 +53,7 @@ export async function readStatementWork(
   pid: string | undefined,
 ): Promise<StatementReading> {
   const work = await load();
-  const target = findStatementTarget(failure);
+  const target = { ...findStatementTarget(failure), hasDuplicateKey: failure.duplicateKey !== undefined };
   const reading = await work.read(access, target, pid);
   const { catalog: _, ...counted } = reading;
   return {

@@ -61,7 +61,7 @@ test.for<[string, string, Parameters<typeof recordFailures>[1]]>([
 });
 
 test.for([
-  ['column "total" does not exist', 'select id, total from orders', true],
+  ['column "total" does not exist', '\n select id, total from orders where id in ($1, $2) order by id, note', true],
   ['column "note" does not exist', 'select note from orders', false],
   ['column orders.total does not exist', 'select orders.total from orders join stock using (id)', true],
   ['column "total" does not exist', 'select total from orders join stock using (id)', false],
@@ -87,6 +87,16 @@ test.for([
     expect(verdict).toMatchObject({ level, reasons: [{ code, fix: expect.stringMatching(/grant/i) }] });
   },
 );
+
+test("another client's error at the same time says nothing about the failed requests", async () => {
+  const recording = recordFailures('column "total" does not exist', ({ web, db }, at) =>
+    sessions(client(db, at), client(web, at)),
+  );
+  expect((await replay(recording)).verdict.level).toBe('degraded');
+
+  const logs = JSON.parse(JSON.stringify(recording.logs).replace(/pq: column \S+ does not exist/g, 'smtp: no route'));
+  expect((await replay({ ...recording, logs })).verdict.level).toBe('ok');
+});
 
 test('an error in logfmt keeps its wording', () => {
   expect(summarizeError(toLine('cannot execute INSERT in a read-only transaction'))).toBe(

@@ -7,6 +7,8 @@ export type StatementTarget = {
   readonly operation: 'insert' | 'update' | 'delete' | 'select' | 'other';
   readonly schema: string | null;
   readonly table: string | null;
+  /** Its error may be due to one of the table's sequences. */
+  readonly hasDuplicateKey?: boolean;
 };
 
 /** An error in a server's log. Not redacted. */

@@ -1,4 +1,4 @@
-/** The queries about a failing statement. They need no privileges, and neither read nor lock an application's table. */
+/** The queries about a failing statement. They work with any role, and neither read nor lock an application's table. */
 import type { StatementTarget } from '../../contract/diagnosis/work.ts';
 import { toJsonLiteral } from '../probes/sections.ts';
 
@@ -23,7 +23,7 @@ export type TableFacts = {
 export type Catalog = {
   /** The tables with the statement's name, in any schema and any case. */
   readonly tables: readonly TableFacts[];
-  /** The last values of the sequences that an INSERT's table owns; null if one cannot be read. */
+  /** After a duplicate key, the last values of the table's sequences; null if one cannot be read. */
   readonly sequenceValues?: readonly (string | null)[];
   /** Whether any schema has a table or a view with exactly that name. */
   readonly hasRelation?: boolean;
@@ -108,11 +108,11 @@ const sequenceValuesSql = `select case when has_sequence_privilege(seqrelid, 'se
     then pg_sequence_last_value(seqrelid)::text end
   from target, named t join pg_depend on refclassid = 'pg_class'::regclass and refobjid = t.oid and classid = refclassid
     join pg_sequence on seqrelid = objid
-  where operation = 'insert' and is_exact and not pg_is_in_recovery() limit 10`;
+  where "hasDuplicateKey" and is_exact and not pg_is_in_recovery() limit 10`;
 
 /** Counts the table with its partitions. A view or a function has no counters, so all tables stand in for it. */
 export const buildWorkSql = (target: StatementTarget): string => `${preamble}
-with recursive target as (select * from json_to_record(${toJsonLiteral(target)}) as target(operation text, schema text, "table" text)),
+with recursive target as (select * from json_to_record(${toJsonLiteral(target)}) as target(operation text, schema text, "table" text, "hasDuplicateKey" boolean)),
   named as (select c.oid, relname, nspname, relname = "table" as is_exact from target, pg_class c join pg_namespace n on n.oid = relnamespace
     where relkind in ('r', 'p', 'm') and relpersistence <> 't' and lower(relname) = lower("table") and nspname = coalesce(schema, nspname)),
   counted as (select oid from named where is_exact union select inhrelid from pg_inherits join counted on inhparent = oid)

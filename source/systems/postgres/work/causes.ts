@@ -1,7 +1,7 @@
 /** Finds in the catalog why a statement fails. No fix here changes a row, or lifts a rule that the rows must meet. */
 
 import { formatList } from '../../../base/format.ts';
-import { findStatementTarget, isLeftToDefault } from '../../advice/client-errors/statement-target.ts';
+import { findStatementTarget, isLeftToDefault, listTargets } from '../../advice/client-errors/statement-target.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import type { CatalogCause, FailedStatement, WorkReading } from '../../contract/diagnosis/work.ts';
 import type { Catalog, TableFacts } from './catalog.ts';
@@ -197,8 +197,11 @@ function isColumnMissing({ text, statement, context }: FailedStatement, table: T
   if (match === null || context) return false;
 
   const [, qualifier, column, relation] = match;
-  // The column may belong to any other table of the statement.
-  const hasOneTable = !/\b(?:join|using)\b|\bfrom\b.*,|.\bselect\b|\bset\b.*\bfrom\b/is.test(statement ?? '');
-  const isOfTable = (relation ?? qualifier) === table.name || hasOneTable;
+  const isOfTable = (relation ?? qualifier) === table.name || hasOneTable(statement ?? '');
   return isOfTable && !table.columns.some(({ name }) => name === column);
+}
+
+function hasOneTable(statement: string): boolean {
+  const fromClause = /\bfrom\b.*?(?:\b(?:where|group|order|limit|returning)\b|$)/is.exec(statement)?.[0] ?? '';
+  return listTargets(statement).length === 1 && !/[,(]|\b(?:join|using)\b/i.test(fromClause);
 }
