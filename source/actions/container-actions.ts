@@ -135,6 +135,10 @@ export const containerActions: readonly Action[] = [
     description: 'Starts the container and waits until it is healthy.',
     danger: 'safe',
     unavailable: createContainerStateCheck(['exited', 'created', 'dead']),
+    async changes({ dependencies, targets }) {
+      const { describeStarts } = await import('../guard/ignored-data.ts');
+      return describeStarts(dependencies, targets.map(targetContainerName));
+    },
     ...resumingAction('start', 'started'),
   },
   {

@@ -6,7 +6,7 @@
 
 import { StackError } from '../base/errors.ts';
 import { formatList } from '../base/format.ts';
-import type { GuardAnswer, Harm } from '../model/guard.ts';
+import type { GuardAnswer, Harm, StackChange } from '../model/guard.ts';
 import { cancelChoice, cancelledMessage, refusedPreview } from '../systems/contract/actions/preview.ts';
 import type { Action, ActionChoice, ActionContext, ActionPreview } from '../systems/contract/actions/types.ts';
 
@@ -16,6 +16,9 @@ const listHarms = ({ dangers }: GuardAnswer): readonly Harm[] => [...new Set(dan
 const formatChoiceId = (choice: string, harms: readonly Harm[]): string =>
   [choice, ...harms.map((harm) => `allow-${harm}`)].join('+');
 
+const isEmpty = ({ containers, dangers = [], warnings = [] }: StackChange): boolean =>
+  containers.length + dangers.length + warnings.length === 0;
+
 export function guardAction(action: Action): Action {
   const { changes } = action;
   if (changes === undefined) return action;
@@ -23,8 +26,7 @@ export function guardAction(action: Action): Action {
   async function askGuard(context: ActionContext, choices: readonly string[]): Promise<readonly GuardAnswer[]> {
     const { dependencies, stackState } = context;
     const planned = await Promise.all(choices.map(async (id) => (await changes?.(context, id)) ?? []));
-    if (planned.flat().every(({ containers, dangers = [] }) => containers.length + dangers.length === 0))
-      return planned.map(() => ({ dangers: [], warnings: [] }));
+    if (planned.flat().every(isEmpty)) return planned.map(() => ({ dangers: [], warnings: [] }));
 
     const [{ guardChanges }, { readStackStorage }, containers, access] = await Promise.all([
       import('../guard/guard.ts'),

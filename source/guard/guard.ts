@@ -73,7 +73,7 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
       dataLoss(`${storage[container]?.name} would be removed for good, because it was started with --rm`),
     );
 
-  remarks.push(...(stackChange.dangers ?? []));
+  remarks.push(...(stackChange.dangers ?? []), ...(stackChange.warnings ?? []).map(warning));
   remarks.push(...changes.flatMap((change) => assessStores(change, storage[change.container])));
 
   const removed = changes.filter(({ disruption }) => disruption === 'remove').map(({ container }) => container);

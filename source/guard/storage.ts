@@ -119,8 +119,8 @@ async function readMemberData(
   if (running) return { ...predicted, files: running.files, areFilesCertain: true };
 
   // A file may have been edited since the server started, so it does not show what the server writes.
-  const stored = source === null ? undefined : await rules.findFiles?.(member, setup).catch(fallbackOnStackError(null));
-  const isUnconfirmed = stored === null && nextStart.outcome === 'kept';
+  const stored = await rules.findFiles?.(member, setup).catch(fallbackOnStackError(null));
+  const isUnconfirmed = stored === null && source !== null && nextStart.outcome === 'kept';
   return {
     ...predicted,
     nextStart: isUnconfirmed ? unconfirmedFile : nextStart,

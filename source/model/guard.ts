@@ -75,6 +75,8 @@ export type StackChange = {
   readonly containers: readonly ContainerChange[];
   /** What the start of a server would destroy. It may have no container yet. */
   readonly dangers?: readonly Danger[];
+  /** What could not be checked about such a start. */
+  readonly warnings?: readonly string[];
   /** A leader among them hands its role over first, if another member can take it. */
   readonly switchesOverFirst?: boolean;
   /** A system is also asked to change its leader, so any member may have that role by the time it is hit. */

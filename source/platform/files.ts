@@ -1,7 +1,14 @@
 import type { TarHeader } from './tar.ts';
 
 /** A file with the beginning of its content, or a folder. */
-export type FileEntry = TarHeader & { readonly head: Buffer; readonly isEmpty: boolean };
+export type FileEntry = TarHeader & {
+  readonly head: Buffer;
+  readonly isEmpty: boolean;
+  /** `head` is all of the file. */
+  readonly isWhole: boolean;
+  /** In epoch ms, rounded to a second. */
+  readonly modifiedAt: number;
+};
 
 /** A file at `subpath` of the volume or the host's folder `source`, which a container mounts at `target`. */
 export type StoredFile = Readonly<Record<'type' | 'source' | 'subpath' | 'target', string>>;
@@ -10,11 +17,15 @@ export type HelperImage = { readonly id: string; readonly volumes: readonly stri
 /** Looks at files without running a program, so the container may be stopped. Each call throws StackError. */
 export type FileInspector = {
   /** Follows symbolic links, and returns null if the path is missing. It cannot see into a tmpfs, /dev, /proc or /sys. */
-  readEntry(containerId: string, path: string): Promise<FileEntry | null>;
+  readEntry(containerId: string, path: string, maxBytes?: number): Promise<FileEntry | null>;
   /** Returns those of the paths that an image has. It creates a container, and removes it without starting it. */
   findInImage(imageId: string, paths: readonly string[]): Promise<readonly string[]>;
-  /** Like `readEntry`, through such a container. It fails if a volume or a mounted folder does not exist. */
-  readInStorage(image: HelperImage, files: readonly StoredFile[]): Promise<readonly (FileEntry | null)[]>;
+  /** Like `readEntry`, through such a container. A string is a path in the image. If a mount's source is missing, all are null. */
+  readInStorage(
+    image: HelperImage,
+    files: readonly (StoredFile | string)[],
+    maxBytes: number,
+  ): Promise<readonly (FileEntry | null)[]>;
   /** Returns the engine's processor, such as `amd64`. */
   readArchitecture(): Promise<string>;
 };

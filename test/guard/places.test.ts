@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { assertNoDangers } from '../../source/actions/project/guard.ts';
-import { findIgnoredData } from '../../source/actions/project/ignored-data.ts';
 import { describeReplacement } from '../../source/actions/project/next-container.ts';
+import { checkPlannedStart } from '../../source/actions/project/planned-start.ts';
 import { findDataInUse } from '../../source/actions/project/shared-data.ts';
+import { StackError } from '../../source/base/errors.ts';
 import { describeRefusal, guardChanges } from '../../source/guard/guard.ts';
 import { readStackStorage, toMemberData } from '../../source/guard/storage.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
@@ -16,6 +17,7 @@ import type { ResolvedLaunchService } from '../../source/platform/compose/projec
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { describeEngineStorage } from '../../source/platform/docker/storage.ts';
+import type { FileInspector } from '../../source/platform/files.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { patroniDataRules } from '../../source/systems/patroni/data.ts';
 import { postgresDataRules } from '../../source/systems/postgres/data.ts';
@@ -98,7 +100,26 @@ function define(server: Server): ResolvedLaunchService {
   } as unknown as ResolvedLaunchService;
 }
 
+/** The content of each file in /data. A later one is newer, and one that ends with … is too long to read. */
+type Stored = Record<string, string>;
+const snapshotOf = (records: string): string => `REDIS0012\xfe\0\xfb\x01\0${records}\xffchecksum`;
+const withKey = { 'dump.rdb': snapshotOf('\0\x01a\x01b') };
+
+function inspectFiles(stored: Stored): FileInspector {
+  function read(name: string) {
+    const text = stored[name];
+    if (text === undefined) return null;
+    const modifiedAt = Object.keys(stored).indexOf(name) * 1_000;
+    return { kind: 'file', head: Buffer.from(text, 'latin1'), isWhole: !text.endsWith('…'), modifiedAt };
+  }
+  return {
+    readEntry: async (_: string, path: string) => read(path.replace(/^\/data\/(b\/)?/, '')),
+    readInStorage: async (_: unknown, files: { subpath: string }[]) => files.map(({ subpath }) => read(subpath)),
+  } as unknown as FileInspector;
+}
+
 const platform = {
+  openFiles: async () => inspectFiles({ ...withKey, 'appendonly.aof': '' }),
   local: true,
   isFolderEmpty: async (_: string, path: string) => path.endsWith('/new'),
   readFile: async (_: string, path: string) => (path.endsWith('entrypoint.sh') ? '# --dir stays\nexec "$@"' : null),
@@ -350,7 +371,7 @@ test.each<[Server, string, string]>([
   [{ ...withLog, reports: {} }, 'appendonly.aof', 'danger'],
   [{ ...withLog, reports: { appendonly: 'yes' } }, '', 'safe'],
 ])('a replacement or removal of %j, with "%s" on disk: %s', async (server, file, expected) => {
-  vi.spyOn(platform, 'isFolderEmpty').mockImplementation(async (_, path) => !['/data', `/data/${file}`].includes(path));
+  vi.spyOn(platform, 'openFiles').mockResolvedValue(inspectFiles({ [file]: withKey['dump.rdb'] }));
   expect(await judgeEdit(server, {})).toBe(expected);
   expect(await judge(server, { disruption: 'remove' })).toBe(expected);
 });
@@ -405,20 +426,66 @@ test.each<[Server, number]>([
   expect(doubts).toHaveLength(1 - count);
 });
 
-const withKey = { 'dump.rdb': 'fe00fb01000001610162ff0000000000000000' };
+const withoutKeys = { 'dump.rdb': 'REDIS0012\xff\xfe\0\xfb\0\0\0\0\0' };
+const setTo = (value: string, command = 'set'): string => `\r\n${command}\r\n$1\r\na\r\n$1\r\n${value}\r\n`;
+const logOf = (base: string, commands: string): Stored => ({
+  'appendonlydir/appendonly.aof.manifest': 'file base seq 1 type b\nfile incr seq 1 type i\n',
+  'appendonlydir/base': base,
+  'appendonlydir/incr': commands,
+});
 
-test.each<[string, Server, Record<string, string>, boolean]>([
-  ['keys', withLog, withKey, true],
-  ['no keys', withLog, { 'dump.rdb': 'fffe00fb0000000000' }, false],
-  ['a manifest', withLog, { ...withKey, 'appendonlydir/appendonly.aof.manifest': '' }, false],
-  ['the log of Redis 6', withLog, { ...withKey, 'appendonly.aof': '' }, false],
-  ['a master', redisWith('appendonly yes\nreplicaof main 6379'), withKey, false],
-  ['snapshots alone', redis, withKey, false],
-])('the start of a removed Redis with %s', async (_, server, stored, isRefused) => {
-  const toEntry = (hex?: string) => (hex === undefined ? null : { head: Buffer.from(hex, 'hex') });
-  const readInStorage = async (_image: unknown, files: { subpath: string }[]) =>
-    files.map(({ subpath }) => toEntry(stored[subpath]));
-  const engine = { ...platform, openFiles: async () => ({ readInStorage }) } as unknown as Platform;
-  const danger = await findIgnoredData(engine, define(server), { container: 'next', kind: 'create', outcome: 'runs' });
-  expect(danger !== null).toBe(isRefused);
+async function judgeStart(server: Server, awaitsBuild = false): Promise<string> {
+  const change = { container: 'next', kind: 'create', outcome: 'runs' } as const;
+  const { dangers, warnings } = await checkPlannedStart(platform, define(server), change, { awaitsBuild });
+  return [...dangers.map(() => 'danger'), ...warnings.map(() => 'warning')].join() || 'safe';
+}
+
+test.each<[string, string, Server, Stored]>([
+  ['keys', 'danger', withLog, withKey],
+  ['no keys', 'safe', withLog, withoutKeys],
+  ['a long snapshot', 'danger', withLog, { 'dump.rdb': 'REDIS0012…' }],
+  ['a newer log', 'safe', withLog, { ...withKey, ...logOf('', '') }],
+  ['the log of Redis 6', 'safe', withLog, { ...withKey, 'appendonly.aof': '' }],
+  ['a stale log of Redis 6', 'danger', withLog, { 'appendonly.aof': '', ...withKey }],
+  ['an older log that begins with the key', 'safe', withLog, { ...logOf(withKey['dump.rdb'], ''), ...withKey }],
+  ['an older log that sets the key', 'safe', withLog, { ...logOf('', setTo('b')), ...withKey }],
+  ['an older log of another key', 'danger', withLog, { ...logOf('', '$2\r\nab\r\n'), ...withKey }],
+  ['an older log of another value', 'danger', withLog, { ...logOf('', setTo('c')), ...withKey }],
+  ['an older log that computes the value', 'safe', withLog, { ...logOf('', setTo('c', 'MODULE.SET')), ...withKey }],
+  ['a long older log', 'warning', withLog, { ...logOf('', '…'), ...withKey }],
+  ['an unknown type', 'warning', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\x63\x01a') }],
+  ['a name that is cut off', 'warning', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\0\x14a') }],
+  [
+    'a compressible name',
+    'warning',
+    withLog,
+    { ...logOf('', ''), 'dump.rdb': snapshotOf(`\0\x20${'a'.repeat(32)}\0`) },
+  ],
+  ['a master', 'safe', redisWith('appendonly yes\nreplicaof main 6379'), withKey],
+  ['snapshots alone', 'safe', redis, withKey],
+  ['unreadable settings', 'warning', unreadable, withKey],
+  ['unreadable settings and no data', 'safe', unreadable, {}],
+])('the start of a removed Redis with %s: %s', async (_, expected, server, stored) => {
+  vi.spyOn(platform, 'openFiles').mockResolvedValue(inspectFiles(stored));
+  expect(await judgeStart(server)).toBe(expected);
+});
+
+test('a start that cannot be checked says so', async () => {
+  expect(await judgeStart(withLog, true)).toBe('warning');
+  vi.spyOn(platform, 'openFiles').mockRejectedValue(new StackError('timeout.condition', 'no answer'));
+  expect(await judgeStart(withLog)).toBe('warning');
+  expect(await judgeStart(redis)).toBe('safe');
+});
+
+test.each<[string, string, Stored]>([
+  ['', 'danger', withKey],
+  ['', 'safe', withoutKeys],
+  ['', 'safe', {}],
+  [' --replicaof main 6379', 'safe', withKey],
+])('appendonly for a stopped redis-server%s is %s with %j', async (options, expected, stored) => {
+  vi.spyOn(platform, 'openFiles').mockResolvedValue(inspectFiles(stored));
+  const command = `redis-server${options}`;
+  expect(await judgeEdit({ ...redis, command, isStopped: true }, { command: `${command} --appendonly yes` })).toBe(
+    expected,
+  );
 });

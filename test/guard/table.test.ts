@@ -226,7 +226,11 @@ describe('actions', async () => {
       'stack.apply',
       'stack.reset-variables',
     ];
-    expect(guarded.sort()).toEqual([...Object.keys(whenLost), ...planned, ...withoutData, ...wiping].sort());
+    // append-only.integration.test.ts tries this one.
+    const starting = ['container.start'];
+    expect(guarded.sort()).toEqual(
+      [...Object.keys(whenLost), ...planned, ...starting, ...withoutData, ...wiping].sort(),
+    );
 
     // These replace or end what the user names, by their purpose.
     const destructive = catalogue.filter(({ danger, changes }) => danger === 'destroys' && changes === undefined);

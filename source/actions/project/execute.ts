@@ -125,7 +125,10 @@ async function passesGuard(current: PreparedChange, confirmed: PreparedChange, e
 
   const shown = listRemarks(await ask(confirmed));
   const unseen = listRemarks({ dangers, warnings }).filter((text) => !shown.includes(text));
-  if (!isUnattended) return unseen.length === 0;
+  // A build may only give another reason for a doubt that was shown, and a new plan could not show that one either.
+  const withoutReason = (text: string): string => text.replace(/^(cannot tell [^:]+):.*/, '$1');
+  const known = shown.map(withoutReason);
+  if (!isUnattended && unseen.some((text) => !known.includes(withoutReason(text)))) return false;
   for (const text of unseen) progress.note(text);
   return true;
 }

@@ -13,9 +13,9 @@ import type { ActionDependencies } from '../../systems/contract/actions/types.ts
 import { labelConfiguredMembers, loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { attachProcessLists, runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import { findIgnoredData } from './ignored-data.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import { describeReplacement } from './next-container.ts';
+import { checkPlannedStart } from './planned-start.ts';
 import type { PreparedChange } from './prepare.ts';
 import type { ProfilePlan } from './profile/plan.ts';
 import { findDeparting } from './profile/remove-services.ts';
@@ -34,22 +34,30 @@ const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' 
 export async function describeToGuard({ plan, services, request, engine }: PreparedChange): Promise<StackChange> {
   const containers: ContainerChange[] = [];
   const dangers: Danger[] = [];
+  const warnings: string[] = [];
+  const built = plan.calls.filter(({ step }) => step === 'build').flatMap((call) => call.services);
+  const builtImages = services
+    .filter(({ declared }) => built.includes(declared.name))
+    .map(({ imageName }) => imageName);
   for (const change of plan.changes) {
     const { container, kind, service: name } = change;
     const service = services.find(({ declared }) => declared.name === name);
-    const danger =
-      service && (await findIgnoredData(engine.platform, service, change).catch(fallbackOnStackError(null)));
-    if (danger) dangers.push(danger);
+    const renewal = { ...request, awaitsBuild: builtImages.includes(service?.imageName ?? '') };
+    if (service) {
+      const answer = await checkPlannedStart(engine.platform, service, change, renewal);
+      dangers.push(...answer.dangers);
+      warnings.push(...answer.warnings);
+    }
 
     if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
     const current = service?.containers.find((details) => details.container.name === container);
     const replacement =
       kind === 'replace' && service && current
-        ? await describeReplacement(engine.platform, service, current, request)
+        ? await describeReplacement(engine.platform, service, current, renewal)
         : {};
     containers.push({ container, disruption: disruptions[kind], ...replacement });
   }
-  return { containers, dangers };
+  return { containers, dangers, warnings };
 }
 
 type Question = Pick<Removal, 'platform' | 'project'> & {
@@ -72,7 +80,7 @@ async function askGuard(
   const changed = containers.filter(({ container }) =>
     change.containers.some((other) => other.container === container.name),
   );
-  if (changed.length === 0) return { dangers: change.dangers ?? [], warnings: [] };
+  if (changed.length === 0) return guardChanges([change], null, {});
 
   if (!(await includesMember(platform, all, changed)))
     return guardChanges([change], null, await readStackStorage(platform, changed, []));
@@ -159,7 +167,7 @@ export async function guardChange(
   { switchesOverFirst = false }: { readonly switchesOverFirst?: boolean } = {},
 ): Promise<GuardAnswer> {
   const stackChange = { ...(await describeToGuard(change)), switchesOverFirst };
-  if (stackChange.containers.length === 0) return { dangers: stackChange.dangers ?? [], warnings: [] };
+  if (stackChange.containers.length === 0) return guardChanges([stackChange], null, {});
 
   const project = change.launch.project.name;
   const question = { platform: change.engine.platform, project, describe: () => stackChange };

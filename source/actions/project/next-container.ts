@@ -1,7 +1,9 @@
 /** Predicts where the container that Compose creates for a service will look for its data. */
 import { posix } from 'node:path';
+import { fallbackOnStackError } from '../../base/errors.ts';
 import { findDataDirectory, readDataSetup, type Startup } from '../../guard/directories.ts';
 import { describeUnreadSetup } from '../../guard/fate.ts';
+import { maxReadBytes, mayIgnoreData } from '../../guard/ignored-data.ts';
 import { createRestartReader, readBoundFile } from '../../guard/next-start.ts';
 import type { ContainerChange } from '../../model/guard.ts';
 import { declaredSystemOf } from '../../platform/compose/compose-file.ts';
@@ -21,6 +23,9 @@ import type { Platform } from '../../platform/platform.ts';
 import type { ReadContainerFile } from '../../systems/find/discovery-types.ts';
 import { imageEntrypointPath } from '../../systems/find/start-script.ts';
 import type { ProjectRequest } from './types.ts';
+
+/** The files of an image are unknown while it `awaitsBuild`. */
+export type Renewal = Pick<ProjectRequest, 'renewsVolumes'> & { readonly awaitsBuild?: boolean };
 
 /** Returns the part of a container's `argv` that a new command, which begins with `first`, does not replace. */
 function guessEntrypoint(argv: readonly string[], first: string | undefined): readonly string[] {
@@ -56,24 +61,41 @@ export function predictStartup(
   };
 }
 
-/** Reads the files of a container that does not exist yet. Only `current` can show those in a volume or in the image. */
+/**
+ * Reads the files of a container that does not exist yet. Those in a volume or in the image come from `current` if it
+ * has the same ones, and else from a helper container, which takes time.
+ */
 export function createNextReader(
   platform: Platform,
   service: ResolvedLaunchService,
   mounts: Mounts,
   current?: ContainerDetails,
+  { mayUseHelper = false }: { readonly mayUseHelper?: boolean } = {},
 ): ReadContainerFile {
   const { resolved, config, image } = service;
 
-  async function readInherited(path: string, place: Place | null): Promise<string | null> {
-    // An image is taken to have its predecessor's entry point, or else, unless it is built here, the official one.
-    const isUsualEntrypoint = path === imageEntrypointPath && place === null;
-    if (current === undefined) return isUsualEntrypoint && resolved.build === undefined ? '' : null;
-
-    const currentPlace = findPlace(path, listMounts(current));
+  function isInCurrent(path: string, place: Place | null, details: ContainerDetails): boolean {
+    const currentPlace = findPlace(path, listMounts(details));
     const isInImage = place === null && currentPlace === null;
-    const isSameFile = isInImage ? image?.id.endsWith(current.imageId ?? '') : isSamePlace(place, currentPlace);
-    return isSameFile || isUsualEntrypoint ? createRestartReader(platform, current)(path) : null;
+    return isInImage ? image?.id.endsWith(details.imageId ?? '') === true : isSamePlace(place, currentPlace);
+  }
+
+  async function readThroughHelper(file: Place | string): Promise<string | null> {
+    if (!mayUseHelper || image === null) return null;
+    const files = await platform.openFiles?.();
+    const [entry] = (await files?.readInStorage(image, [file], maxReadBytes).catch(fallbackOnStackError(null))) ?? [];
+    return entry?.kind === 'file' && entry.isWhole ? entry.head.toString() : null;
+  }
+
+  async function readInherited(path: string, place: Place | null): Promise<string | null> {
+    if (current && isInCurrent(path, place, current)) return createRestartReader(platform, current)(path);
+    if (path !== imageEntrypointPath || place !== null) return readThroughHelper(place ?? path);
+
+    // Unless it is built here, an image is taken to have its predecessor's entry point, or else the official one.
+    const isBuilt = resolved.build !== undefined;
+    const own = isBuilt ? await readThroughHelper(path) : null;
+    if (current) return own ?? createRestartReader(platform, current)(path);
+    return isBuilt ? own : '';
   }
 
   return async (name) => {
@@ -115,16 +137,15 @@ export async function describeReplacement(
   platform: Platform,
   service: ResolvedLaunchService,
   current: ContainerDetails,
-  { renewsVolumes = false, builds }: Pick<ProjectRequest, 'renewsVolumes' | 'builds'>,
+  { renewsVolumes = false, awaitsBuild }: Renewal,
 ): Promise<Pick<ContainerChange, 'remounts' | 'move' | 'doubt' | 'nextFile'>> {
   const mounts = listMounts(current);
   const imageVolumes = service.image?.volumes ?? null;
   const nextMounts = listNextMounts(service.resolved, service.config, mounts, { imageVolumes, renewsVolumes });
   const remounts = current.mounts === undefined ? [] : listRemounts(mounts, nextMounts);
 
-  // The files of an image are unknown before its build, too.
-  const isRebuilt = builds === true && service.resolved.build !== undefined;
-  const readNext = createNextReader(platform, isRebuilt ? { ...service, image: null } : service, nextMounts, current);
+  const known = awaitsBuild ? { ...service, image: null } : service;
+  const readNext = createNextReader(platform, known, nextMounts, current, { mayUseHelper: mayIgnoreData(current) });
   const { from, to, ...loading } = await compareDirectories(
     platform,
     current,

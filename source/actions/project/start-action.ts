@@ -3,6 +3,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
+import { describeStarts } from '../../guard/ignored-data.ts';
 import type { StackChange } from '../../model/guard.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
@@ -51,8 +52,12 @@ const maxOfferedFiles = 6;
 /** A start replaces only a job that has changed. */
 export async function listStartChanges(context: ActionContext, choice: string): Promise<readonly StackChange[]> {
   if (choice.startsWith(fileChoicePrefix)) return [];
-  const { kind } = await starts.get(context, null);
-  return kind === 'project' ? listStackChanges(context, request) : [];
+  const start = await starts.get(context, null);
+  if (start.kind === 'containers') {
+    const names = start.rows.map(({ name }) => name);
+    return describeStarts(context.dependencies, names);
+  }
+  return start.kind === 'project' ? listStackChanges(context, request) : [];
 }
 
 /** While nothing exists, the dialog also offers the folder's other Compose files. Choosing one starts nothing yet. */

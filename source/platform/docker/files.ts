@@ -6,7 +6,7 @@ import { createdAtLabel, removeHelper, removeOrphanedHelpers } from './control.t
 import { helperContainerLabel } from './details.ts';
 import { getJson, sendMutatingRequest } from './request.ts';
 import { firstTarEntry, readTarHeaders } from './tar.ts';
-import { isVolumeInMemory, readArchiveHead } from './volumes.ts';
+import { headBytes, isVolumeInMemory, readArchiveHead } from './volumes.ts';
 
 const timeoutMs = 10_000;
 const maxLinks = 8;
@@ -16,9 +16,13 @@ const helperLifetimeMs = 3 * timeoutMs;
 
 export function createFileInspector(docker: Docker): FileInspector {
   return {
-    readEntry: (id, path) => readEntry(docker, id, path, maxLinks),
+    readEntry: (id, path, maxBytes = headBytes) => readEntry(docker, id, path, maxBytes),
     findInImage: (imageId, paths) => findInImage(docker, imageId, paths),
-    readInStorage: (image, files) => readInStorage(docker, image, files),
+    readInStorage: (image, files, maxBytes) =>
+      readInStorage(docker, image, files, maxBytes).catch((error: unknown) => {
+        if (isMissingSource(error)) return files.map(() => null);
+        throw error;
+      }),
     async readArchitecture() {
       const response = await getJson(docker, { operation: 'version', path: '/version', timeoutMs });
       return (response as { Arch?: string }).Arch ?? '';
@@ -26,19 +30,31 @@ export function createFileInspector(docker: Docker): FileInspector {
   };
 }
 
-async function readEntry(docker: Docker, id: string, path: string, linksLeft: number): Promise<FileEntry | null> {
-  const archive = await readArchiveHead(docker, id, path);
+/** Docker's and Podman's words for a volume or a folder that the first start has yet to create. */
+const isMissingSource = (error: unknown): boolean =>
+  error instanceof StackError &&
+  /no such volume|source path does not exist|statfs .*no such file/i.test(String(error.cause));
+
+async function readEntry(
+  docker: Docker,
+  id: string,
+  path: string,
+  maxBytes: number,
+  linksLeft = maxLinks,
+): Promise<FileEntry | null> {
+  const archive = await readArchiveHead(docker, id, path, maxBytes);
   if (archive === null) return null;
 
+  const isWhole = archive.length < maxBytes;
   const [header, child] = readTarHeaders(archive);
-  if (header?.kind === 'folder') return { ...header, head: Buffer.alloc(0), isEmpty: child === undefined };
+  if (header?.kind === 'folder') return { ...header, isWhole, head: Buffer.alloc(0), isEmpty: child === undefined };
 
   const entry = firstTarEntry(archive);
   if (entry?.kind === 'link' && linksLeft > 0)
-    return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.target), linksLeft - 1);
+    return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.target), maxBytes, linksLeft - 1);
   if (header === undefined || entry?.kind !== 'file')
     throw new StackError('rejected.not-a-file', `${path} in the container is neither a file nor a folder`);
-  return { ...header, head: entry.content, isEmpty: entry.size === 0 };
+  return { ...header, isWhole, head: entry.content, isEmpty: entry.size === 0 };
 }
 
 async function findInImage(docker: Docker, imageId: string, paths: readonly string[]): Promise<readonly string[]> {
@@ -50,11 +66,12 @@ async function findInImage(docker: Docker, imageId: string, paths: readonly stri
 async function readInStorage(
   docker: Docker,
   image: HelperImage,
-  files: readonly StoredFile[],
+  files: readonly (StoredFile | string)[],
+  maxBytes: number,
 ): Promise<readonly (FileEntry | null)[]> {
   // The engine would create a volume for each of the image's that has no mount (moby daemon/create_unix.go).
   const mounts = new Map<string, object>(image.volumes.map((path) => [posix.resolve('/', path), { Type: 'tmpfs' }]));
-  for (const { type, source, target } of files) {
+  for (const { type, source, target } of files.filter((file) => typeof file !== 'string')) {
     // This throws for a missing volume, which a mount would create.
     if (type === 'volume' && (await isVolumeInMemory(docker, source))) return files.map(() => null);
     const options = type === 'volume' ? { VolumeOptions: { NoCopy: true } } : {};
@@ -62,8 +79,8 @@ async function readInStorage(
   }
 
   const specs = [...mounts].map(([target, mount]) => ({ ...mount, Target: target }));
-  const paths = files.map(({ target, subpath }) => posix.join(target, subpath));
-  const read = (id: string) => Promise.all(paths.map((path) => readEntry(docker, id, path, maxLinks)));
+  const paths = files.map((file) => (typeof file === 'string' ? file : posix.join(file.target, file.subpath)));
+  const read = (id: string) => Promise.all(paths.map((path) => readEntry(docker, id, path, maxBytes)));
   return withHelper(docker, image.id, specs, read);
 }
 

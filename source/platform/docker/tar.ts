@@ -36,7 +36,7 @@ export function listFilesInTarFolder(archive: Buffer): readonly string[] {
 }
 
 /** Leaves out the headers that only extend the next one. */
-export function readTarHeaders(archive: Buffer): readonly TarHeader[] {
+export function readTarHeaders(archive: Buffer): readonly (TarHeader & { readonly modifiedAt: number })[] {
   const readOctal = (header: Buffer, field: TarField): number => Number.parseInt(readField(header, field), 8);
   return [...readEntries(archive)]
     .filter(({ type }) => !extensionTypes.includes(type))
@@ -45,6 +45,7 @@ export function readTarHeaders(archive: Buffer): readonly TarHeader[] {
       mode: readOctal(header, tarFields.mode),
       uid: readOctal(header, tarFields.uid),
       gid: readOctal(header, tarFields.gid),
+      modifiedAt: readOctal(header, tarFields.modifiedAt) * 1_000,
     }));
 }
 

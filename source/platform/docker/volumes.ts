@@ -11,7 +11,7 @@ const timeoutMs = 5_000;
 /** Deleting a large database takes a while. */
 const deleteTimeoutMs = 120_000;
 /** Enough for the first entries of an archive. */
-const headBytes = 8_192;
+export const headBytes = 8_192;
 
 export async function isVolumeInMemory(docker: Docker, name: string): Promise<boolean> {
   const call = { operation: 'inspect volume', path: `/volumes/${encodeURIComponent(name)}`, timeoutMs };
@@ -20,10 +20,15 @@ export async function isVolumeInMemory(docker: Docker, name: string): Promise<bo
 }
 
 /** Returns the beginning of a path's archive; null if the path is missing. */
-export async function readArchiveHead(docker: Docker, id: string, path: string): Promise<Buffer | null> {
+export async function readArchiveHead(
+  docker: Docker,
+  id: string,
+  path: string,
+  maxBytes = headBytes,
+): Promise<Buffer | null> {
   const call = { operation: 'list folder', path: `/containers/${encodeURIComponent(id)}/archive`, timeoutMs };
   try {
-    return await getBytes(docker, { ...call, query: { path } }, headBytes);
+    return await getBytes(docker, { ...call, query: { path } }, maxBytes);
   } catch (error) {
     if (isNotFoundError(error)) return null;
     throw error;

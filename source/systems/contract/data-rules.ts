@@ -18,8 +18,8 @@ export type DataRules<Report = never> = {
   askSetup?(access: MemberAccess): Promise<DataSetup | null>;
   /** For a server that cannot be asked: the files that hold its data, judging by those on disk. Null if they do not show it. */
   findFiles?(member: LocatedMember, setup: DataSetup): Promise<readonly string[] | null>;
-  /** Completes "NAME" with the stored data that its start would ignore, and the way out; null if none shows. @throws StackError */
-  describeIgnoredData?(setup: DataSetup, read: ReadDataFiles): Promise<string | null>;
+  /** Looks for stored data that a start would ignore; null if none shows. @throws StackError */
+  findIgnoredData?(setup: DataSetup, read: ReadDataFiles): Promise<IgnoredData | null>;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
   readonly writesAtStart?: true;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
@@ -44,7 +44,10 @@ export type DataRules<Report = never> = {
   leavesTwoLeaders?(report: Report, snapshot: Snapshot): boolean | null;
 };
 
-/** Reads files of a data directory. A missing one is null, and the list is empty if they are out of reach. */
+/** `loss` completes "NAME", and ends with the way out. `doubt` says what could not be checked. */
+export type IgnoredData = { readonly loss: string } | { readonly doubt: string };
+
+/** Reads files of a data directory. A missing one is null. @throws StackError */
 export type ReadDataFiles = (names: readonly string[]) => Promise<readonly (FileEntry | null)[]>;
 
 export type ServerSettings = Pick<ContainerDetails, 'argv' | 'env'>;

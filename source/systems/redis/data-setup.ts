@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { arrayOrEmpty } from '../../base/fields.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import type { DataSetup, LocatedMember, ReadDataFiles, ServerSettings } from '../contract/data-rules.ts';
+import type { DataSetup, ServerSettings } from '../contract/data-rules.ts';
 import { extractCommands, isScript, optionValue, type ProgramCommand } from '../find/command.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
 import { expandIncludes } from '../find/includes.ts';
@@ -25,42 +25,6 @@ function describeFiles(setting: (name: string) => string | null): Pick<DataSetup
   if (setting('appendonly')?.toLowerCase() !== 'yes') return { files: snapshots, loads: snapshot, snapshot };
   const log = posix.join(setting('appenddirname') ?? 'appendonlydir', setting('appendfilename') ?? 'appendonly.aof');
   return { files: [log, ...snapshots], loads: log, snapshot };
-}
-
-/** @throws StackError */
-export async function findRedisFiles(
-  { platform, details: { container, workingDirectory } }: LocatedMember,
-  { directory, files = [], loads, snapshot }: DataSetup,
-): Promise<readonly string[] | null> {
-  if (!platform.isFolderEmpty || !directory || !loads || !snapshot) return null;
-  const exists = async (name: string): Promise<boolean> =>
-    !(await platform.isFolderEmpty?.(container.id, posix.resolve(workingDirectory || '/', directory, name)));
-  if (loads === snapshot) return files.length === 0 || (await exists(snapshot)) ? files : null;
-
-  // Before Redis 7, the append-only file has neither a folder nor a manifest (redis.io, "Redis persistence").
-  if ((await exists(`${loads}.manifest`)) || (await exists(posix.basename(loads)))) return files;
-  // A server creates that file when it starts, but may write its first snapshot only when it stops.
-  return container.state === 'running' || (await exists(snapshot)) ? [snapshot] : [];
-}
-
-/** Only a database with keys is saved. It begins with SELECTDB, its number and RESIZEDB (src/rdb.c, rdbSaveDb). */
-function hasKeys(snapshot: Buffer): boolean {
-  const selectDb = 0xfe;
-  const resizeDb = 0xfb;
-  const withoutChecksum = snapshot.subarray(0, -8);
-  return withoutChecksum.some((byte, index) => byte === selectDb && withoutChecksum[index + 2] === resizeDb);
-}
-
-/** @throws StackError */
-export async function describeIgnoredSnapshot(
-  { loads, snapshot, isReplica }: DataSetup,
-  read: ReadDataFiles,
-): Promise<string | null> {
-  if (isReplica || !loads || !snapshot || loads === snapshot) return null;
-  const [saved, manifest, oldLog] = await read([snapshot, `${loads}.manifest`, posix.basename(loads)]);
-  if (manifest || oldLog || !saved || !hasKeys(saved.head)) return null;
-  const fix = 'start it without appendonly, run CONFIG SET appendonly yes, and then make the edit';
-  return `would start empty and lose the keys in ${snapshot}, because it has no append-only file yet; ${fix}`;
 }
 
 /** Returns null if the server does not tell. @throws StackError, also if CONFIG is renamed or denied */

@@ -5,16 +5,11 @@ import type { DataLocation, DataRules } from '../contract/data-rules.ts';
 import { extractCommands, optionValue } from '../find/command.ts';
 import { readMemberConfig, stringAtPath } from '../find/config.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import {
-  areSnapshotsOff,
-  askRedisSetup,
-  describeIgnoredSnapshot,
-  findRedisFiles,
-  readRedisSetup,
-} from './data-setup.ts';
+import { areSnapshotsOff, askRedisSetup, readRedisSetup } from './data-setup.ts';
 import { redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
+import { findIgnoredSnapshot, findRedisFiles } from './stored-data.ts';
 import type { RedisReport } from './types.ts';
 
 /**
@@ -86,7 +81,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   readSetup: readRedisSetup,
   askSetup: askRedisSetup,
   findFiles: findRedisFiles,
-  describeIgnoredData: describeIgnoredSnapshot,
+  findIgnoredData: findIgnoredSnapshot,
   isEmpty,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").

@@ -24,6 +24,8 @@ const file = (text: string, more: Partial<FileEntry> = {}): FileEntry => ({
   gid: 0,
   head: Buffer.from(text, 'latin1'),
   isEmpty: false,
+  isWhole: true,
+  modifiedAt: 0,
   ...more,
 });
 const bind = (source: string, destination: string) => ({ type: 'bind', name: null, source, destination });

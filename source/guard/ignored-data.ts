@@ -1,0 +1,76 @@
+/** Looks into the storage of a server that is not running, for data that its start would ignore and then overwrite. */
+import { posix } from 'node:path';
+import { StackError } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { displayName } from '../base/replicas.ts';
+import type { GuardAnswer, StackChange } from '../model/guard.ts';
+import type { ContainerDetails } from '../platform/container.ts';
+import type { Platform } from '../platform/platform.ts';
+import type { ActionDependencies } from '../systems/contract/actions/types.ts';
+import type { IgnoredData, ReadDataFiles } from '../systems/contract/data-rules.ts';
+import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
+import { findSystemRules, readDataSetup, type Startup } from './directories.ts';
+import { createRestartReader } from './next-start.ts';
+
+/** A start, with the files that it will see. */
+type Start = {
+  readonly name: string;
+  readonly startup: Startup;
+  readonly readSettings: ReadContainerFile;
+  /** Takes absolute paths. */
+  readonly readData: ReadDataFiles;
+};
+
+export const maxReadBytes = 8 * 1_024 * 1_024;
+export const harmless: GuardAnswer = { dangers: [], warnings: [] };
+
+export const mayIgnoreData = (startup: Startup): boolean => findSystemRules(startup)?.findIgnoredData !== undefined;
+
+export const describeDoubt = (name: string, why: string): GuardAnswer => ({
+  dangers: [],
+  warnings: [sanitizeLine(`cannot tell whether ${name} keeps its data: ${why}`)],
+});
+
+/** Only a loss that the files confirm is a danger. What cannot be read is a warning. */
+export async function checkStart({ name, startup, readSettings, readData }: Start): Promise<GuardAnswer> {
+  const find = findSystemRules(startup)?.findIgnoredData;
+  const setup = find && (await readDataSetup(startup, readSettings));
+  if (!find || !setup) return harmless;
+
+  const directory = setup.directory ?? (startup.workingDirectory || '/');
+  const read: ReadDataFiles = (files) => readData(files.map((file) => posix.resolve(directory, file)));
+  const ignored = await find(setup, read).catch((error: unknown): IgnoredData => {
+    if (!(error instanceof StackError)) throw error;
+    return { doubt: `its files were not checked: ${error.message}` };
+  });
+  if (ignored === null) return harmless;
+  if ('doubt' in ignored) return describeDoubt(name, ignored.doubt);
+  if (!setup.isCertain) return describeDoubt(name, `its settings cannot all be read; at worst, it ${ignored.loss}`);
+  return {
+    dangers: [{ harm: 'data-loss', text: sanitizeLine(`${name} ${ignored.loss}`), hasFix: true }],
+    warnings: [],
+  };
+}
+
+export function checkContainerStart(platform: Platform, details: ContainerDetails): Promise<GuardAnswer> {
+  return checkStart({
+    name: displayName(details.container),
+    startup: details,
+    readSettings: createRestartReader(platform, details),
+    async readData(paths) {
+      const files = await platform.openFiles?.();
+      if (files === undefined) throw new StackError('precondition.unsupported', 'this platform cannot read them');
+      return Promise.all(paths.map((path) => files.readEntry(details.container.id, path, maxReadBytes)));
+    },
+  });
+}
+
+/** Tells the guard about the start of existing containers, without a project's plan. */
+export async function describeStarts(
+  dependencies: Pick<ActionDependencies, 'platform' | 'containers'>,
+  names: readonly string[],
+): Promise<readonly StackChange[]> {
+  const started = (await dependencies.containers()).filter(({ container }) => names.includes(container.name));
+  const answers = await Promise.all(started.map((details) => checkContainerStart(dependencies.platform, details)));
+  return answers.map((answer) => ({ containers: [], ...answer }));
+}

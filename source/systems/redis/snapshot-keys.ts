@@ -1,0 +1,100 @@
+/** Reads the first keys of an RDB file. The format is that of Redis's src/rdb.h and src/rdb.c. */
+
+/** A number is that many bytes, and an array is a count followed by that many groups. */
+type Field = 'length' | 'string' | number | readonly Field[];
+
+const headerBytes = 'REDIS0012'.length;
+const stringType = 0;
+/** The first byte of a string that is an 8-bit integer. The next two values stand for 16 and 32 bits. */
+const integerEncoding = 0xc0;
+const compressedEncoding = 0xc3;
+
+const fieldsByOpcode: Readonly<Record<number, readonly Field[]>> = {
+  244: ['length', 'length', 'length'], // SLOT_INFO
+  245: ['string'], // FUNCTION2
+  248: ['length'], // IDLE
+  249: [1], // FREQ
+  250: ['string', 'string'], // AUX
+  251: ['length', 'length'], // RESIZEDB
+  252: [8], // EXPIRETIME_MS
+  254: ['length'], // SELECTDB
+};
+
+const collectionByType: Readonly<Record<number, Field>> = {
+  2: ['string'], // SET
+  4: ['string', 'string'], // HASH
+  5: ['string', 8], // ZSET_2
+  11: 'string', // SET_INTSET
+  12: 'string', // ZSET_ZIPLIST
+  13: 'string', // HASH_ZIPLIST
+  14: ['string'], // LIST_QUICKLIST
+  16: 'string', // HASH_LISTPACK
+  17: 'string', // ZSET_LISTPACK
+  18: ['length', 'string'], // LIST_QUICKLIST_2
+  20: 'string', // SET_LISTPACK
+};
+
+/** `stored` is its encoding in an RDB file. */
+export type StoredString = { readonly text: string; readonly stored: Buffer };
+/** Only a key that holds an uncompressed string has a `value`. */
+export type SnapshotKey = { readonly name: StoredString; readonly value: StoredString | null };
+
+/** Leaves out compressed names. Ends at a type that it does not know, such as a stream or a module's. */
+export function listSnapshotKeys(file: Buffer, limit: number): readonly SnapshotKey[] {
+  let offset = headerBytes;
+
+  function take(count: number): Buffer {
+    offset += count;
+    return file.subarray(offset - count, offset);
+  }
+  const readNumber = (bytes: number): number => take(bytes).reduce((sum, byte) => sum * 256 + byte, 0);
+
+  function readLength(first = readNumber(1)): number {
+    if (first < 0x40) return first;
+    if (first < 0x80) return (first - 0x40) * 256 + readNumber(1);
+    return readNumber(first === 0x80 ? 4 : 8);
+  }
+
+  /** Returns null if the string is compressed or cut off. */
+  function readString(): StoredString | null {
+    const start = offset;
+    const first = readNumber(1);
+    if (first >= compressedEncoding) {
+      const size = readLength();
+      readLength(); // the original size
+      take(size);
+      return null;
+    }
+
+    const isInteger = first >= integerEncoding;
+    const bytes = take(isInteger ? 2 ** (first - integerEncoding) : readLength(first));
+    if (offset > file.length) return null;
+    const text = isInteger ? `${bytes.readIntLE(0, bytes.length)}` : bytes.toString('latin1');
+    return { text, stored: file.subarray(start, offset) };
+  }
+
+  function skip(field: Field): void {
+    if (field === 'length') readLength();
+    else if (field === 'string') readString();
+    else if (typeof field === 'number') take(field);
+    else for (let left = readLength(); left > 0 && offset < file.length; left--) field.forEach(skip);
+  }
+
+  const keys: SnapshotKey[] = [];
+  while (offset < file.length && keys.length < limit) {
+    const type = readNumber(1);
+    const fields = fieldsByOpcode[type];
+    if (fields !== undefined) {
+      fields.forEach(skip);
+      continue;
+    }
+
+    const collection = collectionByType[type];
+    if (type !== stringType && collection === undefined) break;
+    const name = readString();
+    const value = type === stringType ? readString() : null;
+    if (collection !== undefined) skip(collection);
+    if (name !== null) keys.push({ name, value });
+  }
+  return keys;
+}
