@@ -27,6 +27,16 @@ export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]
 const volumesSection = /^volumes:.*(?:[\r\n]+[ \t#].*)*/m;
 const externalKey = /^[^#\n]*\bexternal\b/m;
 
+/** Returns a broken file's volumes by key, or null if they are illegible and one may be external. */
+function readDeclarations(text: string): readonly (readonly [string, unknown])[] | null {
+  const section = volumesSection.exec(text)?.[0] ?? text;
+  const file = parseYamlMapping(text) ?? parseYamlMapping(section);
+  const entries = Object.entries(file?.volumes ?? {});
+  // A wrongly indented `external: true` is valid YAML, and an anchor may be defined outside the section.
+  const isLegible = file !== null && entries.every(([, volume]) => volume === null || isRecord(volume));
+  return isLegible || !externalKey.test(text) ? entries : null;
+}
+
 /** Leaves out the volumes that the broken files mark as external, or all if that part is illegible. @throws StackError */
 export async function omitExternalVolumes(
   { engine: { env, cli }, name, containers }: Stack,
@@ -40,12 +50,10 @@ export async function omitExternalVolumes(
   const namesByKey = await inventory.listVolumes(name);
   const externalNames: unknown[] = [];
   for (const path of listComposePaths(selection.files)) {
-    const text = readTextOrNull(path) ?? '';
-    const section = volumesSection.exec(text)?.[0] ?? text;
-    const file = parseYamlMapping(text) ?? parseYamlMapping(section);
-    if (file === null && externalKey.test(section)) return [];
+    const declarations = readDeclarations(readTextOrNull(path) ?? '');
+    if (declarations === null) return [];
 
-    for (const [key, volume] of Object.entries(file?.volumes ?? {})) {
+    for (const [key, volume] of declarations) {
       if (!isRecord(volume) || !volume.external) continue;
       // `external.name` is the older syntax. The key finds a volume whose name has variables.
       const declaredName = isRecord(volume.external) ? volume.external.name : volume.name;

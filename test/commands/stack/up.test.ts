@@ -418,6 +418,8 @@ test.each([
   ['other: { external: { name: theirs_shared } }', ['theirs_db']],
   ['shared: { external: true, name: $VOLUME }', ['theirs_db']],
   ['shared: { external: true', []],
+  ['shared:\n  external: true', []],
+  ['shared: { <<: *keep }\nx-keep: &keep { external: true }', []],
 ])('down --volumes by name, with a broken file that declares %j, deletes %j', async (declaration, deleted) => {
   writeFileSync(join(folder, 'compose.yaml'), `services: [\nvolumes:\n  db:\n  ${declaration}\n`);
   const mounts = ['theirs_db', 'theirs_shared'].map((name) => ({ type: 'volume', name, destination: `/${name}` }));
