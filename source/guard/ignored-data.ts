@@ -7,7 +7,7 @@ import type { GuardAnswer, StackChange } from '../model/guard.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
-import type { IgnoredData, ReadDataFiles } from '../systems/contract/data-rules.ts';
+import type { ReadDataFiles } from '../systems/contract/data-rules.ts';
 import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
 import { findSystemRules, readDataSetup, type Startup } from './directories.ts';
 import { createRestartReader } from './next-start.ts';
@@ -39,17 +39,15 @@ export async function checkStart({ name, startup, readSettings, readData }: Star
 
   const directory = setup.directory ?? (startup.workingDirectory || '/');
   const read: ReadDataFiles = (files) => readData(files.map((file) => posix.resolve(directory, file)));
-  const ignored = await find(setup, read).catch((error: unknown): IgnoredData => {
+  try {
+    const loss = await find(setup, read);
+    if (loss === null) return harmless;
+    if (!setup.isCertain) return describeDoubt(name, `its settings cannot all be read; at worst, it ${loss}`);
+    return { dangers: [{ harm: 'data-loss', text: sanitizeLine(`${name} ${loss}`), hasFix: true }], warnings: [] };
+  } catch (error) {
     if (!(error instanceof StackError)) throw error;
-    return { doubt: `its files were not checked: ${error.message}` };
-  });
-  if (ignored === null) return harmless;
-  if ('doubt' in ignored) return describeDoubt(name, ignored.doubt);
-  if (!setup.isCertain) return describeDoubt(name, `its settings cannot all be read; at worst, it ${ignored.loss}`);
-  return {
-    dangers: [{ harm: 'data-loss', text: sanitizeLine(`${name} ${ignored.loss}`), hasFix: true }],
-    warnings: [],
-  };
+    return describeDoubt(name, `its files were not checked: ${error.message}`);
+  }
 }
 
 export function checkContainerStart(platform: Platform, details: ContainerDetails): Promise<GuardAnswer> {

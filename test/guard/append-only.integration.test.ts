@@ -97,19 +97,14 @@ test.each(['ps', 'down'])('a file in a built image is checked after the build, f
 });
 
 test('a doubt that remains after the build does not block Rebuild', async () => {
-  const project = await start(define({ build: '.' }));
-  await send(project, 'xadd', 'orders', '*', 'id', '42');
-  await enableLog(project);
-  await send(project, 'save');
-  await ageLog(project);
-  await project.compose('kill');
+  const command = "sh -c 'echo protected-mode no > /tmp/own.conf && exec redis-server /tmp/own.conf --appendonly no'";
+  const project = await startWithKey({ build: '.', command });
+  await project.compose('down');
   setAppendOnly(project, 'yes');
-  // The aged log must not look older than a run without it.
   await project.compose('create --build');
   const { progress } = await withActions(({ act }) => act('container.rebuild', { on: 'store' }), project.name);
   expect(progress.stage, progress.result ?? '').toBe('done');
-  expect(progress.steps.map(({ text }) => text).join()).toContain('was not compared');
-  expect(await send(project, 'xlen', 'orders')).toBe('1');
+  expect(progress.steps.map(({ text }) => text).join()).toContain('settings cannot all be read');
 });
 
 test('a file in a volume is checked, and consent lets the server start empty', async () => {
@@ -201,4 +196,19 @@ test.each(['data', './data'])('the first start on %s, which does not exist yet, 
     code: 0,
     stderr: expect.not.stringContaining('cannot tell'),
   });
+});
+
+test('the first start of a built server gets no warning', async () => {
+  await expectQuietStart(define({ build: '.', command: 'redis-server' }), '');
+});
+
+test('an old snapshot with a new modification time does not outrank the append-only file', async () => {
+  const project = await startWithKey({ image, command: "redis-server --appendonly no --save ''" });
+  await send(project, 'save');
+  await send(project, 'set', 'order', '43');
+  await enableLog(project);
+  await project.exec('store', 'touch', '-d', 'tomorrow', 'dump.rdb');
+  await project.compose('down');
+  setAppendOnly(project, 'yes');
+  await expectQuietStart(project, '43');
 });

@@ -26,6 +26,7 @@ export async function checkPlannedStart(
   if (project.isShipped || outcome !== 'runs' || (current && isAlive(current.container))) return harmless;
 
   // `executeChanges` asks again once the images are built and pulled, before it changes a container.
+  if (current === undefined && image === null) return harmless;
   const startup = predictStartup(service, current);
   if (awaitsBuild && mayIgnoreData(startup)) return describeDoubt(declared.name, 'that is checked after the build');
   if (current && kind !== 'replace') return checkContainerStart(platform, current);

@@ -18,8 +18,8 @@ export type DataRules<Report = never> = {
   askSetup?(access: MemberAccess): Promise<DataSetup | null>;
   /** For a server that cannot be asked: the files that hold its data, judging by those on disk. Null if they do not show it. */
   findFiles?(member: LocatedMember, setup: DataSetup): Promise<readonly string[] | null>;
-  /** Looks for stored data that a start would ignore; null if none shows. @throws StackError */
-  findIgnoredData?(setup: DataSetup, read: ReadDataFiles): Promise<IgnoredData | null>;
+  /** Completes "NAME" with the stored data that its start would ignore, and the way out; null if none shows. @throws StackError */
+  findIgnoredData?(setup: DataSetup, read: ReadDataFiles): Promise<string | null>;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
   readonly writesAtStart?: true;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
@@ -43,9 +43,6 @@ export type DataRules<Report = never> = {
   /** Whether a standby takes over while the leader is away, and the leader then returns as a second one; null if unknown. */
   leavesTwoLeaders?(report: Report, snapshot: Snapshot): boolean | null;
 };
-
-/** `loss` completes "NAME", and ends with the way out. `doubt` says what could not be checked. */
-export type IgnoredData = { readonly loss: string } | { readonly doubt: string };
 
 /** Reads files of a data directory. A missing one is null. @throws StackError */
 export type ReadDataFiles = (names: readonly string[]) => Promise<readonly (FileEntry | null)[]>;

@@ -39,6 +39,13 @@ export type StoredString = { readonly text: string; readonly stored: Buffer };
 /** Only a key that holds an uncompressed string has a `value`. */
 export type SnapshotKey = { readonly name: StoredString; readonly value: StoredString | null };
 
+/** Reads the AUX field `ctime`, which has the seconds of the save as a 32-bit integer. */
+export function readSavedAt(file: Buffer): number | null {
+  const field = '\xfa\x05ctime\xc2';
+  const index = file.subarray(0, -4).indexOf(field, 0, 'latin1');
+  return index < 0 ? null : file.readInt32LE(index + field.length) * 1_000;
+}
+
 /** Leaves out compressed names. Ends at a type that it does not know, such as a stream or a module's. */
 export function listSnapshotKeys(file: Buffer, limit: number): readonly SnapshotKey[] {
   let offset = headerBytes;

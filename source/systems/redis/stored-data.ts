@@ -1,12 +1,14 @@
 /** Which of the files on disk hold the data of a Redis that cannot be asked? */
+
 import { posix } from 'node:path';
+import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import type { FileEntry } from '../../platform/files.ts';
-import type { DataSetup, IgnoredData, LocatedMember, ReadDataFiles } from '../contract/data-rules.ts';
-import { listSnapshotKeys, type SnapshotKey, type StoredString } from './snapshot-keys.ts';
+import type { DataSetup, LocatedMember, ReadDataFiles } from '../contract/data-rules.ts';
+import { listSnapshotKeys, readSavedAt, type SnapshotKey, type StoredString } from './snapshot-keys.ts';
 
 const defaultLog = 'appendonlydir/appendonly.aof';
 /** Each key costs a search of the append-only file. */
-const maxComparedKeys = 200;
+const maxComparedKeys = 50;
 const maxComparedBytes = 256;
 
 /**
@@ -44,52 +46,47 @@ const isSearchable = ({ text }: StoredString): boolean =>
 function isLogged({ name, value }: SnapshotKey, log: string): boolean {
   const toArgument = ({ text }: StoredString): string => `\r\n$${text.length}\r\n${text}\r\n`;
   const has = (part: StoredString): boolean =>
-    log.includes(part.stored.toString('latin1')) || log.includes(toArgument(part));
-  if (!has(name)) return false;
-  if (value === null || !isSearchable(value) || has(value)) return true;
+    log.includes(toArgument(part)) || log.includes(part.stored.toString('latin1'));
 
   // Any command but SET may have computed the value, as INCR does.
-  const beforeMentions = log.split(toArgument(name)).slice(0, -1);
-  return beforeMentions.some((text) => text.slice(-4).toUpperCase() !== '\nSET');
+  const argument = toArgument(name);
+  for (let at = log.indexOf(argument); at >= 0; at = log.indexOf(argument, at + 1))
+    if (log.slice(at - 4, at).toUpperCase() !== '\nSET') return true;
+  return has(name) && (value === null || !isSearchable(value) || has(value));
 }
 
 /**
- * Whether the snapshot has data that the append-only file never got; null if they cannot be compared. Their ages alone
- * do not tell, because a clean shutdown writes the snapshot last.
+ * Whether the snapshot is seen to have data that the append-only file never got. Their ages alone are no reason for
+ * doubt, because a clean shutdown writes the snapshot last.
  */
-function isLogStale(saved: FileEntry, log: readonly (FileEntry | null)[]): boolean | null {
-  if (log.some((file) => file !== null && file.modifiedAt >= saved.modifiedAt)) return false;
-  const keys = listSnapshotKeys(saved.head, maxComparedKeys).filter(({ name }) => isSearchable(name));
-  if (keys.length === 0 || !log.every((file) => file?.isWhole)) return null;
+async function isLogStale(saved: FileEntry, log: readonly (FileEntry | null)[]): Promise<boolean> {
+  // A copy gives an old snapshot a new modification time.
+  const savedAt = Math.min(saved.modifiedAt, readSavedAt(saved.head) ?? Infinity);
+  if (!log.every((file) => file?.isWhole && file.modifiedAt < savedAt)) return false;
 
   const text = log.map((file) => file?.head.toString('latin1')).join('');
-  return !keys.every((key) => isLogged(key, text));
+  for (const key of listSnapshotKeys(saved.head, maxComparedKeys)) {
+    if (isSearchable(key.name) && !isLogged(key, text)) return true;
+    await yieldToEvents();
+  }
+  return false;
 }
 
-/** Settings that cannot be read may turn the append-only file on. @throws StackError */
+/** @throws StackError */
 export async function findIgnoredSnapshot(
-  { loads = defaultLog, snapshot = 'dump.rdb', isReplica }: DataSetup,
+  { loads, snapshot, isReplica }: DataSetup,
   read: ReadDataFiles,
-): Promise<IgnoredData | null> {
-  if (isReplica || loads === snapshot) return null;
+): Promise<string | null> {
+  if (isReplica || !loads || !snapshot || loads === snapshot) return null;
   const [saved, ...entries] = await read([snapshot, ...listLogNames(loads)]);
   if (!saved || !hasData(saved)) return null;
 
   const fix = 'start it without appendonly, run CONFIG SET appendonly yes, and then make the edit';
   const log = await readLog(loads, entries, read);
   if (log.length === 0)
-    return {
-      loss: `would start empty and lose the keys in ${snapshot}, because it has no append-only file yet; ${fix}`,
-    };
-
-  const isStale = isLogStale(saved, log);
-  if (isStale === null)
-    return {
-      doubt: `its append-only file was not compared with the newer ${snapshot}, which matters only if appendonly was off in its last run`,
-    };
-  return isStale
-    ? { loss: `would load an old append-only file, and lose the newer data in ${snapshot}; ${fix}` }
-    : null;
+    return `would start empty and lose the keys in ${snapshot}, because it has no append-only file yet; ${fix}`;
+  if (!(await isLogStale(saved, log))) return null;
+  return `would load an old append-only file, and lose the newer data in ${snapshot}; back up both, ${fix}`;
 }
 
 /** @throws StackError */
