@@ -31,7 +31,7 @@ export const describeDoubt = (name: string, why: string): GuardAnswer => ({
   warnings: [sanitizeLine(`cannot tell whether ${name} keeps its data: ${why}`)],
 });
 
-/** Only a loss that the files confirm is a danger. What cannot be read is a warning. */
+/** Only a loss that the files confirm is a danger. A failed read, or a loss under uncertain settings, is a warning. */
 export async function checkStart({ name, startup, readSettings, readData }: Start): Promise<GuardAnswer> {
   const find = findSystemRules(startup)?.findIgnoredData;
   const setup = find && (await readDataSetup(startup, readSettings));

@@ -25,7 +25,8 @@ export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]
 
 /** A top-level key with its indented lines, which can be parsed despite a syntax error elsewhere. */
 const volumesSection = /^volumes:.*(?:[\r\n]+[ \t#].*)*/m;
-const externalKey = /^[^#\n]*\bexternal\b/m;
+const networksSection = /^networks:.*(?:[\r\n]+[ \t#].*)*/m;
+const externalKey = /^[^#\n]*\bexternal["']?(?:\s*:|\s+true)/m;
 
 /** Returns a broken file's volumes by key, or null if they are illegible and one may be external. */
 function readDeclarations(text: string): readonly (readonly [string, unknown])[] | null {
@@ -33,8 +34,10 @@ function readDeclarations(text: string): readonly (readonly [string, unknown])[]
   const file = parseYamlMapping(text) ?? parseYamlMapping(section);
   const entries = Object.entries(file?.volumes ?? {});
   // A wrongly indented `external: true` is valid YAML, and an anchor may be defined outside the section.
-  const isLegible = file !== null && entries.every(([, volume]) => volume === null || isRecord(volume));
-  return isLegible || !externalKey.test(text) ? entries : null;
+  const isDeclaration = ([key, volume]: [string, unknown]): boolean => key !== 'external' && isRecord(volume ?? {});
+  const isLegible = entries.length > 0 && entries.every(isDeclaration) && !/^external\s*:/m.test(text);
+  const mayHaveExternal = externalKey.test(text.replace(networksSection, ''));
+  return isLegible || !mayHaveExternal ? entries : null;
 }
 
 /** Leaves out the volumes that the broken files mark as external, or all if that part is illegible. @throws StackError */

@@ -418,6 +418,9 @@ test.each([
   ['other: { external: { name: theirs_shared } }', ['theirs_db']],
   ['shared: { external: true, name: $VOLUME }', ['theirs_db']],
   ['shared: { external: true', []],
+  ['shared:\nexternal: true', []],
+  ['shared:\n  external: { name: other }', []],
+  ['shared: [\nnetworks:\n  front: { external: true }', ['theirs_db theirs_shared']],
   ['shared:\n  external: true', []],
   ['shared: { <<: *keep }\nx-keep: &keep { external: true }', []],
 ])('down --volumes by name, with a broken file that declares %j, deletes %j', async (declaration, deleted) => {
