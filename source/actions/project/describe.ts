@@ -116,6 +116,13 @@ function describeWarnings(draft: Draft): readonly string[] {
     sentences.push(
       `Warning: keeps the old value of ${variables} in ${formatNames(unclear)}, because it may have come from a shell. If you edited it, apply that with up --reset-variables.`,
     );
+
+  const differing = created.filter(({ withheldVariables }) => withheldVariables.length > 0);
+  const withheld = formatUnique(differing.flatMap(({ withheldVariables }) => withheldVariables));
+  if (differing.length > 0)
+    sentences.push(
+      `Warning: does not give ${formatNames(differing)} the value of ${withheld} that other containers have, because you may have edited it. If a shell set it, set it again or add it to .env.`,
+    );
   return sentences;
 }
 

@@ -16,7 +16,7 @@ type Context = {
   readonly engine: ProjectEngine;
   readonly request: ProjectRequest;
   readonly input: number;
-  /** The variables whose values are unclear in any service. */
+  /** The variables whose unclear values any service keeps. */
   readonly unclear: readonly string[];
   readonly differences: readonly Difference[];
 };
@@ -133,7 +133,7 @@ function explainDifferences(
 function findUnsetVariables(
   service: ResolvedLaunchService,
   { unclear }: Context,
-): Pick<ServiceFacts, 'missingVariables' | 'blankVariables'> {
+): Pick<ServiceFacts, 'withheldVariables' | 'missingVariables' | 'blankVariables'> {
   const { resolved, config, input, project, usedVariables, buildVariables } = service;
   // Since 2.37.3, Compose reads these only at the start, when the old container is gone (pkg/compose/secrets.go).
   const sources = (['secrets', 'configs'] as const).flatMap((kind) =>
@@ -142,8 +142,11 @@ function findUnsetVariables(
   const isUnset = (name: string): boolean => (input.values[name] ?? project.variables[name]) === undefined;
   const unsetSources = sources.filter((name) => name !== undefined).filter(isUnset);
   const isBorrowed = (name: string): boolean => unclear.includes(name) && !(name in service.shellValues);
+  const isWithheld = (name: string): boolean =>
+    unclear.includes(name) && !(name in input.values) && !service.visibleVariables.includes(name);
   const blank = (config.warnings ?? []).map(findUnsetVariable);
   return {
+    withheldVariables: [...usedVariables, ...buildVariables].filter(isWithheld),
     missingVariables: [...unsetSources, ...service.missingVariables.filter(isBorrowed)],
     blankVariables: {
       container: usedVariables.filter((name) => blank.includes(name)),

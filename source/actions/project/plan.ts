@@ -39,6 +39,10 @@ export async function planProjectChange(
   // The plan explains the kept values of these services. A request that may replace containers also covers unchanged
   // services, because the user needs to know why an edit has no effect.
   const concerned = request.replaces === 'none' ? created : [...new Set([...selection.open, ...selection.offeredJobs])];
+  const unclear = [
+    ...concerned.flatMap(({ unclearVariables }) => unclearVariables),
+    ...created.flatMap(({ withheldVariables }) => withheldVariables),
+  ];
   const certainlyCreated = findServices(facts, changes.filter(makesContainer));
   const blockers = [
     ...certainlyCreated.map((service) => findMissingVariableOrImage(service, request)),
@@ -50,7 +54,7 @@ export async function planProjectChange(
     possibleChanges,
     calls,
     offeredJobs: selection.offeredJobs.map(({ name }) => name),
-    unclearVariables: [...new Set(concerned.flatMap((service) => service.unclearVariables))].sort(),
+    unclearVariables: [...new Set(unclear)].sort(),
     ...describePlan({ ...draft, changes, possibleChanges, calls, previews, created, concerned }),
     blockers: blockers.filter((blocker) => blocker !== null).slice(0, 1),
   };

@@ -78,7 +78,9 @@ export async function prepareChange(
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
   const inputs = [...new Set(services.map(({ input }) => input))];
   const dryRun = createDryRun(engine, inputs);
-  const unclear = services.flatMap(({ unclearVariables }) => unclearVariables);
+  const unclear = services.flatMap(({ unclearVariables, input }) =>
+    unclearVariables.filter((name) => name in input.values),
+  );
   const { version } = await engine.compose();
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({

@@ -86,6 +86,8 @@ export type ServiceFacts = {
   readonly lostVariables: readonly string[];
   /** The variables that are kept for this container alone, because an edit explains their values equally well. */
   readonly unclearVariables: readonly string[];
+  /** The variables that it uses, and whose unclear values in other containers it does not get. */
+  readonly withheldVariables: readonly string[];
   /** The variables without which it cannot get a new container. */
   readonly missingVariables: readonly string[];
   /** The variables that Compose calls unset, by where they are used. */

@@ -77,6 +77,24 @@ test('an unclear value stays in its own container, also after a replacement', as
   expect(await project.variablesOf('migrate')).toContain('URL=local');
 });
 
+test('up asks or warns before a new container goes without the unclear value of another', async () => {
+  const web = { ...server, environment: { FLAG: variable('FLAG:-off') } };
+  const services = { web, tool: { ...web, profiles: ['tools'] }, plain: { ...server, profiles: ['plain'] } };
+  const project = projectOf({ 'compose.yaml': { services } });
+  await project.compose('up -d', { FLAG: 'on' });
+  project.write('compose.yaml', { services });
+
+  const plan = (flags: string) => expectChange(project, `up . --dry-run ${flags}`, {});
+  expect(await plan('--service tool')).toMatch(/Warning: .*tool .*FLAG/);
+  expect(await plan('--service tool --reset-variables')).not.toContain('Warning');
+  expect(await plan('--service plain')).not.toContain('Warning');
+
+  const press = open(project, 'up', '.', '--service', 'tool');
+  await press([], /value of FLAG\?/);
+  await press(['n', 'Enter'], /tool started/);
+  expect(await project.variablesOf('tool')).toContain('FLAG=on');
+});
+
 if (runsLongScenarios()) {
   test('the screen asks about unclear values, and J adds the job to the plan', async () => {
     const web = { ...server, ...after('migrate'), environment: { API: variable('API:-sandbox') } };

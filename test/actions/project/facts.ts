@@ -35,6 +35,7 @@ export const serviceWith = (
   keptVariables: [],
   lostVariables: [],
   unclearVariables: [],
+  withheldVariables: [],
   missingVariables: [],
   blankVariables: { container: [], build: [] },
   abandonedVolumes: [],

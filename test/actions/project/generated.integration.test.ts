@@ -1,4 +1,7 @@
-/** For generated projects and the screen's actions, the engine's events equal the plan. PAWS_TEST_RUNS sets the number of projects. */
+/**
+ * For generated projects and the screen's actions, the engine's events equal the plan. PAWS_TEST_RUNS sets the number
+ * of projects, and PAWS_TEST_SEED selects others.
+ */
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { changeContainers, makeImages } from '../../../source/actions/project/apply.ts';
@@ -7,6 +10,7 @@ import { waitForContainers } from '../../../source/actions/project/readiness.ts'
 import type { PlannedChange, ProjectRequest } from '../../../source/actions/project/types.ts';
 import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
 import { withActionDependencies } from '../../helpers/action-dependencies.ts';
+import '../../setup/fixed-seed.ts';
 import { createProject, job, type OwnProject, server, variable } from './own-project.ts';
 
 const serviceShape = fc.record({
@@ -71,7 +75,10 @@ const quiet = { note: () => {}, detail: () => {}, log: () => {}, signal: new Abo
 
 async function change(dependencies: ActionDependencies, request: ProjectRequest): Promise<readonly Promised[]> {
   const { project } = await dependencies.compose();
-  const prepared = await prepareChange(dependencies.engine, project, request);
+  let prepared = await prepareChange(dependencies.engine, project, request);
+  // The screen shows no plan until the user has answered this question.
+  if (prepared.plan.unclearVariables.includes('FLAG'))
+    prepared = await prepareChange(dependencies.engine, project, { ...request, origins: { FLAG: 'shell' } });
   await makeImages(prepared, quiet);
   await waitForContainers(dependencies.platform, await changeContainers(prepared, quiet), quiet);
   return prepared.plan.changes;
@@ -125,11 +132,15 @@ test.each(shapes)('project %#: five actions do exactly what their plans say', { 
       const request = requests[step.action](`s${step.target % services.length}`);
       const running = await project.running();
       const { result: changes, events } = await project.watch(() => change(dependencies, request));
-      expect(events, JSON.stringify({ index, shape })).toEqual(toEvents(project, changes, running));
+      const message = JSON.stringify({ index, shape });
+      expect(events, message).toEqual(toEvents(project, changes, running));
 
       // The plan itself must be right too: it shrinks no service, and keeps the shell's value.
-      expect(changes.filter(({ kind }) => kind === 'remove')).toEqual([]);
-      expect(new Set((await dependencies.containers()).map(({ env }) => env.FLAG))).toEqual(new Set(['on']));
+      expect(
+        changes.filter(({ kind }) => kind === 'remove'),
+        message,
+      ).toEqual([]);
+      expect(new Set((await dependencies.containers()).map(({ env }) => env.FLAG)), message).toEqual(new Set(['on']));
     }
   }, project.name);
 });
