@@ -124,7 +124,9 @@ test.for(Object.entries(frameworks))(
     const aboutClient: string[] = [];
     async function observeStart() {
       const { verdict, evidence } = await status();
-      aboutClient.push(...verdict.reasons.filter(({ member }) => member === 'web').map(({ text }) => text));
+      // A client that starts before its server has truly failed once, which gets this note.
+      const reasons = verdict.reasons.filter(({ code }) => code !== 'containers.last-failure');
+      aboutClient.push(...reasons.filter(({ member }) => member === 'web').map(({ text }) => text));
       return { verdict, states: evidence?.links?.map(({ state }) => state) };
     }
     await expect
