@@ -12,7 +12,7 @@ import type { HeldRelayFault, Relay } from './relay/relay.ts';
 import type { TestWrites } from './writes.ts';
 
 const outageMs = 2_000;
-/** Lets an application close the connection of its last request. */
+/** Lets an application close the connection of its last request, or notice that the relay has closed one. */
 const closingMs = 150;
 
 type FaultContext = {
@@ -40,6 +40,8 @@ export async function runFaultTrial(context: FaultContext, relay: Relay, fault: 
     const lastClean = context.writes?.log.requests.at(-1);
     if (lastClean !== undefined) lastClean.precedesFault = true;
     held = relay.hold(fault);
+    // A request that overtook the close would take the idle connection, and hide a crash at its loss.
+    if (fault === 'outage') await pause(closingMs, signal);
     for (const probe of probes) probe.setPaused(false);
 
     const faultAt = performance.now();
