@@ -26,7 +26,7 @@ export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]
 /** A top-level key with its indented lines, which can be parsed despite a syntax error elsewhere. */
 const volumesSection = /^volumes:.*(?:[\r\n]+[ \t#].*)*/m;
 const networksSection = /^networks:.*(?:[\r\n]+[ \t#].*)*/m;
-const externalKey = /^[^#\n]*\bexternal["']?(?:\s*:|\s+true)/m;
+const externalKey = /^[^#\n]*\bexternal\b(?!-)/m;
 
 /** Returns a broken file's volumes by key, or null if they are illegible and one may be external. */
 function readDeclarations(text: string): readonly (readonly [string, unknown])[] | null {
@@ -36,7 +36,8 @@ function readDeclarations(text: string): readonly (readonly [string, unknown])[]
   // A wrongly indented `external: true` is valid YAML, and an anchor may be defined outside the section.
   const isDeclaration = ([key, volume]: [string, unknown]): boolean => key !== 'external' && isRecord(volume ?? {});
   const isLegible = entries.length > 0 && entries.every(isDeclaration) && !/^external\s*:/m.test(text);
-  const mayHaveExternal = externalKey.test(text.replace(networksSection, ''));
+  const relevant = text.replace(networksSection, (networks) => (/&|\bvolumes:/.test(networks) ? networks : ''));
+  const mayHaveExternal = externalKey.test(relevant);
   return isLegible || !mayHaveExternal ? entries : null;
 }
 

@@ -418,6 +418,8 @@ test.each([
   ['other: { external: { name: theirs_shared } }', ['theirs_db']],
   ['shared: { external: true, name: $VOLUME }', ['theirs_db']],
   ['shared: { external: true', []],
+  ['shared:\n    external=true', []],
+  ['shared: *keep\nnetworks:\n  front: &keep { external: true }', []],
   ['shared:\nexternal: true', []],
   ['shared:\n  external: { name: other }', []],
   ['shared: [\nnetworks:\n  front: { external: true }', ['theirs_db theirs_shared']],
