@@ -16,8 +16,8 @@ const listHarms = ({ dangers }: GuardAnswer): readonly Harm[] => [...new Set(dan
 const formatChoiceId = (choice: string, harms: readonly Harm[]): string =>
   [choice, ...harms.map((harm) => `allow-${harm}`)].join('+');
 
-const isEmpty = ({ containers, dangers = [], warnings = [] }: StackChange): boolean =>
-  containers.length + dangers.length + warnings.length === 0;
+const isEmpty = ({ containers, dangers = [], doubts = [] }: StackChange): boolean =>
+  containers.length + dangers.length + doubts.length === 0;
 
 export function guardAction(action: Action): Action {
   const { changes } = action;

@@ -10,6 +10,7 @@ import type {
   ContainerChange,
   ContainerData,
   Danger,
+  DataDoubt,
   DataFate,
   GuardAnswer,
   Harm,
@@ -45,10 +46,15 @@ type Cluster = {
   readonly stackChange: StackChange;
 };
 
-type Remark = Danger | { readonly harm: null; readonly text: string };
+type Remark = Danger | { readonly harm: null; readonly text: string; readonly doubted?: string };
 const dataLoss = (text: string, fix?: string): Remark =>
   fix === undefined ? { harm: 'data-loss', text } : { harm: 'data-loss', text: `${text}; ${fix}`, hasFix: true };
 const warning = (text: string): Remark => ({ harm: null, text });
+const describeDoubt = ({ name, why }: DataDoubt): Remark => ({
+  harm: null,
+  text: `cannot tell whether ${name} keeps its data: ${why}`,
+  doubted: name,
+});
 
 /** Several changes happen one after the other. Without a `state`, any member may hold the only copy. Pure. */
 export function guardChanges(
@@ -59,9 +65,13 @@ export function guardChanges(
   const allRemarks = stackChanges.flatMap((stackChange) => assessChange(stackChange, state, storage));
   const remarksByText = new Map(allRemarks.map((remark) => [remark.text, remark]));
   const remarks = [...remarksByText.values()];
+  const warnings = remarks.filter((remark) => remark.harm === null);
+  const doubtedMembers = new Map<string, string>();
+  for (const { text, doubted } of warnings) if (doubted !== undefined) doubtedMembers.set(text, doubted);
   return {
     dangers: remarks.filter((remark) => remark.harm !== null),
-    warnings: remarks.filter(({ harm }) => harm === null).map(({ text }) => text),
+    warnings: warnings.map(({ text }) => text),
+    ...(doubtedMembers.size > 0 && { doubtedMembers }),
   };
 }
 
@@ -73,7 +83,7 @@ function assessChange(stackChange: StackChange, state: StackState | null, storag
       dataLoss(`${storage[container]?.name} would be removed for good, because it was started with --rm`),
     );
 
-  remarks.push(...(stackChange.dangers ?? []), ...(stackChange.warnings ?? []).map(warning));
+  remarks.push(...(stackChange.dangers ?? []), ...(stackChange.doubts ?? []).map(describeDoubt));
   remarks.push(...changes.flatMap((change) => assessStores(change, storage[change.container])));
 
   const removed = changes.filter(({ disruption }) => disruption === 'remove').map(({ container }) => container);
@@ -198,7 +208,7 @@ const describePossiblyOnlyCopy = ({ name, fate }: Wiped): Remark =>
 function describeUnknown(members: readonly Member[]): Remark[] {
   const remarks: Remark[] = [];
   for (const { name, fate } of members) {
-    if (fate.outcome === 'unknown') remarks.push(warning(`cannot tell whether ${name} keeps its data: ${fate.why}`));
+    if (fate.outcome === 'unknown') remarks.push(describeDoubt({ name, why: fate.why }));
   }
   return remarks;
 }

@@ -1,15 +1,17 @@
 /** Looks into the storage of a server that is not running, for data that its start would ignore and then overwrite. */
+
 import { posix } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
-import type { GuardAnswer, StackChange } from '../model/guard.ts';
+import type { StackChange } from '../model/guard.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
-import type { ReadDataFiles } from '../systems/contract/data-rules.ts';
+import type { LastRun, ReadDataFiles } from '../systems/contract/data-rules.ts';
 import type { ReadContainerFile } from '../systems/find/discovery-types.ts';
 import { findSystemRules, readDataSetup, type Startup } from './directories.ts';
+import { readLastRun } from './last-run.ts';
 import { createRestartReader } from './next-start.ts';
 
 /** A start, with the files that it will see. */
@@ -19,20 +21,24 @@ type Start = {
   readonly readSettings: ReadContainerFile;
   /** Takes absolute paths. */
   readonly readData: ReadDataFiles;
+  readLastRun(): Promise<LastRun | null>;
 };
 
+export type StartRisks = Required<Pick<StackChange, 'dangers' | 'doubts'>>;
+
 export const maxReadBytes = 8 * 1_024 * 1_024;
-export const harmless: GuardAnswer = { dangers: [], warnings: [] };
+export const harmless: StartRisks = { dangers: [], doubts: [] };
 
 export const mayIgnoreData = (startup: Startup): boolean => findSystemRules(startup)?.findIgnoredData !== undefined;
 
-export const describeDoubt = (name: string, why: string): GuardAnswer => ({
+export const describeDoubt = (name: string, why: string): StartRisks => ({
   dangers: [],
-  warnings: [sanitizeLine(`cannot tell whether ${name} keeps its data: ${why}`)],
+  doubts: [{ name: sanitizeLine(name), why: sanitizeLine(why) }],
 });
 
 /** Only a loss that the files confirm is a danger. A failed read, or a loss under uncertain settings, is a warning. */
-export async function checkStart({ name, startup, readSettings, readData }: Start): Promise<GuardAnswer> {
+export async function checkStart(start: Start): Promise<StartRisks> {
+  const { name, startup, readSettings, readData } = start;
   const find = findSystemRules(startup)?.findIgnoredData;
   const setup = find && (await readDataSetup(startup, readSettings));
   if (!find || !setup) return harmless;
@@ -40,21 +46,25 @@ export async function checkStart({ name, startup, readSettings, readData }: Star
   const directory = setup.directory ?? (startup.workingDirectory || '/');
   const read: ReadDataFiles = (files) => readData(files.map((file) => posix.resolve(directory, file)));
   try {
-    const loss = await find(setup, read);
-    if (loss === null) return harmless;
+    const ignored = await find(setup, read, await start.readLastRun());
+    if (ignored === null) return harmless;
+    if ('doubt' in ignored) return describeDoubt(name, ignored.doubt);
+
+    const { loss } = ignored;
     if (!setup.isCertain) return describeDoubt(name, `its settings cannot all be read; at worst, it ${loss}`);
-    return { dangers: [{ harm: 'data-loss', text: sanitizeLine(`${name} ${loss}`), hasFix: true }], warnings: [] };
+    return { dangers: [{ harm: 'data-loss', text: sanitizeLine(`${name} ${loss}`), hasFix: true }], doubts: [] };
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
     return describeDoubt(name, `its files were not checked: ${error.message}`);
   }
 }
 
-export function checkContainerStart(platform: Platform, details: ContainerDetails): Promise<GuardAnswer> {
+export function checkContainerStart(platform: Platform, details: ContainerDetails): Promise<StartRisks> {
   return checkStart({
     name: displayName(details.container),
     startup: details,
     readSettings: createRestartReader(platform, details),
+    readLastRun: () => readLastRun(platform, details.container, details),
     async readData(paths) {
       const files = await platform.openFiles?.();
       if (files === undefined) throw new StackError('precondition.unsupported', 'this platform cannot read them');

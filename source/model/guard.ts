@@ -76,7 +76,7 @@ export type StackChange = {
   /** What the start of a server would destroy. It may have no container yet. */
   readonly dangers?: readonly Danger[];
   /** What could not be checked about such a start. */
-  readonly warnings?: readonly string[];
+  readonly doubts?: readonly DataDoubt[];
   /** A leader among them hands its role over first, if another member can take it. */
   readonly switchesOverFirst?: boolean;
   /** A system is also asked to change its leader, so any member may have that role by the time it is hit. */
@@ -91,5 +91,13 @@ export type Harm = 'data-loss' | 'split-brain';
 /** `hasFix`: the text ends with the way out, so general advice does not apply. */
 export type Danger = { readonly harm: Harm; readonly text: string; readonly hasFix?: true };
 
-/** `warnings` says what is lost and comes back by itself, and what the guard cannot tell. */
-export type GuardAnswer = { readonly dangers: readonly Danger[]; readonly warnings: readonly string[] };
+/** Why it is unknown whether the member of this name keeps its data. */
+export type DataDoubt = { readonly name: string; readonly why: string };
+
+export type GuardAnswer = {
+  readonly dangers: readonly Danger[];
+  /** What is lost and comes back by itself, and what the guard cannot tell. */
+  readonly warnings: readonly string[];
+  /** For each warning that is a `DataDoubt`, the name of its member. */
+  readonly doubtedMembers?: ReadonlyMap<string, string>;
+};

@@ -152,7 +152,8 @@ test('an append-only file that is older than the snapshot needs consent only if 
   await project.compose('kill');
   await project.compose('down');
   setAppendOnly(project, 'yes');
-  await expectQuietStart(project, '42');
+  expect(await project.paws('up . --yes')).toMatchObject({ code: 0, stderr: expect.stringContaining('cannot tell') });
+  expect(await send(project, 'get', 'order')).toBe('42');
 
   setAppendOnly(project, 'no');
   await start(project);
@@ -160,6 +161,33 @@ test('an append-only file that is older than the snapshot needs consent only if 
   // The last database is saved last.
   await send(project, '-n', '15', 'set', 'invoice', '1');
   await project.compose('down');
+  setAppendOnly(project, 'yes');
+  await expectRefusal(project);
+});
+
+test('down remembers whether the last run wrote an append-only file that is too long to compare', async () => {
+  const project = await startWithKey({ image, command: 'redis-server --appendonly yes' });
+  await send(project, 'eval', "redis.call('set', 'long', string.rep('x', 9e6))", '0');
+  async function takeDown(): Promise<void> {
+    expect(await project.paws('down . --yes')).toMatchObject({ code: 0 });
+    // Only Redis 8 writes the manifest in a shutdown.
+    await project.compose('run --rm store find appendonlydir -exec touch -d @1000000000 {} +');
+  }
+  await takeDown();
+  await expectQuietStart(project, '42');
+
+  setAppendOnly(project, 'no');
+  await start(project);
+  await send(project, 'set', 'order', '43');
+  await takeDown();
+  setAppendOnly(project, 'yes');
+  await expectRefusal(project);
+});
+
+test("a new volume for the append-only file does not hide the snapshot's keys", async () => {
+  const project = await startWithKey({ ...byOption, volumes: ['data:/data', './log:/data/appendonlydir'] });
+  await project.compose('down');
+  project.edit('compose.yaml', './log', './new-log');
   setAppendOnly(project, 'yes');
   await expectRefusal(project);
 });

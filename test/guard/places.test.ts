@@ -436,8 +436,8 @@ const logOf = (base: string, commands: string): Stored => ({
 
 async function judgeStart(server: Server, awaitsBuild = false): Promise<string> {
   const change = { container: 'next', kind: 'create', outcome: 'runs' } as const;
-  const { dangers, warnings } = await checkPlannedStart(platform, define(server), change, { awaitsBuild });
-  return [...dangers.map(() => 'danger'), ...warnings.map(() => 'warning')].join() || 'safe';
+  const { dangers, doubts } = await checkPlannedStart(platform, define(server), change, { awaitsBuild });
+  return [...dangers.map(() => 'danger'), ...doubts.map(() => 'warning')].join() || 'safe';
 }
 
 test.each<[string, string, Server, Stored]>([
@@ -447,18 +447,23 @@ test.each<[string, string, Server, Stored]>([
   ['a newer log', 'safe', withLog, { ...withKey, ...logOf('', '') }],
   ['the log of Redis 6', 'safe', withLog, { ...withKey, 'appendonly.aof': '' }],
   ['a stale log of Redis 6', 'danger', withLog, { 'appendonly.aof': '', ...withKey }],
-  ['an older log that begins with the key', 'safe', withLog, { ...logOf(withKey['dump.rdb'], ''), ...withKey }],
-  ['an older log that sets the key', 'safe', withLog, { ...logOf('', setTo('b')), ...withKey }],
+  ['an older log that begins with the key', 'warning', withLog, { ...logOf(withKey['dump.rdb'], ''), ...withKey }],
+  ['an older log that sets the key', 'warning', withLog, { ...logOf('', setTo('b')), ...withKey }],
   ['an older log of another key', 'danger', withLog, { ...logOf('', '$2\r\nab\r\n'), ...withKey }],
   ['an older log of another value', 'danger', withLog, { ...logOf('', setTo('c')), ...withKey }],
-  ['an older log that computes the value', 'safe', withLog, { ...logOf('', setTo('c', 'MODULE.SET')), ...withKey }],
-  ['a long older log', 'safe', withLog, { ...logOf('', '…'), ...withKey }],
-  ['an unknown type', 'safe', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\x63\x01a') }],
-  ['a name that is cut off', 'safe', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\0\x14a') }],
-  ['a compressible name', 'safe', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf(`\0\x20${'a'.repeat(32)}\0`) }],
+  ['an older log that computes the value', 'warning', withLog, { ...logOf('', setTo('c', 'MODULE.SET')), ...withKey }],
+  ['a long older log', 'warning', withLog, { ...logOf('', '…'), ...withKey }],
+  ['an unknown type', 'warning', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\x63\x01a') }],
+  ['a name that is cut off', 'warning', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\0\x14a') }],
+  [
+    'a compressible name',
+    'warning',
+    withLog,
+    { ...logOf('', ''), 'dump.rdb': snapshotOf(`\0\x20${'a'.repeat(32)}\0`) },
+  ],
   ['a master', 'safe', redisWith('appendonly yes\nreplicaof main 6379'), withKey],
   ['snapshots alone', 'safe', redis, withKey],
-  ['unreadable settings', 'safe', unreadable, withKey],
+  ['unreadable settings', 'warning', unreadable, withKey],
   [
     'an old snapshot that was copied last',
     'safe',

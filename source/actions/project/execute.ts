@@ -119,16 +119,17 @@ async function passesGuard(current: PreparedChange, confirmed: PreparedChange, e
   const ask = (change: PreparedChange) =>
     guardChange(change, openDependencies, { switchesOverFirst: handover?.isChosen === true });
   assertUnblocked(current.plan);
-  const { dangers, warnings } = await ask(current);
+  const { dangers, warnings, doubtedMembers } = await ask(current);
   assertNoDangers(dangers.filter((danger) => !execution.isAccepted?.(danger)));
   if (current === confirmed || dangers.length + warnings.length === 0) return true;
 
-  const shown = listRemarks(await ask(confirmed));
+  const earlier = await ask(confirmed);
+  const shown = listRemarks(earlier);
   const unseen = listRemarks({ dangers, warnings }).filter((text) => !shown.includes(text));
   // A build may only give another reason for a doubt that was shown, and a new plan could not show that one either.
-  const withoutReason = (text: string): string => text.replace(/^(cannot tell [^:]+):.*/, '$1');
-  const known = shown.map(withoutReason);
-  if (!isUnattended && unseen.some((text) => !known.includes(withoutReason(text)))) return false;
+  const known = [...(earlier.doubtedMembers?.values() ?? [])];
+  const isKnownDoubt = (text: string): boolean => known.some((name) => name === doubtedMembers?.get(text));
+  if (!isUnattended && !unseen.every(isKnownDoubt)) return false;
   for (const text of unseen) progress.note(text);
   return true;
 }

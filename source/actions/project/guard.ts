@@ -5,7 +5,7 @@ import { findDetachedData, findFateAtNextStart } from '../../guard/fate.ts';
 import { describeRefusal, guardChanges, harmCodes } from '../../guard/guard.ts';
 import { describeRemoval } from '../../guard/removal.ts';
 import { readStackStorage } from '../../guard/storage.ts';
-import type { ContainerChange, Danger, GuardAnswer, StackChange } from '../../model/guard.ts';
+import type { ContainerChange, Danger, DataDoubt, GuardAnswer, StackChange } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -34,7 +34,7 @@ const disruptions = { replace: 'recreate', restart: 'restart', remove: 'remove' 
 export async function describeToGuard({ plan, services, request, engine }: PreparedChange): Promise<StackChange> {
   const containers: ContainerChange[] = [];
   const dangers: Danger[] = [];
-  const warnings: string[] = [];
+  const doubts: DataDoubt[] = [];
   const built = plan.calls.filter(({ step }) => step === 'build').flatMap((call) => call.services);
   const builtImages = services
     .filter(({ declared }) => built.includes(declared.name))
@@ -46,7 +46,7 @@ export async function describeToGuard({ plan, services, request, engine }: Prepa
     if (service) {
       const answer = await checkPlannedStart(engine.platform, service, change, renewal);
       dangers.push(...answer.dangers);
-      warnings.push(...answer.warnings);
+      doubts.push(...answer.doubts);
     }
 
     if (kind !== 'replace' && kind !== 'restart' && kind !== 'remove') continue;
@@ -57,7 +57,7 @@ export async function describeToGuard({ plan, services, request, engine }: Prepa
         : {};
     containers.push({ container, disruption: disruptions[kind], ...replacement });
   }
-  return { containers, dangers, warnings };
+  return { containers, dangers, doubts };
 }
 
 type Question = Pick<Removal, 'platform' | 'project'> & {

@@ -6,8 +6,9 @@ import {
   harmless,
   maxReadBytes,
   mayIgnoreData,
+  type StartRisks,
 } from '../../guard/ignored-data.ts';
-import type { GuardAnswer } from '../../model/guard.ts';
+import { readLastRun } from '../../guard/last-run.ts';
 import type { ResolvedLaunchService } from '../../platform/compose/project/compare.ts';
 import { findPlace, listMounts, listNextMounts } from '../../platform/compose/project/mounts.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -20,7 +21,7 @@ export async function checkPlannedStart(
   service: ResolvedLaunchService,
   { container, kind, outcome }: Pick<PlannedChange, 'container' | 'kind' | 'outcome'>,
   { renewsVolumes = false, awaitsBuild }: Renewal = {},
-): Promise<GuardAnswer> {
+): Promise<StartRisks> {
   const { resolved, config, image, project, containers, declared } = service;
   const current = containers.find((details) => details.container.name === container);
   if (project.isShipped || outcome !== 'runs' || (current && isAlive(current.container))) return harmless;
@@ -38,6 +39,7 @@ export async function checkPlannedStart(
     name: declared.name,
     startup,
     readSettings: createNextReader(platform, service, mounts, current, { mayUseHelper: true }),
+    readLastRun: () => readLastRun(platform, { project: project.name, name: container }, current),
     async readData(paths) {
       // A new container has no earlier data outside its mounts.
       const places = paths.map((path) => findPlace(path, mounts));

@@ -3,6 +3,7 @@
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines } from '../../base/process/run.ts';
+import { rememberLastRuns } from '../../guard/last-run.ts';
 import { type ComposeProject, parseComposeProgressLine } from '../../platform/compose/compose.ts';
 import type { ProjectResources, RemovalOptions, ResourceRemover } from '../../platform/compose/engine.ts';
 import {
@@ -288,9 +289,13 @@ export function isSameTakeDown(confirmed: TakeDownPlan, current: TakeDownPlan): 
 type TakeDownOptions = RemovalOptions & { readonly mover: LeadershipMover };
 
 /** Returns what was removed, or null if nothing was. @throws StackError */
-export async function takeDown(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
+export function takeDown(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
+  const remove = plan.isPartial ? removeServices : removeEverything;
+  return rememberLastRuns(plan.engine.platform, plan.containers, () => remove(plan, options));
+}
+
+async function removeEverything(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
   const { remover, name } = plan;
-  if (plan.isPartial) return removeServices(plan, options);
   await removeObservers(remover, name, options);
   await remover.assertComposeProject(name, options.volumes);
 

@@ -18,11 +18,7 @@ export function createFileInspector(docker: Docker): FileInspector {
   return {
     readEntry: (id, path, maxBytes = headBytes) => readEntry(docker, id, path, maxBytes),
     findInImage: (imageId, paths) => findInImage(docker, imageId, paths),
-    readInStorage: (image, files, maxBytes) =>
-      readInStorage(docker, image, files, maxBytes).catch((error: unknown) => {
-        if (isMissingSource(error)) return files.map(() => null);
-        throw error;
-      }),
+    readInStorage: (image, files, maxBytes) => readInStorage(docker, image, files, maxBytes),
     async readArchitecture() {
       const response = await getJson(docker, { operation: 'version', path: '/version', timeoutMs });
       return (response as { Arch?: string }).Arch ?? '';
@@ -63,7 +59,27 @@ async function findInImage(docker: Docker, imageId: string, paths: readonly stri
   return paths.filter((_, index) => archives[index] !== null);
 }
 
+/** Each mount gets a helper of its own, because one that is missing keeps the helper from being created. */
 async function readInStorage(
+  docker: Docker,
+  image: HelperImage,
+  files: readonly (StoredFile | string)[],
+  maxBytes: number,
+): Promise<readonly (FileEntry | null)[]> {
+  const entries = new Map<StoredFile | string, FileEntry | null>();
+  const byMount = Map.groupBy(files, (file) => (typeof file === 'string' ? null : file.target));
+  for (const group of byMount.values()) {
+    const found = await readInMount(docker, image, group, maxBytes).catch((error: unknown) => {
+      if (isMissingSource(error)) return [];
+      throw error;
+    });
+    for (const [index, file] of group.entries()) entries.set(file, found[index] ?? null);
+  }
+  return files.map((file) => entries.get(file) ?? null);
+}
+
+/** All `files` are in one mount, or all are in the image. */
+async function readInMount(
   docker: Docker,
   image: HelperImage,
   files: readonly (StoredFile | string)[],
@@ -71,7 +87,9 @@ async function readInStorage(
 ): Promise<readonly (FileEntry | null)[]> {
   // The engine would create a volume for each of the image's that has no mount (moby daemon/create_unix.go).
   const mounts = new Map<string, object>(image.volumes.map((path) => [posix.resolve('/', path), { Type: 'tmpfs' }]));
-  for (const { type, source, target } of files.filter((file) => typeof file !== 'string')) {
+  const [first] = files;
+  if (typeof first === 'object') {
+    const { type, source, target } = first;
     // This throws for a missing volume, which a mount would create.
     if (type === 'volume' && (await isVolumeInMemory(docker, source))) return files.map(() => null);
     const options = type === 'volume' ? { VolumeOptions: { NoCopy: true } } : {};

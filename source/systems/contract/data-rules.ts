@@ -2,6 +2,7 @@ import type { MemberAccess } from '../../model/access.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { FileEntry } from '../../platform/files.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
@@ -18,8 +19,10 @@ export type DataRules<Report = never> = {
   askSetup?(access: MemberAccess): Promise<DataSetup | null>;
   /** For a server that cannot be asked: the files that hold its data, judging by those on disk. Null if they do not show it. */
   findFiles?(member: LocatedMember, setup: DataSetup): Promise<readonly string[] | null>;
-  /** Completes "NAME" with the stored data that its start would ignore, and the way out; null if none shows. @throws StackError */
-  findIgnoredData?(setup: DataSetup, read: ReadDataFiles): Promise<string | null>;
+  /** Looks for stored data that a start would ignore; null if there is none. @throws StackError */
+  findIgnoredData?(setup: DataSetup, read: ReadDataFiles, lastRun: LastRun | null): Promise<IgnoredData | null>;
+  /** Reads the last lines of a run. Null if they show no clean shutdown. Pure. */
+  readShutdown?(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
   readonly writesAtStart?: true;
   /** Whether the running member is known to hold nothing that could be lost. @throws StackError */
@@ -43,6 +46,12 @@ export type DataRules<Report = never> = {
   /** Whether a standby takes over while the leader is away, and the leader then returns as a second one; null if unknown. */
   leavesTwoLeaders?(report: Report, snapshot: Snapshot): boolean | null;
 };
+
+/** `loss` completes "NAME", and ends with the way out. `doubt` says what could not be checked. */
+export type IgnoredData = { readonly loss: string } | { readonly doubt: string };
+
+/** The times are by the engine's clock. `hadLog`: in the end, it wrote an append-only file. */
+export type LastRun = { readonly startedAt: number; readonly endedAt: number; readonly hadLog: boolean };
 
 /** Reads files of a data directory. A missing one is null. @throws StackError */
 export type ReadDataFiles = (names: readonly string[]) => Promise<readonly (FileEntry | null)[]>;

@@ -9,7 +9,7 @@ import { areSnapshotsOff, askRedisSetup, readRedisSetup } from './data-setup.ts'
 import { redisDiscovery } from './discovery.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
 import type { RedisCommand } from './probes/client.ts';
-import { findIgnoredSnapshot, findRedisFiles } from './stored-data.ts';
+import { findIgnoredSnapshot, findRedisFiles, readRedisShutdown } from './stored-data.ts';
 import type { RedisReport } from './types.ts';
 
 /**
@@ -82,6 +82,7 @@ export const redisDataRules: DataRules<RedisReport> = {
   askSetup: askRedisSetup,
   findFiles: findRedisFiles,
   findIgnoredData: findIgnoredSnapshot,
+  readShutdown: readRedisShutdown,
   isEmpty,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").

@@ -3,7 +3,8 @@
 import { posix } from 'node:path';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import type { FileEntry } from '../../platform/files.ts';
-import type { DataSetup, LocatedMember, ReadDataFiles } from '../contract/data-rules.ts';
+import type { TimedLine } from '../../platform/log-lines.ts';
+import type { DataSetup, IgnoredData, LastRun, LocatedMember, ReadDataFiles } from '../contract/data-rules.ts';
 import { listSnapshotKeys, readSavedAt, type SnapshotKey, type StoredString } from './snapshot-keys.ts';
 
 const defaultLog = 'appendonlydir/appendonly.aof';
@@ -55,14 +56,9 @@ function isLogged({ name, value }: SnapshotKey, log: string): boolean {
   return has(name) && (value === null || !isSearchable(value) || has(value));
 }
 
-/**
- * Whether the snapshot is seen to have data that the append-only file never got. Their ages alone are no reason for
- * doubt, because a clean shutdown writes the snapshot last.
- */
-async function isLogStale(saved: FileEntry, log: readonly (FileEntry | null)[]): Promise<boolean> {
-  // A copy gives an old snapshot a new modification time.
-  const savedAt = Math.min(saved.modifiedAt, readSavedAt(saved.head) ?? Infinity);
-  if (!log.every((file) => file?.isWhole && file.modifiedAt < savedAt)) return false;
+/** Whether the snapshot is seen to have data that the append-only file never got. False proves nothing. */
+async function lacksSampledKeys(saved: FileEntry, log: readonly (FileEntry | null)[]): Promise<boolean> {
+  if (!log.every((file) => file?.isWhole)) return false;
 
   const text = log.map((file) => file?.head.toString('latin1')).join('');
   for (const key of listSnapshotKeys(saved.head, maxComparedKeys)) {
@@ -72,21 +68,60 @@ async function isLogStale(saved: FileEntry, log: readonly (FileEntry | null)[]):
   return false;
 }
 
-/** @throws StackError */
+/** Redis 6.2 to 8.8 and Valkey 9 log the first two of these lines at the same level (src/server.c, finishShutdown). */
+export function readRedisShutdown(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null {
+  const find = (words: string): TimedLine | undefined => lines.findLast(({ text }) => text.includes(words));
+  const hadLog = find('Calling fsync() on the AOF file') !== undefined;
+  const hasSaved = find('Saving the final RDB snapshot') !== undefined;
+  const begin = find('User requested shutdown');
+  const end = find('is now ready to exit');
+  return begin && end && (hadLog || hasSaved) ? { endedAt: end.at, hadLog } : null;
+}
+
+/** Settings that cannot be read may turn the append-only file on. @throws StackError */
 export async function findIgnoredSnapshot(
-  { loads, snapshot, isReplica }: DataSetup,
+  { snapshot = 'dump.rdb', loads = snapshot, isReplica, isCertain }: DataSetup,
   read: ReadDataFiles,
-): Promise<string | null> {
-  if (isReplica || !loads || !snapshot || loads === snapshot) return null;
-  const [saved, ...entries] = await read([snapshot, ...listLogNames(loads)]);
+  lastRun: LastRun | null,
+): Promise<IgnoredData | null> {
+  const loadsLog = loads !== snapshot;
+  if (isReplica || (isCertain && !loadsLog)) return null;
+  const logName = loadsLog ? loads : defaultLog;
+  const [saved, ...entries] = await read([snapshot, ...listLogNames(logName)]);
   if (!saved || !hasData(saved)) return null;
 
+  const log = await readLog(logName, entries, read);
+  const age = await judgeLog(saved, log, lastRun);
+  if (age === 'current') return null;
+  if (!loadsLog)
+    return { doubt: `its settings cannot all be read; if they turn appendonly on, it ignores ${snapshot}` };
+
   const fix = 'start it without appendonly, run CONFIG SET appendonly yes, and then make the edit';
-  const log = await readLog(loads, entries, read);
-  if (log.length === 0)
-    return `would start empty and lose the keys in ${snapshot}, because it has no append-only file yet; ${fix}`;
-  if (!(await isLogStale(saved, log))) return null;
-  return `would load an old append-only file, and lose the newer data in ${snapshot}; back up both, ${fix}`;
+  return {
+    missing: {
+      loss: `would start empty and lose the keys in ${snapshot}, because it has no append-only file yet; ${fix}`,
+    },
+    stale: { loss: `would load an old append-only file, and lose the newer data in ${snapshot}; back up both, ${fix}` },
+    unknown: {
+      doubt: `${snapshot} is newer than the append-only file that it loads; if its last run had appendonly off, back up ${snapshot} now`,
+    },
+  }[age];
+}
+
+/** An older log may be current, because a clean shutdown writes the snapshot last. */
+async function judgeLog(
+  saved: FileEntry,
+  log: readonly (FileEntry | null)[],
+  lastRun: LastRun | null,
+): Promise<'missing' | 'current' | 'stale' | 'unknown'> {
+  if (log.length === 0) return 'missing';
+
+  // A copy gives an old snapshot a new modification time. Both times have whole seconds.
+  const savedAt = Math.min(saved.modifiedAt, readSavedAt(saved.head) ?? Infinity);
+  const isOfLastRun = lastRun !== null && lastRun.startedAt < savedAt + 1_000 && savedAt <= lastRun.endedAt;
+  if (log.some((file) => file !== null && file.modifiedAt >= savedAt)) return 'current';
+  if (isOfLastRun) return lastRun.hadLog ? 'current' : 'stale';
+  return (await lacksSampledKeys(saved, log)) ? 'stale' : 'unknown';
 }
 
 /** @throws StackError */

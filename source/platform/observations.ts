@@ -1,0 +1,43 @@
+/** Keeps an observation about a container for later commands. Without it, they are only more cautious. */
+import { join } from 'node:path';
+import { ignoreError, logIgnoredError } from '../base/debug.ts';
+import type { Validator } from '../base/validators.ts';
+import { readTextOrNull } from './address.ts';
+import { stackStateDir, writePrivateFile } from './state-dir.ts';
+
+export type ContainerKey = { readonly project: string | null; readonly name: string };
+
+type ObservationStore<Value> = {
+  /** Returns null if there is none, or if it is damaged or of another version. */
+  read(container: ContainerKey): Value | null;
+  save(container: ContainerKey, value: Value): Promise<void>;
+};
+
+const version = 1;
+
+export function createObservationStore<Value>(folder: string, isValue: Validator): ObservationStore<Value> {
+  function findPath({ project, name }: ContainerKey): string {
+    const stackDir = stackStateDir(process.env, encodeURIComponent(project ?? '.standalone'));
+    return join(stackDir, folder, `${encodeURIComponent(name)}.json`);
+  }
+
+  return {
+    read(container) {
+      const stored = parseStored(readTextOrNull(findPath(container)));
+      return stored?.version === version && isValue(stored.value) ? (stored.value as Value) : null;
+    },
+    async save(container, value) {
+      const text = `${JSON.stringify({ version, value })}\n`;
+      await writePrivateFile(findPath(container), text).catch(ignoreError('save an observation', undefined));
+    },
+  };
+}
+
+function parseStored(text: string | null): { readonly version?: unknown; readonly value?: unknown } | null {
+  try {
+    return text === null ? null : JSON.parse(text);
+  } catch (error) {
+    logIgnoredError('parse an observation', error);
+    return null;
+  }
+}
