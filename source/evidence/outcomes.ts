@@ -14,26 +14,30 @@ import type { ErrorCollector } from './classify/collector.ts';
 import type { ErrorGroup } from './classify/error-list.ts';
 import type { Inspections } from './inspect.ts';
 import { findFailingCommands, mayCommandFail, minCommandFailures } from './judge/commands.ts';
-import { listUnresolvedErrors } from './judge/later-work.ts';
-import { describeCause, isUndecided, judgeOutcome, type OutcomeInput } from './judge/outcome.ts';
+import { isUnrepaired, listOwnErrors } from './judge/later-work.ts';
+import { describeCause, isUndecided, judgeOutcome, type OutcomeInput, type SampledError } from './judge/outcome.ts';
 import {
   findWait,
   hasFailedRepeatedly,
   judgeRefusals,
   judgeRequests,
   judgeWait,
+  mayHideSuccesses,
   type Period,
 } from './judge/symptoms.ts';
 import { findLeaderOf } from './leaders.ts';
 import { hasAddress } from './links/stack.ts';
 import type { ServiceObserver } from './observe/services.ts';
 import { type CommandSeries, readStatementWork, Series, type StatementSeries } from './observe/work.ts';
+import { RecoveryWatch } from './recoveries.ts';
 
 type Context = StackState & Readonly<{ platform: Platform; access: readonly MemberAccess[]; inspections: Inspections }>;
 
 /** The time between two samples, while the outcome is open and once it is known. */
 const intervalMs = { open: 1_500, known: 10_000 };
 const maxStatements = 6;
+/** After failed requests have stopped, this many samples are taken as if the outcome were open. */
+const quickSamples = 3;
 
 /** A busy server may only have been slow, and its catalog has the cause. */
 const deservesRetry = ({ attempts, failure }: Series<unknown>): boolean => attempts === 1 && failure !== null;
@@ -41,6 +45,7 @@ const deservesRetry = ({ attempts, failure }: Series<unknown>): boolean => attem
 export class OutcomeWatch {
   readonly #collector: ErrorCollector;
   readonly #services: ServiceObserver;
+  readonly #recoveries: RecoveryWatch;
   readonly #now: () => number;
   readonly #judgedAt: () => number;
   #statements = new Map<ErrorGroup, StatementSeries>();
@@ -53,6 +58,7 @@ export class OutcomeWatch {
   constructor(collector: ErrorCollector, services: ServiceObserver, now: () => number, judgedAt: () => number) {
     this.#collector = collector;
     this.#services = services;
+    this.#recoveries = new RecoveryWatch(now);
     this.#now = now;
     this.#judgedAt = judgedAt;
   }
@@ -64,6 +70,7 @@ export class OutcomeWatch {
       this.#observeCommands(context),
       this.#observeListeners(context),
     ]);
+    await this.#observeRecoveries(context);
   }
 
   /** Whether further samples may change the verdict. */
@@ -116,15 +123,27 @@ export class OutcomeWatch {
       failures.set(`the failing commands on ${member}`, series.failure);
     for (const log of this.#listRunningClients())
       failures.set(`whether ${log.name} listens`, this.#listeners.get(log)?.failure);
+    for (const log of this.#listSilentClients())
+      failures.set(`whether ${log.name} has recovered`, this.#recoveries.findReadFailure(log));
     return [...failures].filter(([, failure]) => failure != null).map((entry) => sanitizeLine(entry.join(': ')));
   }
 
-  #judgeRequests(log: ClassifiedLog, period: Period, changedAt: number): Finding | null {
+  #listSilentClients(): readonly ClassifiedLog[] {
+    return this.#listRunningClients().filter((log) => mayHideSuccesses(log) && hasFailedRepeatedly(log));
+  }
+
+  #listOwnErrors(log: ClassifiedLog): readonly SampledError[] {
     const groups = this.#collector.listLastErrors(log);
     const errors = groups.map((group) => ({ group, samples: this.#statements.get(group)?.samples ?? [] }));
-    const unresolved = listUnresolvedErrors(log, errors);
-    const finding = judgeRequests(log, period, changedAt, unresolved.length > 0);
-    const confirmed = unresolved.find(({ samples }) => samples.at(-1)?.isCauseInPlace);
+    return listOwnErrors(log, errors);
+  }
+
+  #judgeRequests(log: ClassifiedLog, period: Period, changedAt: number): Finding | null {
+    const unrepaired = this.#listOwnErrors(log).filter((error) => isUnrepaired(log, error));
+    const hasRecovered =
+      mayHideSuccesses(log) && unrepaired.length === 0 && this.#recoveries.hasRecovered(log, period.now);
+    const finding = judgeRequests(log, period, changedAt, hasRecovered);
+    const confirmed = unrepaired.find(({ samples }) => samples.at(-1)?.isCauseInPlace);
     const cause = confirmed && describeCause(confirmed);
     if (finding === null || cause === undefined) return finding;
 
@@ -177,7 +196,8 @@ export class OutcomeWatch {
       const load = access && context.inspections.get(access.member.system)?.loadStatementWork;
       // Only a sample from after the last failure shows what the client did next.
       const isOutdated = this.#stopped.has(group) && series.triedAt < group.lastAt + intervalMs.open;
-      const isOpen = isOutdated || deservesRetry(series) || this.#isStatementOpen(group);
+      const isNew = this.#stopped.has(group) && series.attempts < quickSamples;
+      const isOpen = isOutdated || isNew || deservesRetry(series) || this.#isStatementOpen(group);
       if (access === undefined || load === undefined || !this.#isDue(series, isOpen)) continue;
 
       const pid = access.member.name === group.origin.member ? group.last.pid : undefined;
@@ -185,6 +205,16 @@ export class OutcomeWatch {
       // A server that has stopped answering must not hold us up once for each statement.
       if (series.failure !== null) break;
     }
+  }
+
+  async #observeRecoveries({ access, snapshot, inspections }: Context): Promise<void> {
+    for (const log of this.#listSilentClients())
+      await this.#recoveries.observe(log, this.#listOwnErrors(log), {
+        servers: access.filter(({ member }) => isResponding(member, snapshot)),
+        inspections,
+        clients: this.#listRunningClients(),
+        isDue: (series) => this.#isDue(series, series.attempts < quickSamples),
+      });
   }
 
   async #observeCommands({ snapshot, access: allAccess, inspections }: Context): Promise<void> {
@@ -244,7 +274,12 @@ function findServerToAsk(
   const { system } = own.member;
   const isWrite = last.kind === 'read-only' || /^\s*(?:insert|update|delete)\b/i.test(last.statement ?? '');
   const name = isWrite ? findLeaderOf(report, system, origin.member) : origin.member;
+  return access.find(
+    ({ member }) => member.system === system && member.name === name && isResponding(member, snapshot),
+  );
+}
+
+function isResponding({ system, name }: MemberAccess['member'], snapshot: Context['snapshot']): boolean {
   const members: readonly ProbedMember<unknown>[] = snapshot[system] ?? [];
-  const isResponding = members.some((member) => member.name === name && member.reading.status === 'ok');
-  return access.find(({ member }) => isResponding && member.system === system && member.name === name);
+  return members.some((member) => member.name === name && member.reading.status === 'ok');
 }

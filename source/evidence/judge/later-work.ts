@@ -1,48 +1,86 @@
-/** Decides from the server's view whether a client has got over the database error of its last failed request. */
+/** Decides from the servers' view whether the work of a client's last failed request has succeeded since. */
 
-import type { ClientActivity } from '../../systems/contract/diagnosis/work.ts';
+import { findStatementTarget, listTargets } from '../../systems/advice/client-errors/statement-target.ts';
+import type { Session } from '../../systems/contract/sessions.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
-import { isSameError } from '../classify/error-list.ts';
+import { type ErrorGroup, isSameError } from '../classify/error-list.ts';
 import { hasAddress } from '../links/stack.ts';
-import type { StatementReading } from '../observe/work.ts';
-import { consolePattern, type SampledError } from './outcome.ts';
+import type { StatementSeries } from '../observe/work.ts';
+import { consolePattern, hasSuccess, type SampledError } from './outcome.ts';
 
-/** The failed request may still roll back, or save its session, within this time. */
-const cleanUpMs = 300;
+/** The first counters after a failure. They may still lack `lateFailures`. */
+export type Baseline = Pick<StatementSeries['samples'][number], 'database' | 'table' | 'counters'> & {
+  readonly lateFailures: number;
+};
 
-/** `errors` are all that were logged with the client's last failed request, also those of other clients. */
-export function listUnresolvedErrors(log: ClassifiedLog, errors: readonly SampledError[]): readonly SampledError[] {
+/** An idle session reports its counts this late (src/backend/utils/activity/pgstat.c, PGSTAT_IDLE_INTERVAL). */
+const lateCountMs = 11_000;
+
+/** `errors` are all that were logged with the client's last failed request. A closed session may have been its own. */
+export function listOwnErrors(log: ClassifiedLog, errors: readonly SampledError[]): readonly SampledError[] {
   const logged = errors.filter(({ group }) => group.origin.container === log.details.container.name);
-  const isOwn = ({ group, samples }: SampledError): boolean =>
-    hasAddress(log.details, samples.at(-1)?.session?.address ?? null) ||
-    logged.some((error) => isSameError(group, error.group));
-  return errors.filter((error) => isOwn(error) && isUnresolved(log, error));
+  return errors.filter((error) => {
+    if (error.group.origin.side === 'client') return logged.includes(error);
+    const session = error.samples.at(-1)?.session;
+    return (
+      !session ||
+      hasAddress(log.details, session.address) ||
+      logged.some(({ group }) => isSameError(error.group, group))
+    );
+  });
 }
 
-/** Whether the error's cause is still in place, or the client has run no statement since. */
-function isUnresolved(log: ClassifiedLog, { group: { last }, samples }: SampledError): boolean {
+/** Returns the statement that has to succeed. An invalid parameter is the fault of one request, so any work will do. */
+export const findFailedStatement = (errors: readonly SampledError[]): SampledError | undefined =>
+  errors.find(
+    ({ group: { origin, last } }) => origin.side === 'server' && last.statement !== null && !last.isAboutParameter,
+  );
+
+/** Whether the catalog shows that the statement would fail again. */
+export function isUnrepaired(log: ClassifiedLog, { group: { last }, samples }: SampledError): boolean {
   const sample = samples.at(-1);
-  // An invalid parameter is the fault of one request.
-  if (sample === undefined || last.isAboutParameter) return false;
+  if (sample === undefined) return false;
 
   // A function's statement may run with the privileges of its owner.
   const wasDenied = last.kind === 'privilege' && !last.context && last.text.endsWith(` ${sample.table}`);
   const isStillDenied = wasDenied && sample.deniedAddresses?.some((address) => hasAddress(log.details, address));
-  return isStillDenied || sample.isCauseInPlace || hasBeenIdle(log, sample);
+  return isStillDenied || sample.isCauseInPlace;
 }
 
-/** A client that has closed the session with the error may have closed others, with their work. */
-function hasBeenIdle(log: ClassifiedLog, sample: StatementReading): boolean {
-  const sessions = listSessions(log, sample);
-  if (log.lastFailure === null || sample.session === null || sessions.length === 0) return false;
+export function findBaseline({ group, samples }: SampledError): Baseline | null {
+  const first = samples.find(({ at }) => at > group.lastAt);
+  if (first === undefined) return null;
 
-  const endedAt = log.lastFailure.at + cleanUpMs;
-  return sessions.every(({ lastStatementAt }) => lastStatementAt <= endedAt);
+  const { at, database, table, counters, session } = first;
+  const late = session === null ? [] : group.seconds.filter((second) => at - second.at < lateCountMs);
+  return { database, table, counters, lateFailures: late.reduce((sum, { count }) => sum + count, 0) };
 }
 
-/** Behind a proxy, a client has the address of the session that got the error. */
-function listSessions(log: ClassifiedLog, { clients = [], session }: StatementReading): readonly ClientActivity[] {
-  const programs = clients.filter(({ application }) => !consolePattern.test(application));
-  const own = programs.filter(({ address }) => hasAddress(log.details, address));
-  return own.length > 0 ? own : programs.filter(({ address }) => address === session?.address);
+/** The counters of a whole database say nothing about one statement. */
+export function hasCountedSuccess({ group, samples }: SampledError, baseline: Baseline): boolean {
+  const last = samples.at(-1);
+  if (last?.table == null || last.database !== baseline.database) return false;
+  return hasSuccess(baseline, last, baseline.lateFailures, group);
+}
+
+/** Behind a proxy, a client's sessions have an address that is no client's. */
+export function listOwnSessions(
+  log: ClassifiedLog,
+  clients: readonly ClassifiedLog[],
+  sessions: readonly Session[],
+): readonly Session[] {
+  const others = clients.filter((other) => other !== log);
+  return sessions.filter(({ application, address }) => {
+    if (consolePattern.test(application)) return false;
+    return hasAddress(log.details, address) || !others.some(({ details }) => hasAddress(details, address));
+  });
+}
+
+/** Whether a session has last run the failed statement, or the same operation on the same table. */
+export function hasRepeated({ statement }: Session, { last }: ErrorGroup): boolean {
+  const text = statement?.text ?? '';
+  if (text.trim() === last.statement?.trim()) return true;
+
+  const failed = findStatementTarget(last);
+  return listTargets(text).some(({ operation, table }) => operation === failed.operation && table === failed.table);
 }

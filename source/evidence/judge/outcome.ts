@@ -278,8 +278,8 @@ function judgeCounters({ group, samples: all }: OutcomeInput): Decision {
 /** A connection that ends between statements loses nothing, unless it is in a transaction. */
 const losesWork = ({ last }: ErrorGroup): boolean => last.statement !== null || last.sqlState === '25P03';
 
-function hasSuccess(
-  { counters: before }: Sample,
+export function hasSuccess(
+  { counters: before }: Pick<Sample, 'counters'>,
   { counters: after, operation, table }: Sample,
   failures: number,
   { last }: ErrorGroup,

@@ -40,6 +40,10 @@ export function hasFailedRepeatedly(log: ClassifiedLog): boolean {
   return sumResponses(sinceStart, 'failed') >= minFailedRequests;
 }
 
+/** A program that logs failed requests as errors may log no others, so only a server can show its recovery. */
+export const mayHideSuccesses = ({ lastFailure, responses }: ClassifiedLog): boolean =>
+  /\berror\b/i.test(lastFailure?.text ?? '') && sumResponses(responses, 'served') === 0;
+
 /**
  * Failed requests are over when one succeeds. If they have only stopped, they remain the last known result, which is
  * a note once a service has restarted or reloaded (at `changedAt`), because that may have been the repair.
@@ -48,7 +52,7 @@ export function judgeRequests(
   log: ClassifiedLog,
   { since, now }: Period,
   changedAt: number,
-  isUnresolvedOnServer: boolean,
+  hasRecoveredOnServer: boolean,
 ): Finding | null {
   const startedAt = findStartedAt(log);
   const responses = log.responses.filter(({ at }) => at > Math.max(since, startedAt));
@@ -72,15 +76,18 @@ export function judgeRequests(
     return report('containers.requests-failing', 'degraded', text);
   if (log.lastFailure === null) return null;
 
-  // A program that logs failed requests as errors may log no others, so only the server can show its repair.
-  const logsSuccesses = !/\berror\b/i.test(log.lastFailure.text) || sumResponses(log.responses, 'served') > 0;
   const isCurrent = run.lastAt + 1_000 > changedAt && now - run.lastAt < logWindowMs;
   const isRepeated = failedCount >= minFailedRequests && failedCount >= minFailedShare * totalCount;
   const lastKnown = `last known result, ${formatDuration(now - run.lastAt)} ago: ${text}`;
-  if (hasStopped && isRepeated && isCurrent && (logsSuccesses || isUnresolvedOnServer))
-    return { ...report('containers.requests-failing', 'degraded', lastKnown), isLastKnown: true };
-  const doubt = logsSuccesses ? '' : '; it may log no successes, so a recovery is not confirmed';
-  return report('containers.last-failure', 'ok', lastKnown + doubt);
+  if (hasRecoveredOnServer)
+    return report('containers.last-failure', 'ok', `${lastKnown}; later database work has succeeded`);
+
+  const doubt = mayHideSuccesses(log) ? '; it may log no successes, so a recovery is not confirmed' : '';
+  if (!hasStopped || !isRepeated || !isCurrent) return report('containers.last-failure', 'ok', lastKnown + doubt);
+  const finding = report('containers.requests-failing', 'degraded', lastKnown + doubt);
+  const hint = doubt ? [`if a repeated request works and this stays, restarting ${log.name} clears it`] : [];
+  const evidence = [...(finding.evidence ?? []), ...hint];
+  return { ...finding, ...(evidence.length > 0 && { evidence }), isLastKnown: true };
 }
 
 /** One client's wrong request causes the same error, so it counts only if no request has been served. */

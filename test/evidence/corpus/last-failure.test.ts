@@ -1,8 +1,19 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { summarizeError } from '../../../source/evidence/classify/error-list.ts';
 import { isCauseInPlace } from '../../../source/systems/postgres/work/causes.ts';
 import { loadRecording, type Recording } from './recording.ts';
 import { replay } from './replay.ts';
+
+beforeEach(() => {
+  const folder = mkdtempSync(`${tmpdir()}/paws-recoveries-`);
+  vi.stubEnv('XDG_STATE_HOME', folder);
+  return () => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  };
+});
 
 /** As Miniflux 2.2 logs a failed request. It logs no others. */
 const toLine = (error: string): string =>
@@ -11,7 +22,7 @@ const toLine = (error: string): string =>
 /** Five requests have failed, the last one 33 s ago. */
 function recordFailures(
   error: string,
-  describeWork: (addresses: Record<string, string>, failedAt: number) => object,
+  describeWork: (addresses: Record<string, string>) => { sessions?: object[]; [field: string]: unknown },
 ): Recording {
   const recording = loadRecording('sequence-behind');
   const find = (service: string | null) => recording.containers.find(({ container }) => container.service === service);
@@ -24,40 +35,63 @@ function recordFailures(
     ]),
   };
   const addresses = recording.containers.map(({ container, networks }) => [container.service, networks[0]?.address]);
-  const work = describeWork(Object.fromEntries(addresses), recording.snapshot.at + 8_000);
+  const { sessions = [], ...work } = describeWork(Object.fromEntries(addresses));
   const samples = (recording.readings['db orders'] ?? []).map(({ at, value }) => ({
     at,
     value: { ...(value as object), ...work },
   }));
   const snapshot = { ...recording.snapshot, at: recording.snapshot.at + 41_000 };
-  return { ...recording, snapshot, logs, readings: { 'db orders': samples } };
+  const sessionSamples = [
+    { at: 0, value: sessions },
+    { at: snapshot.at + 1_000, value: [] },
+  ];
+  return { ...recording, snapshot, logs, readings: { 'db orders': samples, 'db sessions': sessionSamples } };
 }
 
-const client = (address: string | undefined, lastStatementAt: number, application = '') => ({
-  address,
-  application,
-  lastStatementAt,
+const violation = 'new row for relation "orders" violates check constraint "orders_note_check"';
+const insert = 'INSERT INTO orders (note) VALUES ($1) RETURNING id';
+/** The session that got the error has finished `text` this long after the last failure. */
+const worked = (address: string | undefined, text: string, afterMs = 2_000, application = '') => ({
+  session: { address, application: '' },
+  sessions: [{ address, application, statement: { text }, sinceMs: 33_000 - afterMs }],
 });
-/** The first is the session that got the error. */
-const sessions = (...clients: object[]) => ({ session: clients[0] ?? null, clients });
+const closed = () => ({ session: null });
+const judge = async (recording: Recording) => (await replay(recording)).verdict.level;
 
 test.for<[string, string, Parameters<typeof recordFailures>[1]]>([
-  ['only a rollback', 'degraded', ({ web }, at) => sessions(client(web, at + 5))],
-  ['work of the client', 'ok', ({ web }, at) => sessions(client(web, at + 2_000))],
-  ['work of another program', 'degraded', ({ web, db }, at) => sessions(client(web, at), client(db, at + 2_000))],
-  [
-    'a console in its container',
-    'degraded',
-    ({ web }, at) => sessions(client(web, at), client(web, at + 2_000, 'psql')),
-  ],
-  ['closed sessions', 'ok', () => sessions()],
-  ['silence behind a proxy', 'degraded', (_, at) => sessions(client('10.0.0.9', at))],
-  ['work behind a proxy', 'ok', (_, at) => sessions(client('10.0.0.9', at + 2_000))],
+  ['no further statement', 'degraded', ({ web }) => worked(web, insert, 5)],
+  ['an insert that succeeds', 'ok', ({ web }) => worked(web, insert)],
+  ['a query of the same table', 'degraded', ({ web }) => worked(web, 'select * from orders')],
+  ['an insert into another table', 'degraded', ({ web }) => worked(web, 'insert into visits default values')],
+  ['a console in its container', 'degraded', ({ web }) => worked(web, insert, 2_000, 'psql')],
+  ['closed sessions', 'degraded', closed],
+  ['silence behind a proxy', 'degraded', () => worked('10.0.0.9', insert, 0)],
+  ['work behind a proxy', 'ok', () => worked('10.0.0.9', insert)],
 ])('after failed inserts and then %s, the verdict is %s', async ([, level, describeWork]) => {
-  const error = 'new row for relation "orders" violates check constraint "orders_note_check"';
-  const { verdict } = await replay(recordFailures(error, describeWork));
+  const { verdict } = await replay(recordFailures(violation, describeWork));
   const code = level === 'ok' ? 'containers.last-failure' : 'containers.requests-failing';
   expect(verdict).toMatchObject({ level, reasons: [{ code }] });
+});
+
+test('a recovery is remembered when its session has closed, but only until the next failure', async () => {
+  expect(await judge(recordFailures(violation, ({ web }) => worked(web, insert)))).toBe('ok');
+  const recording = recordFailures(violation, closed);
+  expect(await judge(recording)).toBe('ok');
+
+  const time = new Date(recording.snapshot.at - 31_000).toISOString();
+  const logs = Object.entries(recording.logs).map(([id, lines]) => [
+    id,
+    [...lines, lines.at(-1)?.replace(/^\S+/, time)],
+  ]);
+  expect(await judge({ ...recording, logs: Object.fromEntries(logs) })).toBe('degraded');
+});
+
+test('a row that was inserted between two commands shows the recovery', async () => {
+  const withRows = (count: number) =>
+    recordFailures(violation, () => ({ ...closed(), counters: { inserted: count, changed: count } }));
+  expect(await judge(withRows(7))).toBe('degraded');
+  expect(await judge(withRows(7))).toBe('degraded');
+  expect(await judge(withRows(8))).toBe('ok');
 });
 
 test.for([
@@ -79,9 +113,9 @@ test.for([
 ] as const)(
   'after refusals for %s and other work, with orders denied to %s, the verdict is %s',
   async ([object, denied, level, code]) => {
-    const recording = recordFailures(`permission denied for ${object}`, (addresses, failedAt) => ({
+    const recording = recordFailures(`permission denied for ${object}`, (addresses) => ({
       deniedAddresses: denied === null ? [] : [addresses[denied]],
-      ...sessions(client(addresses.web, failedAt + 2_000)),
+      ...worked(addresses.web, insert),
     }));
     const { verdict } = await replay(recording);
     expect(verdict).toMatchObject({ level, reasons: [{ code, fix: expect.stringMatching(/grant/i) }] });
@@ -89,13 +123,9 @@ test.for([
 );
 
 test("another client's error at the same time says nothing about the failed requests", async () => {
-  const recording = recordFailures('column "total" does not exist', ({ web, db }, at) =>
-    sessions(client(db, at), client(web, at)),
-  );
-  expect((await replay(recording)).verdict.level).toBe('degraded');
-
-  const logs = JSON.parse(JSON.stringify(recording.logs).replace(/pq: column \S+ does not exist/g, 'smtp: no route'));
-  expect((await replay({ ...recording, logs })).verdict.level).toBe('ok');
+  const recording = recordFailures(violation, ({ db }) => worked(db, insert));
+  const logs = JSON.parse(JSON.stringify(recording.logs).replace(/pq: new row .*?_check/g, 'smtp: no route'));
+  expect(await judge({ ...recording, logs })).toBe('degraded');
 });
 
 test('an error in logfmt keeps its wording', () => {

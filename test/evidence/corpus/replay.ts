@@ -46,6 +46,7 @@ async function loadReplayedInspections(state: StackState, { readings }: Recordin
       ...(steps && { steps }),
       ...(countCommands && { countCommands: ({ member }) => read(member.name) }),
       ...(work && {
+        listWorkingSessions: ({ member }) => read(`${member.name} sessions`),
         loadStatementWork: async () => ({ ...work, read: ({ member }, { table }) => read(`${member.name} ${table}`) }),
       }),
     };

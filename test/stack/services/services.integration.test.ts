@@ -135,20 +135,21 @@ if (runsLongScenarios()) {
   });
 
   test.for([
-    ['insert into orders select generate_series(1, 50)', "select setval('orders_id_seq', 50)", true],
-    ['alter table orders drop note', 'alter table orders add note text', true],
-    ['alter table orders rename to sales', 'create view orders as table sales; grant all on orders to shop', true],
-    ['revoke insert on orders from shop', 'grant insert on orders to shop', true],
-    ['alter table orders add constraint never check (false)', 'alter table orders drop constraint never', false],
+    ['insert into orders select generate_series(1, 50)', "select setval('orders_id_seq', 50)", 'session'],
+    ['alter table orders drop note', 'alter table orders add note text', 'session'],
+    ['alter table orders rename to sales', 'create view orders as table sales; grant all on orders to shop', 'session'],
+    ['revoke insert on orders from shop', 'grant insert on orders to shop', 'session'],
+    // The pool closes a session after an error, and its next check hides a statement that has succeeded.
+    ['alter table orders add constraint never check (false)', 'alter table orders drop constraint never', 'pool'],
   ] as const)(
     'if only failures are logged, %j stays a problem until it is repaired',
-    async ([fault, repair, pings]) => {
+    async ([fault, repair, client]) => {
       const port = await freePort();
       const code = `const session = pool.connect();
-      if (${pings}) setInterval(() => pool.query('select 1'), 500);
+      setInterval(() => pool.query('select 1'), 500);
       const log = ({ message }) => console.log('level=ERROR error=%j request.method=POST response.status_code=500', message);
       require('http').createServer((_, response) =>
-        session.then((client) => client.query('insert into orders (note) values ($$1)', ['a']))
+        Promise.resolve(${client}).then((client) => client.query('insert into orders (note) values ($$1)', ['a']))
           .catch(log).then(() => response.end())).listen(3000)`;
       const web = { ...applicationService(code), init: true, ports: [`127.0.0.1:${port}:3000`] };
       web.environment.DATABASE_URL = 'postgres://shop:k3Jq8vTz1m@db/postgres';

@@ -33,14 +33,6 @@ export type TableCounters = {
   readonly storage?: number | null;
 };
 
-/** The open sessions of one program. */
-export type ClientActivity = {
-  readonly address: string | null;
-  readonly application: string;
-  /** By the server's clock. */
-  readonly lastStatementAt: number;
-};
-
 export type WorkReading<Catalog = unknown> = {
   /** The session that had the error; null if it has ended. */
   readonly session: Readonly<{ role: string; application: string; address: string | null }> | null;
@@ -51,7 +43,6 @@ export type WorkReading<Catalog = unknown> = {
   readonly counters: TableCounters | null;
   /** The addresses of connected clients that lack the privilege for the operation on that table. */
   readonly deniedAddresses?: readonly string[];
-  readonly clients?: readonly ClientActivity[];
   readonly catalog: Catalog;
 };
 

@@ -95,13 +95,6 @@ const deniedAddressesSql = `select host(client_addr) from pg_stat_activity, targ
     and case operation when 'other' then true when 'delete' then has_table_privilege(r.oid, t.oid, operation)
       else has_any_column_privilege(r.oid, t.oid, operation) end))`;
 
-/** query_start is null if our role may not see the session, or with track_activities off. */
-const clientsSql = `select json_build_object('address', host(client_addr), 'application', application_name,
-    'lastStatementAt', extract(epoch from max(query_start)) * 1000)
-  from pg_stat_activity where datname = current_database() and backend_type = 'client backend'
-    and application_name !~ '^paws-top' and query_start is not null
-  group by client_addr, application_name order by max(query_start) desc limit 200`;
-
 /** Reading a sequence takes the same lock as nextval(), so one that is being altered or restarted is skipped. */
 const sequenceValuesSql = `select case when has_sequence_privilege(seqrelid, 'select, usage')
       and not exists (select from pg_locks where relation = seqrelid and mode not in ('AccessShareLock', 'RowExclusiveLock'))
@@ -117,6 +110,6 @@ with recursive target as (select * from json_to_record(${toJsonLiteral(target)})
     where relkind in ('r', 'p', 'm') and relpersistence <> 't' and lower(relname) = lower("table") and nspname = coalesce(schema, nspname)),
   counted as (select oid from named where is_exact union select inhrelid from pg_inherits join counted on inhparent = oid)
 select (select min(relname::text) from named where is_exact) as "table", (${countersSql}) as counters,
-  array(${deniedAddressesSql}) as "deniedAddresses", array(${clientsSql}) as clients,
+  array(${deniedAddressesSql}) as "deniedAddresses",
   json_build_object('tables', array(select ${tableFactsSql} from named t limit 2), 'timeouts', array(${timeoutsSql}),
     'sequenceValues', array(${sequenceValuesSql}), 'hasRelation', exists (select from target join pg_class on relname = "table"::name)) as catalog`;

@@ -1,6 +1,9 @@
 /** Redis logs no errors of clients, but from 6.2 on it counts the failures of each command (INFO commandstats). */
+
 import type { MemberAccess } from '../../../model/access.ts';
 import type { CommandCounts } from '../../contract/diagnosis/work.ts';
+import type { Session } from '../../contract/sessions.ts';
+import { readRedisSessions } from '../clients/sessions.ts';
 import { parseErrorCounts } from '../probes/error-counts.ts';
 import { withRedisSession } from './client-probe.ts';
 
@@ -20,6 +23,18 @@ export async function countRedisCommands(access: MemberAccess): Promise<CommandC
     session.send(['info', 'commandstats'], ['info', 'errorstats']),
   );
   return parseCommandCounts(replies.join('\n'), access.endpoint);
+}
+
+/** Redis counts a client's idle time in whole seconds, so one is added: the work may be that old. @throws StackError */
+export async function listWorkingSessions(access: MemberAccess): Promise<readonly Session[]> {
+  const sessions = await withRedisSession(access, (session) =>
+    readRedisSessions((commands) => session.send(...commands), session.subject),
+  );
+  const isWork = (command: string): boolean =>
+    command === 'exec' || !(['', 'select'].includes(command) || notWork.test(command));
+  return sessions
+    .filter(({ query, waits }) => waits === null && isWork(query.replace(' ', '|')))
+    .map((session) => ({ ...session, sinceMs: session.sinceMs + 1_000 }));
 }
 
 export function parseCommandCounts(info: string, endpoint: MemberAccess['endpoint']): CommandCounts {
