@@ -208,11 +208,13 @@ export class OutcomeWatch {
   }
 
   async #observeRecoveries({ access, snapshot, inspections }: Context): Promise<void> {
+    const counts = [...this.#commands.values()].map(({ series }) => series.samples.at(-1)?.commands ?? {});
     for (const log of this.#listSilentClients())
       await this.#recoveries.observe(log, this.#listOwnErrors(log), {
         servers: access.filter(({ member }) => isResponding(member, snapshot)),
         inspections,
         clients: this.#listRunningClients(),
+        failedCommands: counts.flatMap(Object.keys),
         isDue: (series) => this.#isDue(series, series.attempts < quickSamples),
       });
   }
@@ -222,13 +224,15 @@ export class OutcomeWatch {
     for (const name of this.#commands.keys())
       if (!members.some((member) => member.name === name)) this.#commands.delete(name);
 
+    // A silent client's recovery shows in the commands that have failed, however rarely.
+    const minFailures = this.#listSilentClients().length > 0 ? 1 : minCommandFailures;
     const reads = members.map(async ({ name, reading }) => {
       const total = Object.values(reading.value?.errorCounts ?? {}).reduce((sum, count) => sum + count, 0);
       const access = allAccess.find(
         ({ member }) => member.name === name && inspections.get(member.system)?.countCommands,
       );
       const count = access && inspections.get(access.member.system)?.countCommands;
-      if (access === undefined || count === undefined || total < minCommandFailures) return;
+      if (access === undefined || count === undefined || total < minFailures) return;
 
       const watched = this.#commands.get(name) ?? { series: new Series(), total: 0 };
       this.#commands.set(name, watched);

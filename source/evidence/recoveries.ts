@@ -16,8 +16,8 @@ import {
   findBaseline,
   findFailedStatement,
   hasCountedSuccess,
-  hasRepeated,
-  listOwnSessions,
+  hasRepeatedWork,
+  type Surroundings,
 } from './judge/later-work.ts';
 import type { SampledError } from './judge/outcome.ts';
 import { Series } from './observe/work.ts';
@@ -25,10 +25,9 @@ import { Series } from './observe/work.ts';
 /** `failure` is the time of the failed request in its log. `succeededAt` is by our clock. */
 type Recovery = { readonly failure: number; readonly baseline: Baseline | null; readonly succeededAt: number | null };
 type Watched = { recovery: Recovery; readonly sessions: Series<{ readonly list: readonly Session[] }> };
-type Context = {
+type Context = Surroundings & {
   readonly servers: readonly MemberAccess[];
   readonly inspections: Inspections;
-  readonly clients: readonly ClassifiedLog[];
   isDue(series: Series<unknown>): boolean;
 };
 
@@ -68,10 +67,10 @@ export class RecoveryWatch {
     }
 
     const statement = findFailedStatement(errors);
-    const baseline = recovery.baseline ?? (statement ? findBaseline(statement) : null);
+    const baseline = statement ? findBaseline(statement, recovery.baseline) : recovery.baseline;
     const isCounted = statement && baseline && hasCountedSuccess(statement, baseline);
     const countedAt = isCounted ? statement.samples.at(-1)?.at : undefined;
-    const succeededAt = findWorkTime(log, errors, sessions, context.clients) ?? countedAt ?? null;
+    const succeededAt = findWorkTime(log, errors, sessions, context) ?? countedAt ?? null;
     watched.recovery = { ...recovery, baseline, succeededAt };
     if (!isDeepStrictEqual(watched.recovery, recovery)) await recoveries.save(log.details.container, watched.recovery);
   }
@@ -99,13 +98,17 @@ export class RecoveryWatch {
   }
 }
 
-/** Asks only the kind of server that the errors are about. @throws StackError */
+/** Asks only the kind of server that the errors are about. @throws StackError if a failure leaves no session */
 async function readSessions(errors: readonly SampledError[], { servers, inspections }: Context): Promise<Session[]> {
   const systems = errors.flatMap(({ group: { last } }) => (last.protocol ? listServingSystems(last.protocol) : []));
-  const concerned = servers.filter(({ member }) => systems.includes(member.system));
+  const names = errors.map(({ group }) => group.origin.member);
+  const concerned = servers.filter(({ member }) => systems.includes(member.system) || names.includes(member.name));
   const reads = concerned.map((access) => inspections.get(access.member.system)?.listWorkingSessions?.(access));
-  const lists = await Promise.all(reads);
-  return lists.flatMap((list) => list ?? []);
+  const results = await Promise.allSettled(reads);
+  const sessions = results.flatMap((result) => (result.status === 'fulfilled' ? (result.value ?? []) : []));
+  const failure = results.find((result) => result.status === 'rejected');
+  if (failure !== undefined && sessions.length === 0) throw failure.reason;
+  return sessions;
 }
 
 /** Returns when a session of the client has done the work that had failed. */
@@ -113,13 +116,12 @@ function findWorkTime(
   log: ClassifiedLog,
   errors: readonly SampledError[],
   { samples: [sample] }: Watched['sessions'],
-  clients: readonly ClassifiedLog[],
+  surroundings: Surroundings,
 ): number | undefined {
   if (sample === undefined) return undefined;
 
-  const statement = findFailedStatement(errors);
   const endedAt = Math.max(...errors.map(({ group }) => group.lastAt)) + cleanUpMs;
-  const later = listOwnSessions(log, clients, sample.list).filter(({ sinceMs }) => sample.at - sinceMs > endedAt);
-  const session = later.find((candidate) => statement === undefined || hasRepeated(candidate, statement.group));
+  const later = sample.list.filter(({ sinceMs }) => sample.at - sinceMs > endedAt);
+  const session = later.find((candidate) => hasRepeatedWork(candidate, log, errors, surroundings));
   return session && sample.at - session.sinceMs;
 }

@@ -46,7 +46,7 @@ export async function checkStart(start: Start): Promise<StartRisks> {
   const directory = setup.directory ?? (startup.workingDirectory || '/');
   const read: ReadDataFiles = (files) => readData(files.map((file) => posix.resolve(directory, file)));
   try {
-    const ignored = await find(setup, read, await start.readLastRun());
+    const ignored = await find(setup, read, start.readLastRun);
     if (ignored === null) return harmless;
     if ('doubt' in ignored) return describeDoubt(name, ignored.doubt);
 

@@ -14,7 +14,11 @@ const drainMs = 1_000;
 
 const lastRuns = createObservationStore<LastRun>(
   'last-runs',
-  objectWith({ startedAt: validate.number, endedAt: validate.number, hadLog: (value) => typeof value === 'boolean' }),
+  objectWith({
+    startedAt: validate.number,
+    endedAt: validate.number,
+    wasAppendOnly: (value) => typeof value === 'boolean',
+  }),
 );
 
 function toLastRun(details: ContainerDetails, lines: readonly TimedLine[]): LastRun | null {

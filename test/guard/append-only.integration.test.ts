@@ -182,6 +182,10 @@ test('down remembers whether the last run wrote an append-only file that is too 
   await takeDown();
   setAppendOnly(project, 'yes');
   await expectRefusal(project);
+
+  // A copy would give the old file a new time.
+  await project.compose('run --rm store find appendonlydir -exec touch {} +');
+  expect((await project.paws('up . --dry-run')).stderr).toContain('cannot tell');
 });
 
 test("a new volume for the append-only file does not hide the snapshot's keys", async () => {

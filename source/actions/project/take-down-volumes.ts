@@ -26,7 +26,8 @@ export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]
 /** A top-level key with its indented lines, which can be parsed despite a syntax error elsewhere. */
 const volumesSection = /^volumes:.*(?:[\r\n]+[ \t#].*)*/m;
 const networksSection = /^networks:.*(?:[\r\n]+[ \t#].*)*/m;
-const externalKey = /^[^#\n]*\bexternal\b(?!-)/m;
+/** The key may be mistyped, but the word in a value or a longer name is no key. */
+const externalKey = /^(?:[^#\n]*[{,])?[ \t"'-]*external\b(?!-)|^[^#\n]*(?<![\w/-])external["']?(?:\s*[:=]|\s+true)/m;
 
 /** Returns a broken file's volumes by key, or null if they are illegible and one may be external. */
 function readDeclarations(text: string): readonly (readonly [string, unknown])[] | null {

@@ -1,6 +1,7 @@
 /** Decides from the servers' view whether the work of a client's last failed request has succeeded since. */
 
-import { findStatementTarget, listTargets } from '../../systems/advice/client-errors/statement-target.ts';
+import { isConnectionError } from '../../systems/advice/client-errors/classify.ts';
+import { findStatementTarget, listTargets, listTokens } from '../../systems/advice/client-errors/statement-target.ts';
 import type { Session } from '../../systems/contract/sessions.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { type ErrorGroup, isSameError } from '../classify/error-list.ts';
@@ -15,6 +16,8 @@ export type Baseline = Pick<StatementSeries['samples'][number], 'database' | 'ta
 
 /** An idle session reports its counts this late (src/backend/utils/activity/pgstat.c, PGSTAT_IDLE_INTERVAL). */
 const lateCountMs = 11_000;
+/** By default, a session shows only the first 1,024 bytes of its statement (track_activity_query_size). */
+const comparedLength = 400;
 
 /** `errors` are all that were logged with the client's last failed request. A closed session may have been its own. */
 export function listOwnErrors(log: ClassifiedLog, errors: readonly SampledError[]): readonly SampledError[] {
@@ -47,40 +50,86 @@ export function isUnrepaired(log: ClassifiedLog, { group: { last }, samples }: S
   return isStillDenied || sample.isCauseInPlace;
 }
 
-export function findBaseline({ group, samples }: SampledError): Baseline | null {
-  const first = samples.find(({ at }) => at > group.lastAt);
-  if (first === undefined) return null;
+/** Keeps the `known` baseline, unless the table has been truncated or rewritten since. */
+export function findBaseline({ group, samples }: SampledError, known: Baseline | null): Baseline | null {
+  const storage = samples.at(-1)?.counters?.storage;
+  if (known !== null && (known.table === null || known.counters?.storage === storage)) return known;
+
+  const first = samples.find(({ at, counters }) => at > group.lastAt && counters?.storage === storage);
+  if (first === undefined) return known;
 
   const { at, database, table, counters, session } = first;
   const late = session === null ? [] : group.seconds.filter((second) => at - second.at < lateCountMs);
   return { database, table, counters, lateFailures: late.reduce((sum, { count }) => sum + count, 0) };
 }
 
-/** The counters of a whole database say nothing about one statement. */
+/** A table has many queries. Another one's success counts only after an error such as a lock or a missing privilege. */
+function isAboutTable({ last }: ErrorGroup): boolean {
+  if (findStatementTarget(last).operation !== 'select') return true;
+  return last.kind === 'timeout' || /^(?:permission denied for (?:table|schema)|relation|column) /.test(last.text);
+}
+
+/** A missing table that now exists counts too. The counters of a whole database say nothing about one statement. */
 export function hasCountedSuccess({ group, samples }: SampledError, baseline: Baseline): boolean {
   const last = samples.at(-1);
-  if (last?.table == null || last.database !== baseline.database) return false;
+  if (last?.table == null || last.database !== baseline.database || !isAboutTable(group)) return false;
   return hasSuccess(baseline, last, baseline.lateFailures, group);
 }
 
-/** Behind a proxy, a client's sessions have an address that is no client's. */
-export function listOwnSessions(
+export type Surroundings = {
+  readonly clients: readonly ClassifiedLog[];
+  /** The Redis commands that have ever failed. */
+  readonly failedCommands: readonly string[];
+};
+
+/** Whether a session is the client's, and has last done the kind of work that met the errors. */
+export function hasRepeatedWork(
+  session: Session,
   log: ClassifiedLog,
-  clients: readonly ClassifiedLog[],
-  sessions: readonly Session[],
-): readonly Session[] {
-  const others = clients.filter((other) => other !== log);
-  return sessions.filter(({ application, address }) => {
-    if (consolePattern.test(application)) return false;
-    return hasAddress(log.details, address) || !others.some(({ details }) => hasAddress(details, address));
-  });
+  errors: readonly SampledError[],
+  { clients, failedCommands }: Surroundings,
+): boolean {
+  if (consolePattern.test(session.application)) return false;
+
+  const isDirect = hasAddress(log.details, session.address);
+  const failed = findFailedStatement(errors);
+  if (failed === undefined) {
+    const mayBeProxy = !clients.some(({ details }) => hasAddress(details, session.address));
+    return (isDirect || mayBeProxy) && errors.some(({ group }) => outlivesError(session, group, failedCommands));
+  }
+
+  // Behind a proxy, a client has the address of the session that got the error.
+  const sample = failed.samples.at(-1);
+  const isOwn = sample?.session
+    ? session.address === sample.session.address && session.database === sample.database
+    : isDirect;
+  return isOwn && repeatsStatement(session, failed.group);
 }
 
-/** Whether a session has last run the failed statement, or the same operation on the same table. */
-export function hasRepeated({ statement }: Session, { last }: ErrorGroup): boolean {
-  const text = statement?.text ?? '';
-  if (text.trim() === last.statement?.trim()) return true;
+/** For an error without a statement: whether the session's work would have met it. */
+function outlivesError({ query }: Session, { last }: ErrorGroup, failedCommands: readonly string[]): boolean {
+  if (last.isAboutParameter || last.kind === 'pool' || isConnectionError(last.kind)) return true;
+  if (last.protocol === 'redis') return [...failedCommands, 'EXEC'].includes(query.toUpperCase());
 
-  const failed = findStatementTarget(last);
-  return listTargets(text).some(({ operation, table }) => operation === failed.operation && table === failed.table);
+  const words = last.text.split(/\W+/);
+  const writes = listTargets(query).filter(({ operation }) => operation !== 'select' || last.kind === 'missing-object');
+  return writes.some(({ operation, table }) => words.includes(table ?? ' ') || words.includes(operation.toUpperCase()));
+}
+
+const listNames = (sql: string): string =>
+  listTokens(sql)
+    .filter(({ kind }) => kind === 'word' || kind === 'identifier')
+    .map(({ text }) => text)
+    .join(' ');
+
+function repeatsStatement({ statement }: Session, group: ErrorGroup): boolean {
+  const text = statement?.text ?? '';
+  const failedText = group.last.statement ?? '';
+  if (listNames(text).slice(0, comparedLength) === listNames(failedText).slice(0, comparedLength)) return true;
+
+  const failed = findStatementTarget(group.last);
+  const hasSameTarget = listTargets(text).some(
+    ({ operation, table }) => operation === failed.operation && table === failed.table,
+  );
+  return hasSameTarget && isAboutTable(group);
 }

@@ -80,12 +80,12 @@ export function judgeRequests(
   const isRepeated = failedCount >= minFailedRequests && failedCount >= minFailedShare * totalCount;
   const lastKnown = `last known result, ${formatDuration(now - run.lastAt)} ago: ${text}`;
   if (hasRecoveredOnServer)
-    return report('containers.last-failure', 'ok', `${lastKnown}; later database work has succeeded`);
+    return report('containers.last-failure', 'ok', `${lastKnown}; its database has since shown a recovery`);
 
   const doubt = mayHideSuccesses(log) ? '; it may log no successes, so a recovery is not confirmed' : '';
   if (!hasStopped || !isRepeated || !isCurrent) return report('containers.last-failure', 'ok', lastKnown + doubt);
   const finding = report('containers.requests-failing', 'degraded', lastKnown + doubt);
-  const hint = doubt ? [`if a repeated request works and this stays, restarting ${log.name} clears it`] : [];
+  const hint = doubt ? [`once it is repaired, repeat the request; if this stays, restart ${log.name}`] : [];
   const evidence = [...(finding.evidence ?? []), ...hint];
   return { ...finding, ...(evidence.length > 0 && { evidence }), isLastKnown: true };
 }

@@ -20,7 +20,11 @@ export type DataRules<Report = never> = {
   /** For a server that cannot be asked: the files that hold its data, judging by those on disk. Null if they do not show it. */
   findFiles?(member: LocatedMember, setup: DataSetup): Promise<readonly string[] | null>;
   /** Looks for stored data that a start would ignore; null if there is none. @throws StackError */
-  findIgnoredData?(setup: DataSetup, read: ReadDataFiles, lastRun: LastRun | null): Promise<IgnoredData | null>;
+  findIgnoredData?(
+    setup: DataSetup,
+    read: ReadDataFiles,
+    readLastRun: () => Promise<LastRun | null>,
+  ): Promise<IgnoredData | null>;
   /** Reads the last lines of a run. Null if they show no clean shutdown. Pure. */
   readShutdown?(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null;
   /** A server writes files as soon as it runs, so an empty directory cannot be the one that it uses. */
@@ -50,8 +54,8 @@ export type DataRules<Report = never> = {
 /** `loss` completes "NAME", and ends with the way out. `doubt` says what could not be checked. */
 export type IgnoredData = { readonly loss: string } | { readonly doubt: string };
 
-/** The times are by the engine's clock. `hadLog`: in the end, it wrote an append-only file. */
-export type LastRun = { readonly startedAt: number; readonly endedAt: number; readonly hadLog: boolean };
+/** The times are by the engine's clock. `wasAppendOnly`: in the end, it wrote an append-only file. */
+export type LastRun = { readonly startedAt: number; readonly endedAt: number; readonly wasAppendOnly: boolean };
 
 /** Reads files of a data directory. A missing one is null. @throws StackError */
 export type ReadDataFiles = (names: readonly string[]) => Promise<readonly (FileEntry | null)[]>;

@@ -71,18 +71,18 @@ async function lacksSampledKeys(saved: FileEntry, log: readonly (FileEntry | nul
 /** Redis 6.2 to 8.8 and Valkey 9 log the first two of these lines at the same level (src/server.c, finishShutdown). */
 export function readRedisShutdown(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null {
   const find = (words: string): TimedLine | undefined => lines.findLast(({ text }) => text.includes(words));
-  const hadLog = find('Calling fsync() on the AOF file') !== undefined;
+  const wasAppendOnly = find('Calling fsync() on the AOF file') !== undefined;
   const hasSaved = find('Saving the final RDB snapshot') !== undefined;
   const begin = find('User requested shutdown');
   const end = find('is now ready to exit');
-  return begin && end && (hadLog || hasSaved) ? { endedAt: end.at, hadLog } : null;
+  return begin && end && (wasAppendOnly || hasSaved) ? { endedAt: end.at, wasAppendOnly } : null;
 }
 
 /** Settings that cannot be read may turn the append-only file on. @throws StackError */
 export async function findIgnoredSnapshot(
   { snapshot = 'dump.rdb', loads = snapshot, isReplica, isCertain }: DataSetup,
   read: ReadDataFiles,
-  lastRun: LastRun | null,
+  readLastRun: () => Promise<LastRun | null>,
 ): Promise<IgnoredData | null> {
   const loadsLog = loads !== snapshot;
   if (isReplica || (isCertain && !loadsLog)) return null;
@@ -91,7 +91,7 @@ export async function findIgnoredSnapshot(
   if (!saved || !hasData(saved)) return null;
 
   const log = await readLog(logName, entries, read);
-  const age = await judgeLog(saved, log, lastRun);
+  const age = await judgeAppendOnlyFile(saved, log, await readLastRun());
   if (age === 'current') return null;
   if (!loadsLog)
     return { doubt: `its settings cannot all be read; if they turn appendonly on, it ignores ${snapshot}` };
@@ -101,15 +101,15 @@ export async function findIgnoredSnapshot(
     missing: {
       loss: `would start empty and lose the keys in ${snapshot}, because it has no append-only file yet; ${fix}`,
     },
-    stale: { loss: `would load an old append-only file, and lose the newer data in ${snapshot}; back up both, ${fix}` },
+    stale: { loss: `would load an old append-only file, and lose any newer data in ${snapshot}; back up both, ${fix}` },
     unknown: {
-      doubt: `${snapshot} is newer than the append-only file that it loads; if its last run had appendonly off, back up ${snapshot} now`,
+      doubt: `it loads its append-only file, and not ${snapshot}; if its last run had appendonly off, back up ${snapshot} now`,
     },
   }[age];
 }
 
-/** An older log may be current, because a clean shutdown writes the snapshot last. */
-async function judgeLog(
+/** An older append-only file may be current, because a clean shutdown writes the snapshot last. */
+async function judgeAppendOnlyFile(
   saved: FileEntry,
   log: readonly (FileEntry | null)[],
   lastRun: LastRun | null,
@@ -119,8 +119,10 @@ async function judgeLog(
   // A copy gives an old snapshot a new modification time. Both times have whole seconds.
   const savedAt = Math.min(saved.modifiedAt, readSavedAt(saved.head) ?? Infinity);
   const isOfLastRun = lastRun !== null && lastRun.startedAt < savedAt + 1_000 && savedAt <= lastRun.endedAt;
-  if (log.some((file) => file !== null && file.modifiedAt >= savedAt)) return 'current';
-  if (isOfLastRun) return lastRun.hadLog ? 'current' : 'stale';
+  const isNewer = log.some((file) => file !== null && file.modifiedAt >= savedAt);
+  // After a run without it, the file may have been copied, or used by a run that is not known.
+  if (isOfLastRun && !lastRun.wasAppendOnly) return isNewer ? 'unknown' : 'stale';
+  if (isOfLastRun || isNewer) return 'current';
   return (await lacksSampledKeys(saved, log)) ? 'stale' : 'unknown';
 }
 

@@ -23,6 +23,7 @@ const toLine = (error: string): string =>
 function recordFailures(
   error: string,
   describeWork: (addresses: Record<string, string>) => { sessions?: object[]; [field: string]: unknown },
+  statement = 'insert into orders (note) values ($1)',
 ): Recording {
   const recording = loadRecording('sequence-behind');
   const find = (service: string | null) => recording.containers.find(({ container }) => container.service === service);
@@ -31,7 +32,7 @@ function recordFailures(
     [find('web')?.container.id ?? '']: times.map((time) => `${time} ${toLine(error)}`),
     [find('db')?.container.id ?? '']: times.flatMap((time) => [
       `${time} [7] ERROR:  ${error}`,
-      `${time} [7] STATEMENT:  insert into orders (note) values ($1)`,
+      `${time} [7] STATEMENT:  ${statement}`,
     ]),
   };
   const addresses = recording.containers.map(({ container, networks }) => [container.service, networks[0]?.address]);
@@ -52,8 +53,9 @@ const violation = 'new row for relation "orders" violates check constraint "orde
 const insert = 'INSERT INTO orders (note) VALUES ($1) RETURNING id';
 /** The session that got the error has finished `text` this long after the last failure. */
 const worked = (address: string | undefined, text: string, afterMs = 2_000, application = '') => ({
+  database: 'shop',
   session: { address, application: '' },
-  sessions: [{ address, application, statement: { text }, sinceMs: 33_000 - afterMs }],
+  sessions: [{ database: 'shop', address, application, statement: { text }, sinceMs: 33_000 - afterMs }],
 });
 const closed = () => ({ session: null });
 const judge = async (recording: Recording) => (await replay(recording)).verdict.level;
@@ -64,6 +66,8 @@ test.for<[string, string, Parameters<typeof recordFailures>[1]]>([
   ['a query of the same table', 'degraded', ({ web }) => worked(web, 'select * from orders')],
   ['an insert into another table', 'degraded', ({ web }) => worked(web, 'insert into visits default values')],
   ['a console in its container', 'degraded', ({ web }) => worked(web, insert, 2_000, 'psql')],
+  ['work of another program', 'degraded', ({ web }) => ({ ...worked('10.0.0.9', insert), session: { address: web } })],
+  ['work in another database', 'degraded', ({ web }) => ({ ...worked(web, insert), database: 'blog' })],
   ['closed sessions', 'degraded', closed],
   ['silence behind a proxy', 'degraded', () => worked('10.0.0.9', insert, 0)],
   ['work behind a proxy', 'ok', () => worked('10.0.0.9', insert)],
@@ -87,11 +91,21 @@ test('a recovery is remembered when its session has closed, but only until the n
 });
 
 test('a row that was inserted between two commands shows the recovery', async () => {
-  const withRows = (count: number) =>
-    recordFailures(violation, () => ({ ...closed(), counters: { inserted: count, changed: count } }));
+  const withRows = (count: number, storage = 1) =>
+    recordFailures(violation, () => ({ ...closed(), counters: { inserted: count, changed: count, storage } }));
   expect(await judge(withRows(7))).toBe('degraded');
   expect(await judge(withRows(7))).toBe('degraded');
-  expect(await judge(withRows(8))).toBe('ok');
+  expect(await judge(withRows(0, 2)), 'after TRUNCATE').toBe('degraded');
+  expect(await judge(withRows(1, 2))).toBe('ok');
+});
+
+test.for([
+  ['select id from orders', 'degraded'],
+  ['select 2 / id from orders', 'degraded'],
+  ['select total / id from orders limit 9', 'ok'],
+] as const)('after a query has failed, the query %j makes the verdict %s', async ([text, level]) => {
+  const failed = 'select total / id from orders limit 1';
+  expect(await judge(recordFailures('division by zero', ({ web }) => worked(web, text), failed))).toBe(level);
 });
 
 test.for([

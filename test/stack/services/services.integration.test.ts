@@ -166,9 +166,36 @@ if (runsLongScenarios()) {
       expect(listProblems(await project.status())).toEqual(['web containers.requests-failing']);
       await sql(project, repair);
       await fetch(`http://127.0.0.1:${port}`);
-      expect(listProblems(await project.status())).toEqual([]);
+      // PostgreSQL may report its counts some seconds late.
+      await expect.poll(async () => listProblems(await project.status()), patience).toEqual([]);
     },
   );
+
+  test('if only failures are logged, a failed Redis command stays a problem until it succeeds', async () => {
+    const port = await freePort();
+    const code = `require('http').createServer(({ url }, response) => {
+      globalThis.cache ??= require('net').connect(6379, 'cache');
+      cache.once('data', (reply) => {
+        const text = String(reply).trim();
+        if (text[0] === '-') console.log('level=ERROR error=%j request.method=POST response.status_code=500', text.slice(1));
+        response.end();
+      });
+      cache.write(url.slice(1).replaceAll('/', ' ') + '\\r\\n');
+    }).listen(3000)`;
+    const project = create({
+      cache: { image: await resolveImage('redis:7.4') },
+      web: node(code, { init: true, ports: [`127.0.0.1:${port}:3000`] }),
+    });
+    expect((await project.paws('up . --yes')).code).toBe(0);
+    const send = (command: string) => fetch(`http://127.0.0.1:${port}/${command}`);
+    await send('set/jobs/1');
+    for (let count = 0; count < 3; count++) await send('rpush/jobs/1');
+    expect(listProblems(await project.status())).toEqual(['web containers.requests-failing']);
+    await send('del/jobs');
+    expect(listProblems(await project.status())).toEqual(['web containers.requests-failing']);
+    await send('rpush/jobs/1');
+    expect(listProblems(await project.status())).toEqual([]);
+  });
 
   test('a fault that shows only once counts: a refused host name, a missing script and a rejected login', async () => {
     const logging = (...lines: string[]) =>
