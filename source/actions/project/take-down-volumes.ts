@@ -26,7 +26,8 @@ export async function selectOwnVolumes(stack: Stack, labelled: readonly string[]
 /** A top-level key with its indented lines, which can be parsed despite a syntax error elsewhere. */
 const volumesSection = /^volumes:.*(?:[\r\n]+[ \t#].*)*/m;
 const networksSection = /^networks:.*(?:[\r\n]+[ \t#].*)*/m;
-/** The key may be mistyped, but the word in a value or a longer name is no key. */
+const externalWord = /^[^#\n]*\bexternal\b(?!-)/m;
+/** Outside the volumes, the word in a value or a longer name is no key. */
 const externalKey = /^(?:[^#\n]*[{,])?[ \t"'-]*external\b(?!-)|^[^#\n]*(?<![\w/-])external["']?(?:\s*[:=]|\s+true)/m;
 
 /** Returns a broken file's volumes by key, or null if they are illegible and one may be external. */
@@ -38,7 +39,7 @@ function readDeclarations(text: string): readonly (readonly [string, unknown])[]
   const isDeclaration = ([key, volume]: [string, unknown]): boolean => key !== 'external' && isRecord(volume ?? {});
   const isLegible = entries.length > 0 && entries.every(isDeclaration) && !/^external\s*:/m.test(text);
   const relevant = text.replace(networksSection, (networks) => (/&|\bvolumes:/.test(networks) ? networks : ''));
-  const mayHaveExternal = externalKey.test(relevant);
+  const mayHaveExternal = externalKey.test(relevant) || externalWord.test(volumesSection.exec(text)?.[0] ?? '');
   return isLegible || !mayHaveExternal ? entries : null;
 }
 

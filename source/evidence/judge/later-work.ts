@@ -1,7 +1,13 @@
 /** Decides from the servers' view whether the work of a client's last failed request has succeeded since. */
 
-import { isConnectionError } from '../../systems/advice/client-errors/classify.ts';
-import { findStatementTarget, listTargets, listTokens } from '../../systems/advice/client-errors/statement-target.ts';
+import { isConnectionError, isRoutineError } from '../../systems/advice/client-errors/classify.ts';
+import {
+  findFaultyTable,
+  findStatementTarget,
+  hasOneTable,
+  listTargets,
+  listTokens,
+} from '../../systems/advice/client-errors/statement-target.ts';
 import type { Session } from '../../systems/contract/sessions.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
 import { type ErrorGroup, isSameError } from '../classify/error-list.ts';
@@ -17,7 +23,7 @@ export type Baseline = Pick<StatementSeries['samples'][number], 'database' | 'ta
 /** An idle session reports its counts this late (src/backend/utils/activity/pgstat.c, PGSTAT_IDLE_INTERVAL). */
 const lateCountMs = 11_000;
 /** By default, a session shows only the first 1,024 bytes of its statement (track_activity_query_size). */
-const comparedLength = 400;
+const comparedLength = 1_000;
 
 /** `errors` are all that were logged with the client's last failed request. A closed session may have been its own. */
 export function listOwnErrors(log: ClassifiedLog, errors: readonly SampledError[]): readonly SampledError[] {
@@ -33,10 +39,15 @@ export function listOwnErrors(log: ClassifiedLog, errors: readonly SampledError[
   });
 }
 
+const isAboutConnection = ({ kind, text }: ErrorGroup['last']): boolean =>
+  isConnectionError(kind) ||
+  (['pool', 'connections', 'disconnected', 'unavailable'].includes(kind) && !text.includes('NOREPLICAS'));
+
 /** Returns the statement that has to succeed. An invalid parameter is the fault of one request, so any work will do. */
 export const findFailedStatement = (errors: readonly SampledError[]): SampledError | undefined =>
   errors.find(
-    ({ group: { origin, last } }) => origin.side === 'server' && last.statement !== null && !last.isAboutParameter,
+    ({ group: { origin, last } }) =>
+      origin.side === 'server' && last.statement !== null && !last.isAboutParameter && !isAboutConnection(last),
   );
 
 /** Whether the catalog shows that the statement would fail again. */
@@ -66,7 +77,9 @@ export function findBaseline({ group, samples }: SampledError, known: Baseline |
 /** A table has many queries. Another one's success counts only after an error such as a lock or a missing privilege. */
 function isAboutTable({ last }: ErrorGroup): boolean {
   if (findStatementTarget(last).operation !== 'select') return true;
-  return last.kind === 'timeout' || /^(?:permission denied for (?:table|schema)|relation|column) /.test(last.text);
+  if (last.kind === 'conflict' || /lock timeout$|^permission denied for schema/.test(last.text)) return true;
+  const lacksColumn = /^column \S+ does not exist/.test(last.text) && hasOneTable(last.statement ?? '');
+  return lacksColumn || findFaultyTable(last) !== null;
 }
 
 /** A missing table that now exists counts too. The counters of a whole database say nothing about one statement. */
@@ -108,8 +121,13 @@ export function hasRepeatedWork(
 
 /** For an error without a statement: whether the session's work would have met it. */
 function outlivesError({ query }: Session, { last }: ErrorGroup, failedCommands: readonly string[]): boolean {
-  if (last.isAboutParameter || last.kind === 'pool' || isConnectionError(last.kind)) return true;
-  if (last.protocol === 'redis') return [...failedCommands, 'EXEC'].includes(query.toUpperCase());
+  if (last.isAboutParameter || isAboutConnection(last)) return true;
+  if (last.protocol === 'redis') {
+    const command = query.toUpperCase();
+    // These hide their commands, so they say nothing about one key's error.
+    if (command === 'EXEC' || command === 'EVALSHA') return !isRoutineError(last.kind);
+    return failedCommands.includes(command);
+  }
 
   const words = last.text.split(/\W+/);
   const writes = listTargets(query).filter(({ operation }) => operation !== 'select' || last.kind === 'missing-object');
@@ -117,7 +135,7 @@ function outlivesError({ query }: Session, { last }: ErrorGroup, failedCommands:
 }
 
 const listNames = (sql: string): string =>
-  listTokens(sql)
+  listTokens(sql.slice(0, comparedLength))
     .filter(({ kind }) => kind === 'word' || kind === 'identifier')
     .map(({ text }) => text)
     .join(' ');
@@ -125,7 +143,10 @@ const listNames = (sql: string): string =>
 function repeatsStatement({ statement }: Session, group: ErrorGroup): boolean {
   const text = statement?.text ?? '';
   const failedText = group.last.statement ?? '';
-  if (listNames(text).slice(0, comparedLength) === listNames(failedText).slice(0, comparedLength)) return true;
+  const names = listNames(text);
+  const failedNames = listNames(failedText);
+  const isCut = text.length > comparedLength;
+  if (names === failedNames || (isCut && (names.startsWith(failedNames) || failedNames.startsWith(names)))) return true;
 
   const failed = findStatementTarget(group.last);
   const hasSameTarget = listTargets(text).some(

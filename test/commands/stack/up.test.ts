@@ -418,6 +418,7 @@ test.each([
   ['other: { external: { name: theirs_shared } }', ['theirs_db']],
   ['shared: { external: true, name: $VOLUME }', ['theirs_db']],
   ['shared: { external: true', []],
+  ['shared: external', []],
   ['shared: [\nx-app: { MODE: external, path: ./external/a }', ['theirs_db theirs_shared']],
   ['shared:\n    external=true', []],
   ['shared: *keep\nnetworks:\n  front: &keep { external: true }', []],

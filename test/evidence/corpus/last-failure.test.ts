@@ -100,12 +100,17 @@ test('a row that was inserted between two commands shows the recovery', async ()
 });
 
 test.for([
-  ['select id from orders', 'degraded'],
-  ['select 2 / id from orders', 'degraded'],
-  ['select total / id from orders limit 9', 'ok'],
-] as const)('after a query has failed, the query %j makes the verdict %s', async ([text, level]) => {
-  const failed = 'select total / id from orders limit 1';
-  expect(await judge(recordFailures('division by zero', ({ web }) => worked(web, text), failed))).toBe(level);
+  ['division by zero', 'select id from orders', 'degraded'],
+  ['division by zero', 'select total / id from orders join stock s using (id) limit 9', 'ok'],
+  ['canceling statement due to statement timeout', 'select id from orders', 'degraded'],
+  ['canceling statement due to lock timeout', 'select id from orders', 'ok'],
+  ['permission denied for table stock', 'select id from orders', 'degraded'],
+  ['permission denied for table stock', 'select id from stock', 'ok'],
+  ['column s.total does not exist', 'select id from orders', 'degraded'],
+  ['sorry, too many clients already', 'select id from visits', 'ok'],
+] as const)('after a query has failed with %j, the query %j makes the verdict %s', async ([error, text, level]) => {
+  const failed = 'select total / id from orders join stock s using (id) limit 1';
+  expect(await judge(recordFailures(error, ({ web }) => worked(web, text), failed))).toBe(level);
 });
 
 test.for([
@@ -113,6 +118,7 @@ test.for([
   ['column "note" does not exist', 'select note from orders', false],
   ['column orders.total does not exist', 'select orders.total from orders join stock using (id)', true],
   ['column "total" does not exist', 'select total from orders join stock using (id)', false],
+  ['column o.total does not exist', 'select o.total from stock s join public.orders as o using (id)', true],
   ['column s.total does not exist', 'select s.total from orders o, stock s', false],
 ] as const)('after the error %j in %j, that its cause is in place is %s', ([text, statement, expected]) => {
   const reading = loadRecording('sequence-behind').readings['db orders']?.[0]?.value;

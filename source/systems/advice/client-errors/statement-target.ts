@@ -41,6 +41,22 @@ export function listTargets(sql: string): readonly StatementTarget[] {
   return targets.sort((a, b) => a.depth - b.depth).map(({ depth: _, ...target }) => target);
 }
 
+/** Returns the table of a query that is missing, is forbidden, or lacks a column; null if the error does not tell. */
+export function findFaultyTable({ text, statement }: FailedStatement): string | null {
+  const pattern =
+    /^(?:relation "(?:\w+\.)?(\w+)" does not|permission denied for table (\w+)|column (\w+)\.\w+ does not)/;
+  const [, missing, denied, qualifier] = pattern.exec(text) ?? [];
+  const wanted = missing ?? denied ?? qualifier;
+  if (wanted === undefined) return null;
+
+  const tokens = listTokens(statement ?? '');
+  const withoutSchemas = tokens.filter((token, index) => token.text !== '.' && tokens[index + 1]?.text !== '.');
+  const names = withoutSchemas.map(toName).filter((name) => name !== 'as');
+  const isTable = (index: number): boolean => names[index - 1] === 'from' || names[index - 1] === 'join';
+  // An alias follows its table.
+  return names.find((name, index) => isTable(index) && [name, names[index + 1]].includes(wanted)) ?? null;
+}
+
 /** Prefers a write to a read, and the table that the error names. A function's statement is in the error's context. */
 export function findStatementTarget({ text, statement, context = '' }: FailedStatement): StatementTarget {
   const inner = /^SQL statement "(.*)/s.exec(context)?.[1] ?? '';
@@ -49,10 +65,11 @@ export function findStatementTarget({ text, statement, context = '' }: FailedSta
   const candidates = named.length > 0 ? named : targets;
   // A deferred constraint fails at COMMIT.
   const table = / on table "([^"]+)"/.exec(text)?.[1] ?? null;
-  return (
-    candidates.find(({ operation }) => operation !== 'select') ??
-    candidates[0] ?? { operation: 'other', schema: null, table }
-  );
+  const target = candidates.find(({ operation }) => operation !== 'select') ?? candidates[0];
+  if (target === undefined) return { operation: 'other', schema: null, table };
+
+  const faulty = target.operation === 'select' ? findFaultyTable({ text, statement }) : null;
+  return faulty === null || faulty === target.table ? target : { ...target, schema: null, table: faulty };
 }
 
 /** Returns the first token of each item of the list whose parenthesis is at `start`. */
@@ -83,4 +100,9 @@ export function isLeftToDefault(sql: string, column: string, columns: readonly s
   if (words[source] === 'select') return false;
   const value = readList(tokens, source + 1)[listed.indexOf(column)];
   return value === undefined || /^(?:default|nextval)$/i.test(value.text);
+}
+
+export function hasOneTable(statement: string): boolean {
+  const fromClause = /\bfrom\b.*?(?:\b(?:where|group|order|limit|returning)\b|$)/is.exec(statement)?.[0] ?? '';
+  return listTargets(statement).length === 1 && !/[,(]|\b(?:join|using)\b/i.test(fromClause);
 }

@@ -1,7 +1,12 @@
 /** Finds in the catalog why a statement fails. No fix here changes a row, or lifts a rule that the rows must meet. */
 
 import { formatList } from '../../../base/format.ts';
-import { findStatementTarget, isLeftToDefault, listTargets } from '../../advice/client-errors/statement-target.ts';
+import {
+  findFaultyTable,
+  findStatementTarget,
+  hasOneTable,
+  isLeftToDefault,
+} from '../../advice/client-errors/statement-target.ts';
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
 import type { CatalogCause, FailedStatement, WorkReading } from '../../contract/diagnosis/work.ts';
 import type { Catalog, TableFacts } from './catalog.ts';
@@ -197,11 +202,7 @@ function isColumnMissing({ text, statement, context }: FailedStatement, table: T
   if (match === null || context) return false;
 
   const [, qualifier, column, relation] = match;
-  const isOfTable = (relation ?? qualifier) === table.name || hasOneTable(statement ?? '');
+  const isOfTable =
+    (relation ?? findFaultyTable({ text, statement }) ?? qualifier) === table.name || hasOneTable(statement ?? '');
   return isOfTable && !table.columns.some(({ name }) => name === column);
-}
-
-function hasOneTable(statement: string): boolean {
-  const fromClause = /\bfrom\b.*?(?:\b(?:where|group|order|limit|returning)\b|$)/is.exec(statement)?.[0] ?? '';
-  return listTargets(statement).length === 1 && !/[,(]|\b(?:join|using)\b/i.test(fromClause);
 }
