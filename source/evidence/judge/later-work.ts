@@ -120,13 +120,19 @@ export function hasRepeatedWork(
 }
 
 /** For an error without a statement: whether the session's work would have met it. */
-function outlivesError({ query }: Session, { last }: ErrorGroup, failedCommands: readonly string[]): boolean {
+function outlivesError(
+  { query, statement }: Session,
+  { last }: ErrorGroup,
+  failedCommands: readonly string[],
+): boolean {
   if (last.isAboutParameter || isAboutConnection(last)) return true;
-  if (last.protocol === 'redis') {
+  const isSql = statement !== undefined;
+  if (!isSql) {
     const command = query.toUpperCase();
-    // These hide their commands, so they say nothing about one key's error.
-    if (command === 'EXEC' || command === 'EVALSHA') return !isRoutineError(last.kind);
-    return failedCommands.includes(command);
+    // A transaction hides its commands, so it says nothing about one key's error.
+    if (command === 'EXEC') return !isRoutineError(last.kind);
+    // Every script fails once, before the server has it.
+    return failedCommands.includes(command) && (command !== 'EVALSHA' || /script/i.test(last.text));
   }
 
   const words = last.text.split(/\W+/);
@@ -145,11 +151,12 @@ function repeatsStatement({ statement }: Session, group: ErrorGroup): boolean {
   const failedText = group.last.statement ?? '';
   const names = listNames(text);
   const failedNames = listNames(failedText);
-  const isCut = text.length > comparedLength;
-  if (names === failedNames || (isCut && (names.startsWith(failedNames) || failedNames.startsWith(names)))) return true;
+  if (names === failedNames) return true;
+  if (text.length > comparedLength && failedNames.startsWith(names)) return true;
+  if (failedText.length > comparedLength && names.startsWith(failedNames)) return true;
 
   const failed = findStatementTarget(group.last);
-  const hasSameTarget = listTargets(text).some(
+  const hasSameTarget = listTargets(text, { withJoins: true }).some(
     ({ operation, table }) => operation === failed.operation && table === failed.table,
   );
   return hasSameTarget && isAboutTable(group);

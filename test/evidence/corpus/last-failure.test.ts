@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { summarizeError } from '../../../source/evidence/classify/error-list.ts';
+import { findStatementTarget } from '../../../source/systems/advice/client-errors/statement-target.ts';
 import { isCauseInPlace } from '../../../source/systems/postgres/work/causes.ts';
 import { loadRecording, type Recording } from './recording.ts';
 import { replay } from './replay.ts';
@@ -107,6 +108,7 @@ test.for([
   ['permission denied for table stock', 'select id from orders', 'degraded'],
   ['permission denied for table stock', 'select id from stock', 'ok'],
   ['column s.total does not exist', 'select id from orders', 'degraded'],
+  ['column s.total does not exist', 'select count(*) from orders join stock using (id)', 'ok'],
   ['sorry, too many clients already', 'select id from visits', 'ok'],
 ] as const)('after a query has failed with %j, the query %j makes the verdict %s', async ([error, text, level]) => {
   const failed = 'select total / id from orders join stock s using (id) limit 1';
@@ -146,6 +148,13 @@ test("another client's error at the same time says nothing about the failed requ
   const recording = recordFailures(violation, ({ db }) => worked(db, insert));
   const logs = JSON.parse(JSON.stringify(recording.logs).replace(/pq: new row .*?_check/g, 'smtp: no route'));
   expect(await judge({ ...recording, logs })).toBe('degraded');
+});
+
+test.for([
+  ['permission denied for table users', 'select * from orders join auth.users u on true', 'auth', 'users'],
+  ['column r.total does not exist', 'with r as (select * from orders) select r.total from r', null, 'orders'],
+] as const)('the error %j in %j is about the schema %s and the table %s', ([text, statement, schema, table]) => {
+  expect(findStatementTarget({ text, statement })).toEqual({ operation: 'select', schema, table });
 });
 
 test('an error in logfmt keeps its wording', () => {

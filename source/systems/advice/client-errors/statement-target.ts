@@ -19,7 +19,7 @@ function findOperation(first = '', second = ''): StatementTarget['operation'] | 
 }
 
 /** The outermost table comes first, because a subquery may never run. */
-export function listTargets(sql: string): readonly StatementTarget[] {
+export function listTargets(sql: string, { withJoins = false } = {}): readonly StatementTarget[] {
   const tokens = listTokens(sql).filter(({ text }) => text.toLowerCase() !== 'only');
   const words = tokens.map(({ text }) => text.toLowerCase());
   const isQueryName = (index: number): boolean =>
@@ -30,7 +30,8 @@ export function listTargets(sql: string): readonly StatementTarget[] {
   for (const [index, token] of tokens.entries()) {
     if (token.text === '(') depth++;
     if (token.text === ')') depth--;
-    const operation = findOperation(words[index - 2], words[index - 1]);
+    const isJoined = withJoins && words[index - 1] === 'join';
+    const operation = isJoined ? 'select' : findOperation(words[index - 2], words[index - 1]);
     const name = toName(token);
     if (operation === null || name === null || words[index - 4] === 'extract') continue;
 
@@ -69,7 +70,8 @@ export function findStatementTarget({ text, statement, context = '' }: FailedSta
   if (target === undefined) return { operation: 'other', schema: null, table };
 
   const faulty = target.operation === 'select' ? findFaultyTable({ text, statement }) : null;
-  return faulty === null || faulty === target.table ? target : { ...target, schema: null, table: faulty };
+  if (faulty === null) return target;
+  return listTargets(statement ?? '', { withJoins: true }).find((joined) => joined.table === faulty) ?? target;
 }
 
 /** Returns the first token of each item of the list whose parenthesis is at `start`. */
