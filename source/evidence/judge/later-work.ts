@@ -132,7 +132,8 @@ function outlivesError(
     // A transaction hides its commands, so it says nothing about one key's error.
     if (command === 'EXEC') return !isRoutineError(last.kind);
     // Every script fails once, before the server has it.
-    return failedCommands.includes(command) && (command !== 'EVALSHA' || /script/i.test(last.text));
+    const mayBeAboutScript = last.kind === 'privilege' || /script/i.test(last.text);
+    return failedCommands.includes(command) && (command !== 'EVALSHA' || mayBeAboutScript);
   }
 
   const words = last.text.split(/\W+/);

@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { summarizeError } from '../../../source/evidence/classify/error-list.ts';
+import { hasRepeatedWork } from '../../../source/evidence/judge/later-work.ts';
+import { classifyError } from '../../../source/systems/advice/client-errors/classify.ts';
 import { findStatementTarget } from '../../../source/systems/advice/client-errors/statement-target.ts';
 import { isCauseInPlace } from '../../../source/systems/postgres/work/causes.ts';
 import { loadRecording, type Recording } from './recording.ts';
@@ -155,6 +157,20 @@ test.for([
   ['column r.total does not exist', 'with r as (select * from orders) select r.total from r', null, 'orders'],
 ] as const)('the error %j in %j is about the schema %s and the table %s', ([text, statement, schema, table]) => {
   expect(findStatementTarget({ text, statement })).toEqual({ operation: 'select', schema, table });
+});
+
+test.for([
+  ["NOPERM User app has no permissions to run the 'evalsha' command", 'evalsha', true],
+  ["OOM command not allowed when used memory > 'maxmemory'.", 'evalsha', false],
+  ["OOM command not allowed when used memory > 'maxmemory'.", 'get', false],
+  ["OOM command not allowed when used memory > 'maxmemory'.", 'set', true],
+  ['WRONGTYPE Operation against a key holding the wrong kind of value', 'exec', false],
+] as const)('after the reply %j, that %s repeats the failed work is %s', ([text, query, expected]) => {
+  const log = { details: { networks: [{ address: '10.0.0.2' }] } };
+  const session = { address: '10.0.0.2', application: '', query };
+  const error = { group: { origin: { side: 'client' }, last: { ...classifyError(text), text } }, samples: [] };
+  const surroundings = { clients: [], failedCommands: ['SET', 'EVALSHA'] };
+  expect(hasRepeatedWork(session as never, log as never, [error as never], surroundings)).toBe(expected);
 });
 
 test('an error in logfmt keeps its wording', () => {
