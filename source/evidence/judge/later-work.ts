@@ -108,7 +108,7 @@ export function hasRepeatedWork(
   const failed = findFailedStatement(errors);
   if (failed === undefined) {
     const mayBeProxy = !clients.some(({ details }) => hasAddress(details, session.address));
-    return (isDirect || mayBeProxy) && errors.some(({ group }) => outlivesError(session, group, failedCommands));
+    return (isDirect || mayBeProxy) && errors.some(({ group }) => wouldHaveFailed(session, group, failedCommands));
   }
 
   // Behind a proxy, a client has the address of the session that got the error.
@@ -120,7 +120,7 @@ export function hasRepeatedWork(
 }
 
 /** For an error without a statement: whether the session's work would have met it. */
-function outlivesError(
+function wouldHaveFailed(
   { query, statement }: Session,
   { last }: ErrorGroup,
   failedCommands: readonly string[],
@@ -137,8 +137,12 @@ function outlivesError(
   }
 
   const words = last.text.split(/\W+/);
-  const writes = listTargets(query).filter(({ operation }) => operation !== 'select' || last.kind === 'missing-object');
-  return writes.some(({ operation, table }) => words.includes(table ?? ' ') || words.includes(operation.toUpperCase()));
+  const targets = listTargets(query).filter(
+    ({ operation }) => operation !== 'select' || last.kind === 'missing-object',
+  );
+  return targets.some(
+    ({ operation, table }) => (table !== null && words.includes(table)) || words.includes(operation.toUpperCase()),
+  );
 }
 
 const listNames = (sql: string): string =>

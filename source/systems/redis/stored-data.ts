@@ -68,7 +68,7 @@ async function lacksSampledKeys(saved: FileEntry, log: readonly (FileEntry | nul
   return false;
 }
 
-/** Redis 6.2 to 8.8 and Valkey 9 log the first two of these lines at the same level (src/server.c, finishShutdown). */
+/** The fsync and the save have one log level, so a save alone means that appendonly was off (src/server.c, finishShutdown). */
 export function readRedisShutdown(lines: readonly TimedLine[]): Omit<LastRun, 'startedAt'> | null {
   const find = (words: string): TimedLine | undefined => lines.findLast(({ text }) => text.includes(words));
   const wasAppendOnly = find('Calling fsync() on the AOF file') !== undefined;
@@ -91,8 +91,8 @@ export async function findIgnoredSnapshot(
   if (!saved || !hasData(saved)) return null;
 
   const log = await readLog(logName, entries, read);
-  const age = await judgeAppendOnlyFile(saved, log, await readLastRun());
-  if (age === 'current') return null;
+  const state = await judgeAppendOnlyFile(saved, log, await readLastRun());
+  if (state === 'current') return null;
   if (!loadsLog)
     return { doubt: `its settings cannot all be read; if they turn appendonly on, it ignores ${snapshot}` };
 
@@ -105,7 +105,7 @@ export async function findIgnoredSnapshot(
     unknown: {
       doubt: `it loads its append-only file, and not ${snapshot}; if its last run had appendonly off, back up ${snapshot} now`,
     },
-  }[age];
+  }[state];
 }
 
 /** An older append-only file may be current, because a clean shutdown writes the snapshot last. */
