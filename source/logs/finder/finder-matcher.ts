@@ -15,7 +15,7 @@ export type RegexMatcher = {
 /**
  * Creates a matcher for texts that are not in a log buffer. An all-lowercase pattern is case-insensitive, as in the UI
  * search. Throws StackError `usage` for an invalid pattern. `test` rejects with `timeout` if a line takes more than a
- * second, with `rejected` if the expression cannot be run, and with `closed` after `close`.
+ * second of CPU time, with `rejected` if the expression cannot be run, and with `closed` after `close`.
  */
 export function createRegexMatcher(pattern: string): RegexMatcher {
   const expression = parseSearchPattern(pattern);

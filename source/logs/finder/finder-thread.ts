@@ -8,9 +8,9 @@ import {
   searchControlIndex,
 } from './finder-jobs.ts';
 
-/** How long matching one line may take. The limit is lower once a newer search has superseded the job. */
+/** How much CPU time matching one line may take. The limit is lower once a newer search has superseded the job. */
 const lineTimeoutMs = { wanted: 1000, superseded: 250 };
-/** A worker that does not start a job within this time is considered hung. */
+/** A worker that does not start a job within this much CPU time is considered hung. */
 const startTimeoutMs = 10_000;
 const pollIntervalMs = 50;
 
@@ -23,8 +23,20 @@ export type SearchThread = {
   close(): void;
 };
 
-/** If `keepsAlive` is true, a pending job keeps the process from exiting. */
-export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolean }): SearchThread {
+export type SearchThreadOptions = {
+  /** Whether a pending job keeps the process from exiting. */
+  readonly keepsAlive: boolean;
+  /** The clock for the time limits. */
+  readonly readCpuMs?: (() => number) | undefined;
+};
+
+/** A worker's own CPU time is available only from Node.js 22.19 and 24.6. That of the process is an upper bound. */
+function readProcessCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
+export function createSearchThread({ keepsAlive, readCpuMs = readProcessCpuMs }: SearchThreadOptions): SearchThread {
   // Two integers are shared with the worker. It writes the number of the line that it tests to `line` (0 until it
   // starts), and gives up its job when `generation` changes.
   const control: SearchControlArray = new Int32Array(new SharedArrayBuffer(searchControlIndex.length * 4));
@@ -49,14 +61,14 @@ export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolea
     settleJob({ kind: 'failed', failure });
   }
 
-  /** Watchdog for the worker. Only time without progress counts, so a slow machine is not mistaken for a hang. */
+  /** Watchdog for the worker. Only CPU time without progress counts, so waiting for a busy machine is no hang. */
   function watchLine(): NodeJS.Timeout {
     let lastLine = 0;
-    let since = performance.now();
+    let since = readCpuMs();
 
     const checkProgress = () => {
       const line = Atomics.load(control, searchControlIndex.line);
-      const now = performance.now();
+      const now = readCpuMs();
       if (line !== lastLine) {
         lastLine = line;
         since = now;

@@ -10,7 +10,7 @@ import {
 } from './finder-jobs.ts';
 import { createSlotQueue } from './finder-queue.ts';
 import { createSlotMatchResults, type SlotMatchResults } from './finder-results.ts';
-import { createSearchThread } from './finder-thread.ts';
+import { createSearchThread, type SearchThread } from './finder-thread.ts';
 
 /** Maximum lines per job. The worker may return early with only some of them tested. */
 const maxLinesPerJob = 32_768;
@@ -30,8 +30,8 @@ type ActiveSearch = {
  * Searches a log buffer in a worker thread that is started by the first search. One job runs at a time, and a new
  * search cancels the previous one. The worker never keeps the process alive.
  */
-export function createLogFinder(buffer: SearchableBuffer): LogFinder {
-  return new WorkerLogFinder(buffer);
+export function createLogFinder(buffer: SearchableBuffer, readCpuMs?: () => number): LogFinder {
+  return new WorkerLogFinder(buffer, createSearchThread({ keepsAlive: false, readCpuMs }));
 }
 
 /**
@@ -42,7 +42,7 @@ class WorkerLogFinder implements LogFinder {
   readonly matches: LogFinder['matches'];
   readonly #buffer: SearchableBuffer;
   readonly #shared: SharedLogMemory;
-  readonly #thread = createSearchThread({ keepsAlive: false });
+  readonly #thread: SearchThread;
   readonly #queue = createSlotQueue();
   readonly #highlights = createMatchRangeCache();
   readonly #matchResults: SlotMatchResults;
@@ -59,7 +59,8 @@ class WorkerLogFinder implements LogFinder {
   #cachedState: { readonly state: LogSearchState; readonly version: number } | null = null;
   #notifiedAt = 0;
 
-  constructor(buffer: SearchableBuffer) {
+  constructor(buffer: SearchableBuffer, thread: SearchThread) {
+    this.#thread = thread;
     this.#buffer = buffer;
     this.#shared = buffer.shared;
     this.#matchResults = createSlotMatchResults(this.#shared.seq, maxLinesPerJob);

@@ -1,4 +1,4 @@
-import { useEffect, useReducer } from 'react';
+import { useEffect, useLayoutEffect, useReducer } from 'react';
 import { ignoreError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
 import type { DrillController, DrillPlan, DrillProgress } from '../../systems/contract/drills/types.ts';
@@ -187,8 +187,8 @@ const backgroundRedrawMs = 1000;
 function useProgress(drills: DrillController | null, clock: Clock, isVisible: boolean): DrillProgress | null {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   const intervalMs = isVisible ? foregroundRedrawMs : backgroundRedrawMs;
-  // Each frame restarts the timer, whatever caused that frame.
-  useEffect(() => (isDrillRunning(drills) ? clock.after(intervalMs, draw) : undefined));
+  // Each frame restarts the timer, whatever caused that frame. A passive effect would run some time after the frame.
+  useLayoutEffect(() => (isDrillRunning(drills) ? clock.after(intervalMs, draw) : undefined));
   useEffect(() => {
     let current = drills?.progress.get();
     return drills?.progress.subscribe(() => {

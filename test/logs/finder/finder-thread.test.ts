@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createSearchThread } from '../../../source/logs/finder/finder-thread.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
 
@@ -54,4 +54,25 @@ test('a hung line times out sooner once its job is superseded', async () => {
   } finally {
     for (const each of threads) each.close();
   }
+});
+
+test('time in which the process gets no CPU does not count towards the limit for a line', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  let cpuMs = 0;
+  const thread = createSearchThread({ keepsAlive: true, readCpuMs: () => cpuMs });
+  onTestFinished(thread.close);
+  const results: unknown[] = [];
+  const hangs = () => ({ kind: 'texts' as const, texts: [`${'a'.repeat(40)}b`] });
+  void thread.run({ source: '(a+)+$', flags: '' }, hangs).then((result) => results.push(result));
+
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(results).toEqual([]);
+
+  // The worker may reach its line between two checks, which starts the count again.
+  for (let check = 0; check < 3; check += 1) {
+    cpuMs += 10_000;
+    await vi.advanceTimersByTimeAsync(50);
+  }
+  expect(results).toEqual([{ kind: 'failed', failure: 'slow' }]);
 });

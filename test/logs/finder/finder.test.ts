@@ -20,8 +20,8 @@ function add(buffer: LogBuffer, ...texts: (string | Buffer)[]): Int32Array {
   return buffer.settle();
 }
 
-function finderOf(buffer: Parameters<typeof createLogFinder>[0]): LogFinder {
-  const finder = createLogFinder(buffer);
+function finderOf(buffer: Parameters<typeof createLogFinder>[0], readCpuMs?: () => number): LogFinder {
+  const finder = createLogFinder(buffer, readCpuMs);
   open.push(finder);
   return finder;
 }
@@ -200,13 +200,14 @@ test('a catastrophically slow expression times out without blocking the event lo
     longest = Math.max(longest, performance.now() - last);
     last = performance.now();
   }, 5);
-  const begun = performance.now();
+  const begun = process.cpuUsage();
   finder.search('(a+)+$');
   await done(finder);
   clearInterval(ticking);
   expect(finder.state).toMatchObject({ error: searchFailureMessages.slow, hits: 0, tested: 0 });
   expect(found(buffer, finder)).toEqual([]);
-  expectWithinMs(performance.now() - begun, 3_000);
+  const { user, system } = process.cpuUsage(begun);
+  expectWithinMs((user + system) / 1_000, 3_000);
   expect(longest).toBeLessThan(500);
   // New lines are no longer tested, and the next search works normally.
   finder.test(add(buffer, 'aab'));
@@ -232,7 +233,8 @@ test('a hung search that is superseded ends without an error', async () => {
 });
 
 test('an expression too large to compile is reported as needing too much memory', async () => {
-  const { finder } = bufferOf(10, 'abc');
+  // The clock stands still, so that a slow processor cannot reach the time limit first.
+  const finder = finderOf(bufferOf(10, 'abc').buffer, () => 0);
   finder.search('a'.repeat(2_000_000));
   await done(finder);
   expect(finder.state?.error).toBe(searchFailureMessages['too-complex']);

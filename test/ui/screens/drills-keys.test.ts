@@ -300,7 +300,7 @@ test('the drill timer exists only while a drill runs, and redraws at most four t
   drills.setProgress(progress());
   screen.type('!');
   await screen.until(/12\.3 s since the fault/);
-  expect(screen.timers()).toBe(idle + 1);
+  await expect.poll(screen.timers).toBe(idle + 1);
   const drawn = screen.raw().length;
   for (let round = 0; round < 20; round += 1) drills.setProgress(progress({ waitsFor: `round ${round}` }));
   screen.advanceTime(240);
@@ -312,7 +312,7 @@ test('the drill timer exists only while a drill runs, and redraws at most four t
 
   drills.setProgress(done());
   await screen.until(/PASSED/);
-  expect(screen.timers()).toBe(idle);
+  await expect.poll(screen.timers).toBe(idle);
 });
 
 test('a drill that cannot be run is marked in the list', async () => {
