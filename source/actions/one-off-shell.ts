@@ -29,7 +29,7 @@ export async function findOneOffShell(
   service: string,
 ): Promise<FoundConsole | null> {
   if (platform.deployer !== undefined || platform.hosts !== undefined) return null;
-  const containers = await platform.list();
+  const containers = await platform.list(query.project);
   const members = containers.filter(({ container }) => container.project === query.project);
   if (members.some(({ origin }) => origin.isReplaceable)) return null;
   const project = await findComposeProject({ ...query, containers, mayFetch: true });

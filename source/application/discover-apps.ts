@@ -22,7 +22,7 @@ export async function discoverApps({ snapshot }: StackState, platform: Platform)
   const isMember = (address: string): boolean =>
     systemNames.some((name) => findMemberByAddress<ProbedMember<unknown>>(snapshot[name] ?? [], address) !== null);
 
-  const containers = await platform.list();
+  const containers = await platform.list(snapshot.stack);
   const perContainer = containers.map(async (details): Promise<readonly HealthCheckedApp[]> => {
     const { container, pid, ports } = details;
     if (!clients.has(container.id) || pid === null) return [];

@@ -52,7 +52,7 @@ export async function addStrandedClientsToReport(
     const context = {
       platform,
       snapshot: after.snapshot,
-      details: await platform.list(),
+      details: await platform.list(after.snapshot.stack),
       access: await discoverMembers(),
     };
     await reconnectDelay;

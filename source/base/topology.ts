@@ -185,3 +185,6 @@ export const defaultNetworks: ReadonlySet<string> = new Set(['bridge', 'host', '
 
 /** Whether a container runs one of the user's programs, rather than a member. */
 export const isApplication = ({ role }: Pick<Container, 'role'>): boolean => role === null || role === 'backend';
+
+/** The name of the containers without a project, unless they have a network of their own. It always selects them. */
+export const plainStackName = 'containers';

@@ -34,7 +34,8 @@ export async function openActionDependencies(
   const platform = await connectPlatform({ host, env });
   const monitor = await openDrillMonitor();
   const engine = openProjectEngine(platform, { env, mayFetch: true });
-  const containers = async () => (await platform.list()).filter(({ container }) => container.project === project);
+  const containers = async () =>
+    (await platform.list(project)).filter(({ container }) => container.project === project);
 
   const dependencies: ActionDependencies = {
     platform,
@@ -43,7 +44,7 @@ export async function openActionDependencies(
     engine,
     cli: engine.cli,
     async access() {
-      const { access } = await runStackDiscovery(platform, await platform.list(), { project });
+      const { access } = await runStackDiscovery(platform, await platform.list(project), { project });
       return filterConnectionsByCluster(cluster, access, monitor.latest());
     },
     containers,
@@ -57,7 +58,7 @@ export async function openActionDependencies(
       throw new StackError('timeout.condition', `timed out after ${timeoutMs / 1_000} s waiting until ${what}`);
     },
     async compose() {
-      const all = await platform.list();
+      const all = await platform.list(project);
       const found = await findComposeProject({ ...options, containers: all, mayFetch: true });
       const isUnknown = found.isShipped && !all.some(({ container }) => container.project === project);
       if (isUnknown && project === (await nameUnchosenProject(process.cwd(), env)))

@@ -152,5 +152,5 @@ async function listContainers({ host, kubeContext, namespace, kubeconfig }: Type
   if ((kubeContext ?? namespace ?? kubeconfig) !== undefined) return [];
   const { connectPlatform } = await import('../platform/connect.ts');
   const platform = await connectPlatform({ host: host ?? null, env });
-  return platform.list();
+  return platform.list([]);
 }

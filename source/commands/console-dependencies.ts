@@ -3,6 +3,7 @@ import { createCleanupRegistry } from '../journal/cleanups.ts';
 import { connectPlatform } from '../platform/connect.ts';
 import { createEngineCliRunners } from '../platform/engine-cli.ts';
 import type { Platform } from '../platform/platform.ts';
+import { listForStack } from '../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 
 /** Opens what consoles and connection strings need: a new engine connection and access to the engine's CLI. */
@@ -26,7 +27,7 @@ export async function openConsoleDependencies(options: {
     })),
     toolsFor: (id) => createEngineCliRunners(platform.hosts?.of(id) ?? platform, { env }),
     async discover() {
-      const containers = await platform.list();
+      const containers = await listForStack(platform, project());
       const { access } = await runStackDiscovery(platform, containers, { project: project() });
       return { access, containers };
     },

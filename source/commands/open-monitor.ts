@@ -153,7 +153,7 @@ function createDiscovery(
   let watch: ProjectWatch | undefined;
   let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
 
-  const discover: MonitorOptions['discover'] = async (platform, details, stack) => {
+  const discover: MonitorOptions['discover'] = async (platform, details, stack, uninspected) => {
     latest = { platform, details };
     const { runStackDiscovery } = await import('../systems/find/stack-discovery.ts');
     if (followsProject && watch === undefined) {
@@ -164,7 +164,7 @@ function createDiscovery(
     // A file that was chosen on the screen replaces the stack that it has shown so far.
     const kept = hasFoundStack && readComposeFlags(process.env).composeFile === undefined ? stack : null;
     const options = { project: flags.project ?? kept, plainContainers, skipSlowCompose: isContinuous, watch };
-    const discovered = await runStackDiscovery(platform, details, options);
+    const discovered = await runStackDiscovery(platform, details, { ...options, uninspected });
     hasFoundStack ||= discovered.topology.containers.length > 0 || discovered.access.length > 0;
     // Plain containers keep their first name, even if the network that they are named after is removed.
     // `up` must not do that: it waits for a project, whose name a network may have until then.

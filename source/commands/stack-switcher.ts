@@ -45,7 +45,7 @@ export function createStackSwitcher({ host, cluster }: Flags, env: NodeJS.Proces
       const platform = await connectPlatform({ host: host ?? null, env });
       try {
         if (platform.listStacks !== undefined) return await platform.listStacks();
-        const all = await attachProcessLists(platform, await platform.list(), null);
+        const all = await attachProcessLists(platform, await platform.list([]), null);
         return listStackChoices(all, { project, cluster });
       } finally {
         platform.close();

@@ -13,6 +13,7 @@ import type { Platform } from '../platform/platform.ts';
 import { loadEngineDiagnostics } from '../platform/providers.ts';
 import { createReadFailureCollector } from '../systems/clients/read-failures.ts';
 import type { DoctorFacts, MachineFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
+import { listForStack } from '../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
 import { emptyMemberFacts, readBrokenReplicaLogs, readMemberAndLogFacts } from './facts-stack.ts';
@@ -85,7 +86,7 @@ async function readPlatformFacts(
   platform: Platform,
   dependencies: DoctorFactsDependencies,
 ): Promise<EngineDependentFacts> {
-  const all = await platform.list();
+  const all = await listForStack(platform, dependencies.project);
   const { topology, access } = await runStackDiscovery(platform, all, dependencies);
   const names = new Set(topology.containers.map(({ name }) => name));
   const containers = all.filter(({ container }) => names.has(container.name));

@@ -38,7 +38,7 @@ export function findDisconnected({ container, networks, pid, origin }: Container
 
 /** Returns the fix for a running container that has no network at all; otherwise null. */
 export function adviseIfDetached(details: ContainerDetails): string | null {
-  if (details.partial || details.networks.length > 0) return null;
+  if (details.networks.length > 0) return null;
   return findDisconnected(details)[0]?.fix ?? null;
 }
 
@@ -80,7 +80,7 @@ export const createNetworkSearch = (system: SystemName): CauseSearch => ({
 
     const causes: Cause[] = [];
     for (const { details, access } of context.running) {
-      const [finding] = details === null || details.partial ? [] : findDisconnected(details);
+      const [finding] = details === null ? [] : findDisconnected(details);
       if (details === null || finding === undefined) continue;
 
       const peers = await listPeersThatLog(details.container.service ?? '', context);

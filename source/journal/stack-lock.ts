@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { ignoreError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { type FileLock, tryLock } from '../base/process/lock.ts';
+import { plainStackName } from '../base/topology.ts';
 import { stackStateDir, writeInStateDir } from '../platform/state-dir.ts';
-import { plainStackName } from '../systems/find/choose-stack.ts';
 
 type LockedStack = {
   readonly env: NodeJS.ProcessEnv;

@@ -1,5 +1,6 @@
 import { StackError } from '../base/errors.ts';
 import type { MemberAccess } from '../model/access.ts';
+import { listAllContainersOn } from '../platform/listing.ts';
 import type { Platform } from '../platform/platform.ts';
 import { allowExtraConnection, withReservedConnections } from '../systems/clients/connection-budget.ts';
 import type { SystemUndo } from '../systems/contract/actions/types.ts';
@@ -93,7 +94,7 @@ const describeSkipped = (name: string): string => `${name}: skipped, because the
 async function isRemoved(platform: Platform, project: string): Promise<boolean> {
   if (platform.membersFile !== undefined) return false;
   const engines = (await platform.hosts?.all()) ?? [platform];
-  const containers = await platform.list();
+  const containers = await listAllContainersOn(platform);
   if (containers.some(({ container }) => container.project === project)) return false;
 
   const hasVolumesByHost = await Promise.all(engines.map((host) => host.hasVolumes?.(project)));

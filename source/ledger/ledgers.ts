@@ -37,7 +37,9 @@ export async function openLedgerThroughProxy(
   const { platform } = options;
   const backend = findBackend(proxy, options.access);
   const direct = findReachableMembers(backend, options.access);
-  const containers = await platform.list();
+  const containers = await platform.list(
+    options.access.filter(({ member }) => member.system === proxy).map(({ member }) => member.container),
+  );
   const proxies: { platform: Platform; access: MemberAccess; details: ContainerDetails }[] = [];
   for (const access of options.access) {
     const details = containers.find(({ container }) => container.name === access.member.container);

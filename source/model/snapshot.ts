@@ -31,6 +31,14 @@ export type UnhealedFault = {
   readonly code?: ErrorCode;
 };
 
+/** A container of the stack whose last inspection failed. */
+export type InspectionFailure = {
+  readonly container: string;
+  readonly problem: Problem;
+  /** When the details that are still used were read, in epoch ms; null if it has never been inspected. */
+  readonly detailsAt: number | null;
+};
+
 export type PlatformConnectionStatus = {
   readonly state: 'connected' | 'reconnecting';
   /** `Docker 20.10.24`, `Podman 5.2`; null before the first answer. */
@@ -61,6 +69,8 @@ export type Snapshot = {
   readonly stack: string;
   readonly profile: string | null;
   readonly containers: readonly (Container & { readonly usage: Reading<ResourceUsageSample> })[];
+  /** Absent if every container of the stack could be inspected. */
+  readonly uninspected?: readonly InspectionFailure[];
   /** The running containers of `docker compose run`; absent if there are none. */
   readonly oneOffs?: readonly Container[];
   /** Absent unless the stack is a Compose project whose files are on this machine. */

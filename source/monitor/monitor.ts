@@ -262,7 +262,8 @@ class StackMonitor {
     const last = this.#lastInput;
     if (last === null || last.view !== this.#watch?.view || this.store.get()?.report.verdict.level !== 'ok')
       return true;
-    const { details } = this.#watch;
+    const { details, uninspected } = this.#watch;
+    if (uninspected.length > 0) return true;
     const isSame = details.length === last.details.length && details.every((entry, at) => entry === last.details[at]);
     return !isSame || this.#options.now() - last.at >= settledDiscoveryMs;
   }
@@ -292,7 +293,8 @@ class StackMonitor {
     if (platform && this.#watch?.view.state === 'connected') {
       try {
         const stack = this.#isStackChosen ? this.#discovered?.topology.stack || null : null;
-        const discovered = await this.#options.discover(platform, this.#watch.details, stack);
+        const neverInspected = this.#watch.uninspected.filter(({ detailsAt }) => detailsAt === null);
+        const discovered = await this.#options.discover(platform, this.#watch.details, stack, neverInspected);
         if (discovered.topology.project !== undefined) await this.#loadStartAndStop();
         this.#applyDiscovery(discovered);
         this.#discoveryError = null;
@@ -366,6 +368,14 @@ class StackMonitor {
     return hasBegun && running.length > 0 && running.every((container) => signalled.includes(container));
   }
 
+  #readInspectionFailures(): Pick<Snapshot, 'uninspected'> {
+    if (this.#watch?.view.state !== 'connected') return {};
+    const uninspected = this.#watch.uninspected
+      .filter(({ container }) => this.#containers.get(container.name)?.id === container.id)
+      .map(({ container, failure, detailsAt }) => ({ container: container.name, problem: failure, detailsAt }));
+    return uninspected.length === 0 ? {} : { uninspected };
+  }
+
   #takeSnapshot(at: number): Snapshot {
     const topology = this.#discovered?.topology;
     const expectedMs = this.#options.intervalMs * timeoutMultiplier();
@@ -382,6 +392,7 @@ class StackMonitor {
         this.#members.read(name, topology?.members ?? [], at, expectedMs, this.#containers),
       ),
       ...(this.#isProjectStopping() && { isStopping: true }),
+      ...this.#readInspectionFailures(),
       ...this.#heartbeat.read(),
       ...this.#stranded.read(),
       ...this.inspector.read(),

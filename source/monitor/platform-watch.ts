@@ -1,8 +1,9 @@
 import { debug, logIgnoredError } from '../base/debug.ts';
-import { toProblem } from '../base/errors.ts';
+import { StackError, toProblem } from '../base/errors.ts';
 import { pause } from '../base/wait.ts';
 import type { PlatformConnectionStatus } from '../model/snapshot.ts';
-import type { ContainerDetails, ContainerEvent } from '../platform/container.ts';
+import type { ContainerDetails, ContainerEvent, ListedContainer, UninspectedContainer } from '../platform/container.ts';
+import { isInspected, listAllContainersOn } from '../platform/listing.ts';
 import type { Platform } from '../platform/platform.ts';
 import { userCapabilities } from '../platform/platform.ts';
 import { applyContainerEvent, sigkillToExitEvent } from './engine-times.ts';
@@ -11,7 +12,10 @@ import { applyContainerEvent, sigkillToExitEvent } from './engine-times.ts';
 export type PlatformWatcher = {
   readonly platform: Platform | null;
   readonly view: PlatformConnectionStatus;
+  /** The result of each container's last successful inspection. */
   readonly details: readonly ContainerDetails[];
+  /** The containers whose last inspection failed. */
+  readonly uninspected: readonly FailedInspection[];
   /** Retries the inspection of containers that could not be inspected when they changed. */
   resync(): Promise<void>;
   /** Pings the engine immediately. Call it when requests that go through the engine fail. */
@@ -20,6 +24,9 @@ export type PlatformWatcher = {
   readonly firstListing: Promise<void>;
   stop(): void;
 };
+
+/** `detailsAt` is when the container's entry in `details` was read, in epoch ms; null if it has none. */
+export type FailedInspection = UninspectedContainer & { readonly detailsAt: number | null };
 
 export type PlatformWatcherOptions = {
   readonly connect: () => Promise<Platform>;
@@ -42,19 +49,23 @@ export function watchPlatform(options: PlatformWatcherOptions): PlatformWatcher 
 }
 
 class ReconnectingWatcher implements PlatformWatcher {
-  // These three are fields, not getters, because the monitor copies them with a spread.
+  // These four are fields, not getters, because the monitor copies them with a spread.
   platform: Platform | null = null;
   details: readonly ContainerDetails[] = [];
+  uninspected: readonly FailedInspection[] = [];
   view: PlatformConnectionStatus;
 
   readonly #options: PlatformWatcherOptions;
   readonly #stopping = new AbortController();
   readonly #firstDone = Promise.withResolvers<void>();
   readonly #detailsById = new Map<string, ContainerDetails>();
+  readonly #inspectedAtById = new Map<string, number>();
+  readonly #failedById = new Map<string, FailedInspection>();
   /** The containers that still need inspecting, each with a token that identifies its latest inspect request. */
   readonly #pendingInspections = new Map<string, symbol>();
   /** Containers that were killed but have no exit event yet. Inspecting them now would report them as running. */
   readonly #dying = new Set<string>();
+  #listing: Promise<readonly ListedContainer[]> | null = null;
   #failures = 0;
   #pingNow = () => {};
 
@@ -88,6 +99,7 @@ class ReconnectingWatcher implements PlatformWatcher {
     if (this.#stopping.signal.aborted) return;
 
     this.details = [...this.#detailsById.values()];
+    this.uninspected = [...this.#failedById.values()];
     if (this.view.state === 'connected' && this.platform !== null) this.#refreshView(this.platform);
 
     this.#options.onChange(events);
@@ -121,9 +133,12 @@ class ReconnectingWatcher implements PlatformWatcher {
     }
   }
 
-  #markConnected(platform: Platform, version: string, list: readonly ContainerDetails[]): void {
-    this.#detailsById.clear();
-    for (const entry of list) this.#detailsById.set(entry.container.id, entry);
+  #markConnected(platform: Platform, version: string, list: readonly ListedContainer[]): void {
+    const listedIds = new Set(list.map(({ container }) => container.id));
+    for (const id of [...this.#detailsById.keys(), ...this.#failedById.keys()]) {
+      if (!listedIds.has(id)) this.#forget(id);
+    }
+    for (const listed of list) this.#record(listed);
 
     const lacks = [...userCapabilities.filter((name) => platform[name] === undefined), ...(platform.lacks ?? [])];
     this.view = {
@@ -134,6 +149,29 @@ class ReconnectingWatcher implements PlatformWatcher {
       ...(lacks.length > 0 && { lacks }),
     };
     this.#failures = 0;
+  }
+
+  /** After a failed inspection, the container keeps its last details, in the state that the platform lists. */
+  #record(listed: ListedContainer): void {
+    const { id, state } = listed.container;
+    if (isInspected(listed)) {
+      this.#detailsById.set(id, listed);
+      this.#inspectedAtById.set(id, this.#options.now());
+      this.#failedById.delete(id);
+      return;
+    }
+
+    const last = this.#detailsById.get(id);
+    if (last !== undefined && last.container.state !== state)
+      this.#detailsById.set(id, { ...last, container: { ...last.container, state } });
+    this.#failedById.set(id, { ...listed, detailsAt: this.#inspectedAtById.get(id) ?? null });
+    if (!this.#pendingInspections.has(id)) this.#markForInspection(id);
+  }
+
+  #forget(id: string): void {
+    this.#detailsById.delete(id);
+    this.#inspectedAtById.delete(id);
+    this.#failedById.delete(id);
   }
 
   #markDisconnected(error: unknown): void {
@@ -192,7 +230,7 @@ class ReconnectingWatcher implements PlatformWatcher {
 
     try {
       await Promise.race([opened.promise, stream]);
-      const [version, list] = await Promise.all([platform.version(), platform.list(), skew]);
+      const [version, list] = await Promise.all([platform.version(), listAllContainersOn(platform), skew]);
       this.#markConnected(platform, version, list);
       this.#publish([]);
       void this.resync();
@@ -207,7 +245,7 @@ class ReconnectingWatcher implements PlatformWatcher {
   /** Inspects all containers again because events may have been missed, e.g. while one of several hosts was down. */
   async #catchUp(platform: Platform): Promise<void> {
     if (this.view.state === 'connected') this.#publish([]);
-    const listed = await platform.list();
+    const listed = await listAllContainersOn(platform);
     for (const { container } of [...listed, ...this.#detailsById.values()]) this.#markForInspection(container.id);
     await this.resync();
   }
@@ -266,14 +304,37 @@ class ReconnectingWatcher implements PlatformWatcher {
     if (this.#dying.has(id)) return;
     const token = this.#markForInspection(id);
     try {
-      const details = await platform.inspect(id);
+      const listed = await this.#inspectOrList(platform, id);
       if (this.#pendingInspections.get(id) !== token) return;
-      if (details === null) this.#detailsById.delete(id);
-      else this.#detailsById.set(id, details);
-      if (this.view.state === 'connected') this.#pendingInspections.delete(id); // otherwise the listing may overwrite it
+      if (listed === null) this.#forget(id);
+      else this.#record(listed);
+      // While disconnected, the listing may overwrite the result.
+      if (this.view.state === 'connected' && !this.#failedById.has(id)) this.#pendingInspections.delete(id);
     } catch (error) {
       logIgnoredError('inspect a container', error);
       // The engine is busy or shutting down. In the latter case the stream ends and a full resync follows.
+      const known = this.#detailsById.get(id) ?? this.#failedById.get(id);
+      const failure = toProblem(error);
+      // An engine or a host that is down is reported as such.
+      if (known === undefined || failure.kind === 'no-engine' || this.#pendingInspections.get(id) !== token) return;
+      const { container, labels, origin, networks } = known;
+      this.#record({ container, labels, origin, networks, failure });
+    }
+  }
+
+  /** If the first inspection of a new container fails, only the platform's list says whose it is. */
+  async #inspectOrList(platform: Platform, id: string): Promise<ListedContainer | null> {
+    try {
+      return await platform.inspect(id);
+    } catch (error) {
+      const isKnown = this.#detailsById.has(id) || this.#failedById.has(id);
+      if (isKnown || platform.listAll === undefined || !(error instanceof StackError)) throw error;
+      this.#listing ??= platform.listAll().finally(() => {
+        this.#listing = null;
+      });
+      const listed = (await this.#listing).find(({ container }) => container.id === id);
+      if (listed === undefined) throw error;
+      return listed;
     }
   }
 
@@ -302,8 +363,8 @@ class ReconnectingWatcher implements PlatformWatcher {
  * Docker emits no event when it gives up on a restart (moby daemon/monitor.go: SetStopped), nor when health checks fail
  * after a pause, because the container was already unhealthy while paused.
  */
-const mayChangeWithoutEvent = ({ partial, container: { state, health } }: ContainerDetails): boolean =>
-  partial === true || state === 'restarting' || state === 'removing' || (state === 'running' && health === 'starting');
+const mayChangeWithoutEvent = ({ container: { state, health } }: ContainerDetails): boolean =>
+  state === 'restarting' || state === 'removing' || (state === 'running' && health === 'starting');
 
 function oneAtATime(work: () => Promise<void>): () => void {
   let isRunning = false;

@@ -3,7 +3,7 @@ import type { ProjectCommand } from '../base/project-command.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState, StackView } from '../model/view.ts';
-import type { ContainerDetails } from '../platform/container.ts';
+import type { ContainerDetails, UninspectedContainer } from '../platform/container.ts';
 import type { TimedLine } from '../platform/log-lines.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { InitiatorLookup } from './attribution.ts';
@@ -126,6 +126,7 @@ export type MonitorOptions = {
     platform: Platform,
     details: readonly ContainerDetails[],
     stack: string | null,
+    neverInspected?: readonly UninspectedContainer[],
   ) => Promise<DiscoveredStack>;
   readonly openProbe: OpenMemberProbe;
   /** The one cluster to monitor when there are several. Default: all. */

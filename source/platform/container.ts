@@ -1,10 +1,9 @@
+import type { Problem } from '../base/errors.ts';
 import type { Container } from '../base/topology.ts';
 
 /** An inspected container, the input of discovery. Holds secrets, so it is never printed or recorded. */
 export type ContainerDetails = {
   readonly container: Omit<Container, 'role'>;
-  /** Inspecting the container failed during listing; the other fields are from an earlier inspect, or empty. */
-  readonly partial?: true;
   /** Entrypoint and command as one argv. */
   readonly argv: readonly string[];
   /** The container's processes; present only if discovery needed to list them. */
@@ -65,6 +64,17 @@ export type ContainerDetails = {
     readonly isReadOnly?: true | undefined;
   }[];
 };
+
+/** What the platform's list says about a container, without an inspection. */
+export type ContainerSummary = Pick<ContainerDetails, 'labels' | 'origin' | 'createdAt'> & {
+  readonly container: Pick<Container, 'id' | 'name' | 'service' | 'project' | 'image' | 'state' | 'host'>;
+  readonly networks: readonly { readonly name: string; readonly address: string | null }[];
+};
+
+/** A container that exists, but could not be inspected. Its command, ports and mounts are unknown. */
+export type UninspectedContainer = ContainerSummary & { readonly failure: Problem };
+
+export type ListedContainer = ContainerDetails | UninspectedContainer;
 
 /** What only the details of a container show. It is read on request, and may hold secrets. */
 export type ContainerConfiguration = {

@@ -5,7 +5,13 @@ import type { ConnectionRoute } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ProjectFile } from '../config/project-file.ts';
 import type { ClientAttacher } from './attach/attacher.ts';
-import type { ContainerConfiguration, ContainerDetails, ContainerEvent, ContainerProcess } from './container.ts';
+import type {
+  ContainerConfiguration,
+  ContainerDetails,
+  ContainerEvent,
+  ContainerProcess,
+  ListedContainer,
+} from './container.ts';
 import type { Deployer } from './deployment.ts';
 import type { PlatformFaults } from './faults/injector.ts';
 import type { NetworkAttachment } from './faults/undo-steps.ts';
@@ -134,6 +140,9 @@ export type HostStatus = { readonly name: string; readonly since: number; readon
 /** A stack that the user can switch to, and the flags that select it. */
 export type StackChoice = { readonly label: string; readonly flags: readonly string[] };
 
+/** The containers that a caller cannot do without: those of the stack with this name, or those with these names. */
+export type ListScope = string | readonly string[];
+
 /** The platforms of the hosts behind a composed platform. */
 export type PlatformHosts = {
   statuses(): readonly HostStatus[];
@@ -146,7 +155,7 @@ export type PlatformHosts = {
 
 /**
  * Where members run: Docker or Podman, a swarm, several hosts, Kubernetes, or static addresses. Every call has a timeout
- * and throws StackError; none retries. A platform without containers lists none.
+ * and throws StackError; only `list` retries. A platform without containers lists none.
  */
 export type Platform = Partial<Capabilities> & {
   /** Identifies the platform in state paths and the journal, such as `unix:///var/run/docker.sock`. */
@@ -172,10 +181,15 @@ export type Platform = Partial<Capabilities> & {
   skew(): Promise<ClockSkew>;
   /** A cheap liveness check that detects a platform that hangs without closing its socket. */
   ping(): Promise<void>;
-  /** Lists all containers, running or not. */
-  list(): Promise<readonly ContainerDetails[]>;
+  /**
+   * Lists all containers, running or not. One outside `scope` is left out if it cannot be inspected.
+   * @throws StackError `precondition` if one in `scope`, by default any, fails a second inspection
+   */
+  list(scope?: ListScope): Promise<readonly ContainerDetails[]>;
+  /** Also lists the containers that could not be inspected. Absent if `list` needs no request for each container. */
+  listAll?(): Promise<readonly ListedContainer[]>;
   /** Returns null if the container no longer exists. */
-  inspect(id: string): Promise<ContainerDetails | null>;
+  inspect(id: string, timeoutMs?: number): Promise<ContainerDetails | null>;
   /**
    * Streams container events from now on. `opened` is called once the stream is open, and again whenever events may
    * have been missed. Throws when the stream is lost.

@@ -19,12 +19,13 @@ import { orchestratorReasons } from './orchestrator.ts';
 import { attributeToStop, describeProject, listProjectNotes } from './project-rules.ts';
 import { withLocatedSettings } from './setting-advice.ts';
 import { strandedClientReasons } from './stranded.ts';
+import { withInspectionProblems, withInspectionReasons } from './uninspected.ts';
 import { acceptFindings, isSnapshotStale, overallVerdict } from './verdict.ts';
 
 /** Builds a report with the table rows and all verdicts. The function is pure: it uses `snapshot.at` as the time. */
 export function assessSnapshot(snapshot: Snapshot): Report {
   const containers = assessContainers(snapshot);
-  const assessed = assessSystems(withOwnRefusals(snapshot));
+  const assessed = assessSystems(withInspectionProblems(withOwnRefusals(snapshot)));
   const reasons = [...assessed.values()].flatMap(collectReasons);
   const { engine } = snapshot;
   // Evidence is the result of the last inspection, a deeper check than a poll. It has `at` only if one has run.
@@ -59,7 +60,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...buildRecordBySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
   };
 
-  const verdict = overallVerdict(snapshot, [
+  const allReasons = [
     ...unreachableHostReasons(snapshot),
     ...orchestratorReasons(snapshot, result),
     ...reasons.map((reason) => withOverdueStep(reason, snapshot)),
@@ -68,7 +69,8 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...strandedClientReasons(snapshot),
     ...unhealedReasons(snapshot),
     ...listProjectNotes(snapshot),
-  ]);
+  ];
+  const verdict = overallVerdict(snapshot, withInspectionReasons(allReasons, snapshot));
   const linked = linkFindings(verdict.reasons, snapshot, result).map((finding) =>
     withContext(withLocatedSettings(withRestart(finding, snapshot), snapshot), snapshot),
   );

@@ -83,13 +83,24 @@ test('changes made during the initial listing are not overwritten by the stale l
 test('a container that could not be inspected for the listing is inspected again until that succeeds', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
-  const engine = fakeEngine([{ ...details('a'), partial: true }, details('b')]);
+  const engine = fakeEngine([details('a', 'paused'), details('b')]);
+  const { container, labels, origin, networks } = details('a');
+  const failure = { kind: 'timeout', message: 'no answer', cause: null, tookMs: null } as const;
+  Object.assign(await engine.connect(), {
+    listAll: async () => [{ container, labels, origin, networks, failure }, details('b')],
+  });
+  const inspection = engine.holdInspect();
   open(engine);
   await watch.firstListing;
-  engine.put(details('a', 'paused'));
+  await inspection.requested;
+  inspection.fail(new Error('no answer'));
+  expect(states()).toEqual({ b: 'running' });
+  expect(watch.uninspected).toMatchObject([{ container: { id: container.id }, detailsAt: null }]);
+
   await vi.advanceTimersByTimeAsync(11_000);
   expect(states()).toEqual({ a: 'paused', b: 'running' });
-  expect(engine.calls).toMatchObject({ list: 1, inspect: 1 });
+  expect(watch.uninspected).toEqual([]);
+  expect(engine.calls.inspect).toBe(2);
 });
 
 test.each([

@@ -2,6 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
 import type { ContainerEvent } from '../../source/platform/container.ts';
 import { connectEngines } from '../../source/platform/docker/connect.ts';
+import { isUninspected, listAllContainersOn } from '../../source/platform/listing.ts';
 import type { ContainerPlatform } from '../../source/platform/platform.ts';
 import { loadCapturedInspects } from './containers.ts';
 import { errorWith } from './error-with.ts';
@@ -63,7 +64,8 @@ test('ping times out if the engine hangs', async () => {
 test('one container on which the engine hangs does not hide the others', async () => {
   const routes = { ...inspected(['a']), '/containers/stuck/json': hangs };
   const engine = await connected({ '/containers/json': listed(['stuck', 'a']), ...routes });
-  const list = await engine.list();
+  const list = await listAllContainersOn(engine);
+  expect(list.filter(isUninspected)).toMatchObject([{ container: { name: 'stuck' }, failure: { kind: 'timeout' } }]);
   expect(list.map(({ container }) => `${container.name} ${container.state}`).toSorted()).toEqual([
     'a dead',
     'stuck running',
@@ -77,10 +79,15 @@ const refuses = (_: unknown, response: { writeHead(code: number): { end(text: st
 test.each([
   ['the engine returns an error', refuses],
   ['the engine returns invalid JSON', 'no JSON'],
-])('a container for which %s does not hide the others', async (_, route) => {
+  ['the engine closes the connection midway', closesMidResponse],
+])('a container for which %s fails only the listings that need it', async (_, route) => {
   const routes = { ...inspected(['a']), '/containers/broken/json': route };
   const engine = await connected({ '/containers/json': listed(['broken', 'a']), ...routes });
-  expect((await engine.list()).map(({ container }) => container.name).toSorted()).toEqual(['a', 'broken']);
+  const error = { code: 'precondition.container-not-inspected', message: expect.stringContaining('broken') };
+  await expect(engine.list()).rejects.toMatchObject(error);
+  await expect(engine.list(['broken'])).rejects.toMatchObject(error);
+  await expect(engine.list('containers')).rejects.toMatchObject(error);
+  expect((await engine.list('shop')).map(({ container }) => container.name)).toEqual(['a']);
   engine.close();
 });
 
@@ -94,7 +101,7 @@ test('clock skew is measured to within half the round trip', async () => {
 });
 
 test('listing fails if the engine closes the connection midway', async () => {
-  const engine = await connected({ '/containers/json': listed(['a']), '/containers/a/json': closesMidResponse });
+  const engine = await connected({ '/containers/json': closesMidResponse });
   await expect(engine.list()).rejects.toMatchObject({ kind: 'closed' });
 });
 

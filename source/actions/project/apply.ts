@@ -48,7 +48,8 @@ export async function changeContainers(
   progress: ChangeProgress,
 ): Promise<readonly AwaitedContainer[]> {
   const { engine, launch, facts, request } = change;
-  const list = async () => listServiceContainers(await retryOnce(engine.platform.list), launch.project.name);
+  const list = async () =>
+    listServiceContainers(await retryOnce(() => engine.platform.list(launch.project.name)), launch.project.name);
   const before = await list();
   const { changes, calls } = change.plan;
   const listOutcomes = (after: readonly ContainerDetails[]) =>

@@ -104,7 +104,7 @@ async function recheck(confirmed: PreparedChange, execution: Execution): Promise
 /** Plans again if there are new images, or if the user has edited a file or run Compose in the meantime. */
 async function updatePlan(confirmed: PreparedChange, isEdited: boolean): Promise<PreparedChange> {
   const { engine, launch, request, plan } = confirmed;
-  const containers = await retryOnce(engine.platform.list);
+  const containers = await retryOnce(() => engine.platform.list(launch.project.name));
   const isFresh = !isEdited && Date.now() - confirmed.plannedAt < trustedAgeMs;
   if (isFresh && !plan.calls.some(isImageCall) && hasSameContainers(confirmed, containers)) return confirmed;
 

@@ -74,7 +74,7 @@ async function askGuard(
   { platform, project, describe }: Question,
   readState: () => Promise<StackState | null>,
 ): Promise<GuardAnswer> {
-  const all = await platform.list();
+  const all = await platform.list(project);
   const containers = all.filter(({ container }) => container.project === project);
   const change = describe(containers);
   const changed = containers.filter(({ container }) =>

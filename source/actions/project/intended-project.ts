@@ -16,7 +16,7 @@ import { listServiceContainers, rejectEnvFiles } from '../../platform/compose/pr
 import { isWithin } from '../../platform/compose/project/folders.ts';
 import { selectProject } from '../../platform/compose/project/select.ts';
 import { isShippedFile } from '../../platform/compose/shipped.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
+import type { ContainerSummary } from '../../platform/container.ts';
 
 export type ProjectSelection = {
   readonly project: string | null;
@@ -48,7 +48,7 @@ export async function loadGivenProject(selection: ProjectSelection): Promise<Com
 /** @throws StackError if there is no such project, or if the name belongs to one that the user did not mean */
 export async function selectProjectName(
   selection: ProjectSelection,
-  all: readonly ContainerDetails[],
+  all: readonly ContainerSummary[],
 ): Promise<string> {
   const { project, folder = null } = selection;
   if (folder !== null && !isDirectory(folder))
@@ -74,7 +74,7 @@ export async function selectProjectName(
 /** A change goes ahead only if the selection leaves no doubt. */
 async function selectFolderProject(
   folder: string,
-  containers: readonly ContainerDetails[],
+  containers: readonly ContainerSummary[],
   { env, volumes }: ProjectSelection,
 ): Promise<string> {
   const selection = await selectProject({ project: null, folder, containers, env });

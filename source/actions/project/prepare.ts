@@ -70,7 +70,7 @@ export async function prepareChange(
   readings: Readings = new Map(),
 ): Promise<PreparedChange> {
   const plannedAt = Date.now();
-  const all = listed ?? (await retryOnce(engine.platform.list));
+  const all = listed ?? (await retryOnce(() => engine.platform.list(project.name)));
   const reader = reuseReadings(engine, readings);
   const launch = await readLaunch(reader, project, all, request.files, request.origins);
   const profiles = request.profiles ?? launch.profiles;

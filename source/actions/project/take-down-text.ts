@@ -3,19 +3,19 @@
 import { formatFullList, plural, sanitizeLine } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { ProjectResources } from '../../platform/compose/engine.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
+import type { ContainerDetails, ContainerSummary } from '../../platform/container.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
 import { splitForSentences } from './describe.ts';
 
 /** The engine's order varies, and a changed preview needs another confirmation. */
-export const listNames = (containers: readonly ContainerDetails[]): readonly string[] =>
+export const listNames = (containers: readonly ContainerSummary[]): readonly string[] =>
   containers.map(({ container }) => container.name).sort();
 
-export const formatNames = (containers: readonly ContainerDetails[]): string => formatFullList(listNames(containers));
+export const formatNames = (containers: readonly ContainerSummary[]): string => formatFullList(listNames(containers));
 
 export function describeContainers(
-  containers: readonly ContainerDetails[],
+  containers: readonly ContainerSummary[],
   orphans: readonly ContainerDetails[],
 ): readonly string[] {
   const effects = splitForSentences(listNames(containers)).map(

@@ -20,6 +20,7 @@ import { findComposeProject, type ProjectQuery } from '../../platform/compose/pr
 import { type ProjectLaunch, readLaunch, toRemovalInput } from '../../platform/compose/project/launch.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
+import { listAllContainersOn } from '../../platform/listing.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
 import { isAnonymousVolume } from '../../platform/storage.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
@@ -81,7 +82,7 @@ export type TakeDownPlan = Subject & {
 
 /** @throws StackError */
 export async function planTakeDown(engine: ProjectEngine, query: TakeDownQuery): Promise<TakeDownPlan> {
-  const all = await engine.platform.list();
+  const all = await engine.platform.list(query.project);
   const subject = await readSubject(engine, query, all);
   const { containers, strangers, launch, name, ownsLabel } = subject;
   const services = containers.filter(({ origin }) => !origin.isOneOff);
@@ -318,7 +319,7 @@ async function listResources(plan: TakeDownPlan): Promise<ProjectResources> {
 }
 
 async function listRemainingIds({ engine, containers }: TakeDownPlan): Promise<readonly string[]> {
-  const existing = (await engine.platform.list()).map(({ container }) => container.id);
+  const existing = (await listAllContainersOn(engine.platform)).map(({ container }) => container.id);
   return containers.map(({ container }) => container.id).filter((id) => existing.includes(id));
 }
 
@@ -342,7 +343,7 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
   await remover.remove({ containers: left.containers, networks, volumes }, { ...options, sparesUsed: !ownsLabel });
 
   const spared = plan.strangers.map(({ container }) => container.id);
-  const all = await engine.platform.list();
+  const all = await listAllContainersOn(engine.platform);
   const remaining = all.filter(({ container }) => container.project === name && !spared.includes(container.id));
   if (remaining.length > 0)
     throw new StackError('rejected.containers-remain', `could not remove ${formatNames(remaining)}`);
@@ -356,7 +357,7 @@ async function removeServices(plan: TakeDownPlan, options: TakeDownOptions): Pro
   if (successors.length > 0) await options.mover.move(name, new Set(successors));
   await runCompose(plan, options);
   await remover.remove({ containers: await listRemainingIds(plan), networks: [], volumes: [] }, options);
-  if (launch !== null) await remember(engine, launch, await engine.platform.list());
+  if (launch !== null) await remember(engine, launch, await engine.platform.list(name));
   return `removed ${formatNames(containers)}`;
 }
 

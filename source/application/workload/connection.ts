@@ -47,7 +47,7 @@ async function createPeerMatcher({ context, apps }: WatchOptions): Promise<(peer
   const peers = new Set(sockets.map(({ peer }) => normalise(peer)));
 
   const hosts = new Set<string | null>();
-  const containers = await context.platform.list().catch(fallbackOnStackError([]));
+  const containers = await context.platform.list(context.project).catch(fallbackOnStackError([]));
   for (const { container, ports, networks } of containers) {
     if (container.project !== context.project || !publishesOnThisMachine(context.platform)) continue;
     for (const { hostPort } of ports) peers.add(`local:${hostPort}`);

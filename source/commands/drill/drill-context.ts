@@ -47,14 +47,17 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
 
   const configuredApps = async (): Promise<readonly HealthCheckedApp[]> => {
     if (platform.membersFile !== undefined) return requireDrillIds(platform.membersFile);
-    const all = await platform.list();
+    const all = await platform.list(project);
     const stackContainers = all.filter(({ container }) => container.project === project);
     const projectFile = await loadStackProjectFile(stackContainers, all);
     return projectFile === null ? [] : requireDrillIds(projectFile);
   };
 
   async function findMembers(plainContainers: readonly string[] | undefined): Promise<readonly MemberAccess[]> {
-    const { access } = await runStackDiscovery(platform, await platform.list(), { project, plainContainers });
+    const { access } = await runStackDiscovery(platform, await platform.list(plainContainers ?? project), {
+      project,
+      plainContainers,
+    });
     return access;
   }
 

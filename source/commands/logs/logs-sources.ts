@@ -4,7 +4,7 @@ import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceNa
 import type { LogSource } from '../../logs/types.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
-import { findIntendedProjectOn } from '../../systems/find/intended-project.ts';
+import { findIntendedProjectOn, listForStack } from '../../systems/find/intended-project.ts';
 import type { Flags } from '../flags.ts';
 
 export type LogsCommandOptions = {
@@ -21,7 +21,7 @@ export type LogsCommandOptions = {
 /** Connects and resolves the selected services. @throws StackError `usage` for an unknown service, or `no-engine` */
 export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
   const platform = await connect();
-  const all = await platform.list();
+  const all = await listForStack(platform, flags.project ?? null);
   const { name, containers } = chooseStack(all, flags.project ?? (await findIntendedProjectOn(platform, all)));
   const available = assignLogReplicaNames(
     containers.map(({ details: { container } }) => ({

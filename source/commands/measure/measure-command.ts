@@ -15,6 +15,7 @@ import type { DrillLimits, DrillReport, LimitsBySystem } from '../../model/drill
 import { connectPlatform } from '../../platform/connect.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
+import { listForStack } from '../../systems/find/intended-project.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -107,7 +108,9 @@ async function openTarget(
   const platform = await connectPlatform({ host, env });
 
   async function discoverMembers() {
-    const { access } = await runStackDiscovery(platform, await platform.list(), { project: label ? null : project });
+    const { access } = await runStackDiscovery(platform, await listForStack(platform, label ? null : project), {
+      project: label ? null : project,
+    });
     return filterConnectionsByCluster(flags.cluster ?? null, access, monitor.latest());
   }
 

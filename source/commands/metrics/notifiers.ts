@@ -33,7 +33,7 @@ async function loadProjectFile({ flags, env }: NotifyContext): Promise<ProjectFi
   const platform = await connectPlatform({ host: flags.host ?? null, env });
   try {
     if (platform.membersFile !== undefined) return platform.membersFile;
-    const all = await platform.list();
+    const all = await platform.list([]);
     let stack = flags.project;
     if (stack === undefined) {
       const { topology } = await runStackDiscovery(platform, all, { project: null });

@@ -16,6 +16,7 @@ import { lockStack } from '../../journal/stack-lock.ts';
 import { loadComposeProject } from '../../platform/compose/compose.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
 import { connectPlatform } from '../../platform/connect.ts';
+import { listAllContainersOn } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
@@ -61,7 +62,7 @@ type Context = DownOptions & { readonly mover: LeadershipMover; readonly progres
 async function remove(context: Context, platform: Platform): Promise<void> {
   const { env, stderr, progress, volumes, services = [] } = context;
   const engine = openProjectEngine(platform, { ...context, mayFetch: true });
-  const name = await selectProjectName(context, await platform.list());
+  const name = await selectProjectName(context, await listAllContainersOn(platform));
   announceProject(stderr, name);
   stderr.write(await suggestFolder('down', context));
   if (volumes && meansIncludedStack(context))

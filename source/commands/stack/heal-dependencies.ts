@@ -27,7 +27,8 @@ async function discoverMembers(
   { project, folder, containers: plainContainers }: JournalEntry,
   platform: Platform,
 ): Promise<readonly MemberAccess[]> {
-  const all = await platform.list();
+  // A member that cannot be inspected must not keep the faults of the others in place.
+  const all = await platform.list([]);
   try {
     const { access } = await runStackDiscovery(platform, all, { project, plainContainers, folder: folder ?? null });
     return access;

@@ -5,6 +5,7 @@ import type { Topology } from '../../base/topology.ts';
 import { shippedComposeDir } from '../../platform/compose/shipped.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { listForStack } from '../../systems/find/intended-project.ts';
 import {
   findComposeFolder,
   projectFileIn,
@@ -18,7 +19,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 export async function initCommand({ flags, env, stdout }: CommandDependencies): Promise<number> {
   const platform = await connectPlatform({ host: flags.host ?? null, env });
   try {
-    const all = await platform.list();
+    const all = await listForStack(platform, flags.project ?? null);
     const project = flags.project ?? null;
     const { topology } = await runStackDiscovery(platform, all, { project });
     if (topology.containers.length === 0)

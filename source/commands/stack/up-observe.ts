@@ -61,7 +61,7 @@ export async function startObservability(context: UpContext): Promise<boolean> {
   if (!(await waitForHealthyServices({ platform, cli, project, services, progress, stderr: context.stderr, signal })))
     return false;
 
-  const all = await retryOnce(platform.list);
+  const all = await retryOnce(() => platform.list(project.name));
   const observers = all.filter(({ container }) => container.project === project.name);
   const createSampler = requireCapability(platform, 'usage');
   const usage = await createSampler().sample(observers.map(({ container, pid }) => ({ id: container.id, pid })));
@@ -110,7 +110,7 @@ async function openObserverProject(
   const owner = { env, stack: name, engine: platform.address };
   const loaded = await loadComposeProject({ ...owner, project: observabilityProjectName(name), composeFile });
 
-  const containers = await retryOnce(platform.list);
+  const containers = await retryOnce(() => platform.list(loaded.name));
   const toPortCheck = (project: ComposeProject) => ({
     project,
     services: servicesInAnyProfile(project.file, profiles),

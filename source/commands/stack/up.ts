@@ -13,6 +13,7 @@ import type { ComposeProject } from '../../platform/compose/compose.ts';
 import type { ComposeEngine } from '../../platform/compose/engine.ts';
 import { findComposeProject } from '../../platform/compose/project/find.ts';
 import { connectPlatform } from '../../platform/connect.ts';
+import { listAllContainersOn, requireInspected } from '../../platform/listing.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
@@ -51,8 +52,10 @@ export async function up(options: UpOptions): Promise<number> {
     setup = await installer.ensureEngine();
     progress.done(`${await setup.platform.version()}, Compose ${setup.compose.version}`);
 
-    const containers = await retryOnce(setup.platform.list);
-    const name = await selectProjectName(options, containers);
+    const { platform } = setup;
+    const listed = await retryOnce(() => listAllContainersOn(platform));
+    const name = await selectProjectName(options, listed);
+    const containers = await requireInspected(platform, listed, name);
     if (presumed === null) announceProject(stderr, name);
     // On a Docker engine, only Swarm tasks are replaceable.
     if (containers.some(({ container, origin }) => container.project === name && origin.isReplaceable))

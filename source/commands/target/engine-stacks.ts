@@ -4,7 +4,7 @@ import { parseEngineHostname } from '../../platform/address.ts';
 import { publishesOnThisMachine } from '../../platform/compose/preflight.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { findOwnProject } from '../../systems/find/intended-project.ts';
+import { findOwnProject, listForStack } from '../../systems/find/intended-project.ts';
 import { attachProcessLists } from '../../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 
@@ -16,7 +16,11 @@ export type EngineListing = { readonly all: readonly ContainerDetails[]; readonl
 export async function listEngine({ flags, env }: Options): Promise<EngineListing> {
   const platform = await connectPlatform({ host: flags.host ?? null, env });
   try {
-    const all = await attachProcessLists(platform, await platform.list(), flags.project ?? null);
+    const all = await attachProcessLists(
+      platform,
+      await listForStack(platform, flags.project ?? null),
+      flags.project ?? null,
+    );
     const engineHost = publishesOnThisMachine(platform)
       ? null
       : (parseEngineHostname(platform.address) ?? platform.machine.name);

@@ -1,6 +1,7 @@
+import { plainStackName } from '../../base/topology.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { StackChoice } from '../../platform/platform.ts';
-import { type ContainerGroup, listStacks, plainStackName } from '../../systems/find/choose-stack.ts';
+import { type ContainerGroup, listStacks } from '../../systems/find/choose-stack.ts';
 import { systemByName } from '../../systems/systems.ts';
 
 type Selection = { readonly project: string; readonly cluster?: string | undefined };

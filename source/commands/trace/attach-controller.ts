@@ -2,6 +2,7 @@
 import { startLiveTrace } from '../../rehearsal/attach/live-trace.ts';
 import { planAttachment, planAttachments } from '../../rehearsal/attach/plan.ts';
 import type { AttachController } from '../../rehearsal/attach/types.ts';
+import { listForStack } from '../../systems/find/intended-project.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { openAttachContext } from '../attach-context.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -14,7 +15,7 @@ export async function openAttachController(
   const context = await openAttachContext(options, findProject);
 
   async function loadProjectFile() {
-    const all = await context.platform.list();
+    const all = await listForStack(context.platform, findProject());
     const inStack = all.filter(({ container }) => container.project === findProject());
     return loadStackProjectFile(inStack, all);
   }

@@ -28,7 +28,7 @@ export async function prepareFault(
   async function findPeers(): ReturnType<FaultRequest['findPeers']> {
     if (fault.kind !== 'partition') return [];
     const members = access.map(({ member }) => member);
-    return findPartitionPeers(fault, target, await platform.list(), members);
+    return findPartitionPeers(fault, target, await platform.list(request.project), members);
   }
   const injector = await openFaultInjector(platform, fault.kind);
   return injector.prepare({ ...request, fault, target, findPeers, listMembers: () => access.map(toCommandTarget) });

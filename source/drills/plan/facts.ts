@@ -23,7 +23,7 @@ export const emptyDrillFacts: DrillFacts = { netem: null, remote: null, journal:
 export async function readDrillFacts(context: DrillContext, journal: Journal, before: DrillFacts): Promise<StackFacts> {
   const { platform, project } = context;
   const access = await context.discoverMembers();
-  const [details, listed] = await Promise.all([platform.list(), journal.list()]);
+  const [details, listed] = await Promise.all([platform.list(project), journal.list()]);
   const entries = listed.entries.filter(
     (entry) => entry.project === project && isEntryOnEngine(context.env, entry, platform.address),
   );
@@ -114,7 +114,12 @@ export async function readPreInjectionFacts(
   context: DrillContext,
   access: readonly MemberAccess[],
 ): Promise<Partial<DrillFacts>> {
-  const storage = await readStorage(context, await context.platform.list(), access, commands !== undefined);
+  const storage = await readStorage(
+    context,
+    await context.platform.list(context.project),
+    access,
+    commands !== undefined,
+  );
   // The systems' facts, such as the time left on a leader's lease, change by the second, so they are read last.
   const queries = Object.keys(predictions).map((name) => drillSupportBySystem.get(name)?.preInjectionFacts?.(access));
   // The faults are prepared from these members, so the final plan must be too.

@@ -89,7 +89,7 @@ export class ErrorCollector {
     const sources = new Map<string, LogSource>();
     if (this.#platform?.logs === undefined || this.#platform.lacks?.includes('logs')) return sources;
     for (const details of allDetails) {
-      if (details.partial || !ids.includes(details.container.id)) continue;
+      if (!ids.includes(details.container.id)) continue;
       const source = this.#findSource(this.#platform, details);
       source.details = details;
       void source.follow();
@@ -191,7 +191,7 @@ export class ErrorCollector {
 
     for (const { id, name, side } of wanted) {
       const details = allDetails.find(({ container }) => container.id === id);
-      if (details === undefined || details.partial) continue;
+      if (details === undefined) continue;
 
       const log =
         this.#logs.get(details.container.name) ??

@@ -46,7 +46,7 @@ export function createSettingsReader(): ReadSettings {
 async function readSettings(source: Source, input: ExplainInput): Promise<MemberSettings> {
   const { name, system, details, member } = source;
   const { platform, inspections, unchecked, report } = input;
-  const container = details === null || details.partial ? null : describeContainer(details);
+  const container = details === null ? null : describeContainer(details);
   const access = input.access.find((candidate) => candidate.member.system === system && candidate.member.name === name);
   if (system === null || access === undefined)
     return { source, effective: null, declared: null, file: null, container };

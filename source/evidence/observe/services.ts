@@ -98,8 +98,8 @@ export class ServiceObserver {
 
 /** An orchestrator has its own probes and routes. Of a container that does not run, only an exit with 0 is ambiguous. */
 function isObservable({ container, details }: ObservedService): boolean {
-  const { origin, partial } = details;
-  if (partial || origin.isReplaceable || origin.isNamespaced || container.isJob) return false;
+  const { origin } = details;
+  if (origin.isReplaceable || origin.isNamespaced || container.isJob) return false;
   if (container.state !== details.container.state) return false;
   // Just after an exit, only its event is known, and not yet whether the engine restarts the container.
   return container.state === 'running' || (container.exitCode === 0 && details.container.finishedAt != null);

@@ -3,6 +3,7 @@ import { toProblem } from '../../base/errors.ts';
 import { displayName, nameOneOff, stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
+import { isInspected, listAllContainersOn } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import { createMultilineEntryTracker } from '../entries.ts';
@@ -265,9 +266,12 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
 
     try {
       await Promise.race([opened.promise, stream]);
-      const list = await Promise.race([platform.list(), stream]);
+      const list = await Promise.race([listAllContainersOn(platform), stream]);
       this.#containersById.clear();
-      for (const details of list) this.#containersById.set(details.container.id, details);
+      for (const listed of list) {
+        if (isInspected(listed)) this.#containersById.set(listed.container.id, listed);
+        else this.#failedInspectIds.add(listed.container.id);
+      }
       isListed = true;
       for (const id of earlyEventIds) await this.#inspect(platform, id);
 

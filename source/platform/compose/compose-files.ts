@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { ComposeFlags } from '../../config/startup.ts';
 import { readText } from '../../config/text-file.ts';
-import type { ContainerDetails } from '../container.ts';
+import type { ContainerSummary } from '../container.ts';
 import { isSamePath } from '../host-paths.ts';
 import type { ComposeVariables } from './compose-variables.ts';
 import { readEnvFile } from './env-file.ts';
@@ -28,7 +28,7 @@ export type ComposeFilePaths = {
 export function readComposeFileLabels({
   labels,
   origin,
-}: Pick<ContainerDetails, 'labels' | 'origin'>): ComposeFilePaths | null {
+}: Pick<ContainerSummary, 'labels' | 'origin'>): ComposeFilePaths | null {
   const label = (name: string) => labels[`com.docker.compose.project.${name}`] || null;
   const folder = label('working_dir');
 
@@ -51,11 +51,11 @@ export function readComposeFileLabels({
  * come from different files. The main file with the most containers wins, and then the longest list of overrides,
  * because Compose does not relabel the containers that an override leaves unchanged.
  */
-export function pickComposeContainer(
-  containers: readonly ContainerDetails[],
-  readFiles: (details: ContainerDetails) => ComposeFilePaths | null = readComposeFileLabels,
-): ContainerDetails | undefined {
-  const described: { details: ContainerDetails; files: ComposeFilePaths }[] = [];
+export function pickComposeContainer<Listed extends ContainerSummary>(
+  containers: readonly Listed[],
+  readFiles: (details: Listed) => ComposeFilePaths | null = readComposeFileLabels,
+): Listed | undefined {
+  const described: { details: Listed; files: ComposeFilePaths }[] = [];
   for (const details of containers) {
     const files = readFiles(details);
     if (files !== null) described.push({ details, files });

@@ -3,11 +3,12 @@
 import { posix } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
-import { type ProblemKind, StackError } from '../../base/errors.ts';
+import { type ProblemKind, StackError, toProblem } from '../../base/errors.ts';
 import { recordRoundTrip } from '../../base/timeout-multiplier.ts';
-import type { ContainerDetails, ContainerEvent } from '../container.ts';
+import type { ContainerDetails, ContainerEvent, ContainerSummary, ListedContainer } from '../container.ts';
 import { demuxExecStream } from '../demux.ts';
 import { resolveContainerEndpoint } from '../endpoints.ts';
+import { isUninspected, listInspected } from '../listing.ts';
 import type { Capabilities, ClockSkew, ExecOptions, ImageDetails, LogRange, LogStream, Platform } from '../platform.ts';
 import { isNotFoundError } from '../platform.ts';
 import {
@@ -54,19 +55,19 @@ class ContainerReader {
   readonly #docker: Docker;
   /** Caches whether each container has a TTY, which never changes. */
   readonly #hasTtyById = new Map<string, boolean>();
-  #lastListedById: ReadonlyMap<string, ContainerDetails> = new Map();
+  #lastListedById: ReadonlyMap<string, ListedContainer> = new Map();
 
   constructor(docker: Docker) {
     this.#docker = docker;
   }
 
-  lastListed(id: string): ContainerDetails | undefined {
+  lastListed(id: string): ListedContainer | undefined {
     return this.#lastListedById.get(id);
   }
 
-  async inspect(id: string): Promise<ContainerDetails | null> {
+  async inspect(id: string, waitMs: number = inspectTimeoutMs): Promise<ContainerDetails | null> {
     const path = `/containers/${encodeURIComponent(id)}/json`;
-    const call = { operation: 'inspect container', path, timeoutMs: inspectTimeoutMs };
+    const call = { operation: 'inspect container', path, timeoutMs: waitMs };
     try {
       return toContainerDetails((await getJson(this.#docker, call)) as ContainerInspectResponse);
     } catch (error) {
@@ -77,28 +78,26 @@ class ContainerReader {
 
   /**
    * The engine may hang on a single container, or return 500 for one corrupted by an unclean shutdown ("RWLayer of
-   * container … is unexpectedly nil"). Such a container keeps its last known details, so listing does not fail.
+   * container … is unexpectedly nil"). That must not hide the others.
    */
-  async #inspectListed(summary: Summary): Promise<ContainerDetails | null> {
+  async #inspectListed(summary: Summary): Promise<ListedContainer | null> {
     try {
-      return await this.inspect(summary.Id ?? '');
+      return await this.inspect(summary.Id);
     } catch (error) {
       if (!(error instanceof StackError) || connectionErrorKinds.has(error.kind)) throw error;
-      const previous = this.#lastListedById.get(summary.Id ?? '');
-      const current = fromSummary(summary);
-      if (previous === undefined) return { ...current, partial: true };
-      return { ...previous, partial: true, container: { ...previous.container, state: current.container.state } };
+      return { ...toContainerSummary(summary), failure: toProblem(error) };
     }
   }
 
-  async list(): Promise<readonly ContainerDetails[]> {
+  async listAll(): Promise<readonly ListedContainer[]> {
     const call = { operation: 'list containers', path: '/containers/json', query: { all: 1 }, timeoutMs };
     const summaries = await getJson(this.#docker, call);
-    if (!Array.isArray(summaries)) throw new StackError('garbage', 'the engine sent an invalid container list');
+    if (!Array.isArray(summaries) || !summaries.every(hasId))
+      throw new StackError('garbage', 'the engine sent an invalid container list');
 
     // The workers share this iterator, so each container is inspected once.
-    const queue = (summaries as Summary[]).values();
-    const containers: ContainerDetails[] = [];
+    const queue = summaries.values();
+    const containers: ListedContainer[] = [];
 
     const worker = async () => {
       for (const summary of queue) {
@@ -116,7 +115,7 @@ class ContainerReader {
     let tty = this.#hasTtyById.get(id);
     if (tty === undefined) {
       const listed = this.lastListed(id);
-      const details = listed === undefined || listed.partial ? await this.inspect(id) : listed;
+      const details = listed === undefined || isUninspected(listed) ? await this.inspect(id) : listed;
       tty = details?.tty === true;
       this.#hasTtyById.set(id, tty);
     }
@@ -125,6 +124,7 @@ class ContainerReader {
 }
 
 async function inspectImage(docker: Docker, nameOrId: string): Promise<ImageDetails | null> {
+  if (nameOrId === '') return null;
   const call = { operation: 'inspect image', path: `/images/${encodeURI(nameOrId)}/json`, timeoutMs };
   try {
     const { Id = '', Config } = (await getJson(docker, call)) as Pick<ContainerInspectResponse, 'Id' | 'Config'>;
@@ -257,7 +257,10 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
   const { address, local, rootless } = connection;
   const containers = new ContainerReader(docker);
   const nameOf: FindName = (id) => containers.lastListed(id)?.container.name ?? '';
-  const localPidOf = (id: string): number | null => (local ? (containers.lastListed(id)?.pid ?? null) : null);
+  const localPidOf = (id: string): number | null => {
+    const listed = containers.lastListed(id);
+    return local && listed !== undefined && !isUninspected(listed) ? listed.pid : null;
+  };
   const samplers: ReturnType<typeof createUsageSampler>[] = [];
   const control = createContainerControl(docker);
   // Socket tables are read by a command in the container only if this machine's /proc does not have them.
@@ -271,7 +274,8 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       await getBytes(docker, { operation: 'ping', path: '/_ping', timeoutMs: 1500 }, 1024);
       if (!local) recordRoundTrip(address, performance.now() - requestedAt);
     },
-    list: () => containers.list(),
+    list: (scope) => listInspected(engine, scope),
+    listAll: () => containers.listAll(),
     inspectImage: (nameOrId) => inspectImage(docker, nameOrId),
     hasVolumes: async (project) => {
       const query = { filters: JSON.stringify({ label: [`com.docker.compose.project=${project}`] }) };
@@ -287,7 +291,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
       const { isVolumeInMemory } = await import('./volumes.ts');
       return describeEngineStorage(details, (name) => isVolumeInMemory(docker, name));
     },
-    inspect: (id) => containers.inspect(id),
+    inspect: (id, waitMs) => containers.inspect(id, waitMs),
     events: (signal, onOpen) => followEvents(docker, nameOf, signal, onOpen),
     pastEvents: (since, until) => readPastEvents(docker, nameOf, since, until),
     endpoint: (details, port) => resolveContainerEndpoint(engine, details, port),
@@ -333,7 +337,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
 }
 
 /** Error kinds that concern the whole engine connection, not just the request for one container. */
-const connectionErrorKinds = new Set<ProblemKind>(['closed', 'no-engine', 'not-permitted']);
+const connectionErrorKinds = new Set<ProblemKind>(['no-engine', 'not-permitted']);
 const streamLostMessage = "lost the connection to the engine's event stream";
 const tooLargeError = (path: string): StackError =>
   new StackError('rejected.file-too-large', `${path} in the container is larger than 1 MiB`);
@@ -341,12 +345,31 @@ const tooLargeError = (path: string): StackError =>
 /** Formats epoch ms as the engine API expects: `1795492703.274`. */
 const toApiTimestamp = (ms: number): string => (ms / 1_000).toFixed(3);
 
-type Summary = { Id?: string; Names?: string[] | null; Image?: string; State?: string; Labels?: Labels };
+/** An entry of the list response. `Created` is in epoch seconds. */
+type Summary = {
+  Id: string;
+  Names?: string[] | null;
+  Image?: string;
+  State?: string;
+  Created?: number;
+  Labels?: Labels;
+} & Pick<ContainerInspectResponse, 'NetworkSettings'>;
 
-/** Builds partial details from a container's entry in the list response. */
-function fromSummary({ Id = '', Names, Image = '', State = '', Labels }: Summary): ContainerDetails {
+const hasId = (entry: Partial<Summary> | null): entry is Summary => Boolean(entry?.Id);
+
+function toContainerSummary(summary: Summary): ContainerSummary {
+  const { Id, Names, Image = '', State = '', Created, Labels, NetworkSettings = null } = summary;
   const Config = { Image, Labels: Labels ?? {} };
-  return toContainerDetails({ Id, Name: Names?.[0] ?? '', State: { Status: State }, Config });
+  const response = { Id, Name: Names?.[0] ?? '', State: { Status: State }, Config, NetworkSettings };
+  const { container, labels, origin, networks } = toContainerDetails(response);
+  const { id, name, service, project, image, state } = container;
+  return {
+    container: { id, name, service, project, image, state },
+    labels,
+    origin,
+    createdAt: Created === undefined ? undefined : Created * 1_000,
+    networks,
+  };
 }
 
 /** Parses the engine's time (`2026-11-23T18:31:04.123456789Z`) from GET /info into epoch ms. */

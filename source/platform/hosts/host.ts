@@ -1,7 +1,7 @@
 import { logIgnoredError } from '../../base/debug.ts';
 import { type Problem, StackError, toProblem } from '../../base/errors.ts';
 import { parseEngineHostname } from '../address.ts';
-import type { ContainerDetails } from '../container.ts';
+import type { ListedContainer } from '../container.ts';
 import type { ContainerPlatform, HostStatus } from '../platform.ts';
 
 /** One engine of a multi-host stack, reachable or not. `cache` holds its last known name and containers. */
@@ -19,7 +19,7 @@ export type EngineHost = {
   close(): void;
 };
 
-type HostCache = { name: string | null; readonly containers: Map<string, ContainerDetails> };
+type HostCache = { name: string | null; readonly containers: Map<string, ListedContainer> };
 
 /** Kept by address until the process exits, so that a new connection still knows an unreachable host's containers. */
 const hostCaches = new Map<string, HostCache>();

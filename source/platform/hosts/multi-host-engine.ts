@@ -3,9 +3,10 @@ import { StackError } from '../../base/errors.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 import { withHostSuffix } from '../../base/topology.ts';
 import { joinEngineAddresses, parseEngineHostname } from '../address.ts';
-import type { ContainerDetails } from '../container.ts';
+import type { ContainerDetails, ListedContainer } from '../container.ts';
 import { remoteSampleIntervalMs } from '../docker/usage.ts';
 import { resolveContainerEndpoint } from '../endpoints.ts';
+import { listAllContainersOn, listInspected } from '../listing.ts';
 import type { ContainerControl, ContainerPlatform, UsageSampler } from '../platform.ts';
 import { closeTunnels } from '../tunnel.ts';
 import { allHostsLostError, fetchPastHostEvents, mergeHostEvents } from './events.ts';
@@ -55,12 +56,12 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform 
   }
 
   /** Returns null only if the container is confirmed gone. On an unreachable host, it may still have a fault to undo. */
-  async function inspect(id: string): Promise<ContainerDetails | null> {
+  async function inspect(id: string, timeoutMs?: number): Promise<ContainerDetails | null> {
     const host = hostOf(id);
     if (host === undefined) return inspectOnAnyHost(hosts, id);
     // This throws at once if the host is known to be down.
     await reachableOwner(id);
-    return inspectOn(host, id);
+    return inspectOn(host, id, timeoutMs);
   }
 
   async function findOwner(id: string): Promise<ContainerPlatform> {
@@ -102,10 +103,11 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform 
     // The times of each host's events are already converted to the local clock.
     skew: async () => ({ ms: 0, halfTripMs: 0 }),
     ping: async () => void (await onAll((engine) => engine.ping())),
-    async list() {
+    list: (scope) => listInspected(platform, scope),
+    async listAll() {
       // A host that does not answer keeps its cached containers, so they stay in the list.
       await onAll(async (engine, host) => {
-        const containers = await engine.list();
+        const containers = await listAllContainersOn(engine);
         host.cache.containers.clear();
         for (const details of containers) cacheContainer(host, details);
       });
@@ -139,9 +141,9 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform 
   return platform;
 }
 
-async function inspectOn(host: EngineHost, id: string): Promise<ContainerDetails | null> {
+async function inspectOn(host: EngineHost, id: string, timeoutMs?: number): Promise<ContainerDetails | null> {
   const engine = await host.platform();
-  const details = await engine.inspect(id);
+  const details = await engine.inspect(id, timeoutMs);
   if (details === null) host.cache.containers.delete(id);
   return details && cacheContainer(host, details);
 }
@@ -159,9 +161,10 @@ async function inspectOnAnyHost(hosts: readonly EngineHost[], id: string): Promi
   }
 }
 
-function cacheContainer(host: EngineHost, { container, ...rest }: ContainerDetails): ContainerDetails {
+function cacheContainer<Listed extends ListedContainer>(host: EngineHost, listed: Listed): Listed {
+  const { container } = listed;
   const { name } = host.status();
-  const details = { ...rest, container: { ...container, name: withHostSuffix(container.name, name), host: name } };
+  const details = { ...listed, container: { ...container, name: withHostSuffix(container.name, name), host: name } };
   host.cache.containers.set(container.id, details);
   return details;
 }

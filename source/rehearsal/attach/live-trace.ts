@@ -202,7 +202,7 @@ class AttachedTrace implements LiveTrace {
   /** A member that starts may be new, or have another address. */
   async #updateRoutes(): Promise<void> {
     const { context, target, agent } = this.#parts;
-    const all = await context.platform.list();
+    const all = await context.platform.list([target.details.container.name]);
     const { access } = await context.discover(all);
     const servers = await listServers(target.details, access, all);
     const readable = servers.filter(({ system }) => target.servers.some((known) => known.system === system));

@@ -72,7 +72,7 @@ export async function planAttachments(
     throw refusal('precondition.attach-unsupported', formatList(names), `${why}; ${withoutAttachingHint}`);
   }
 
-  const all = assignReplicaNames(await platform.list());
+  const all = assignReplicaNames(await platform.list([]));
   const stack = await context.discover(all);
   const project = stack.topology.stack;
   const targets: AttachTarget[] = [];

@@ -1,4 +1,4 @@
-import { type ContainerRole, defaultNetworks } from '../../base/topology.ts';
+import { type ContainerRole, defaultNetworks, plainStackName } from '../../base/topology.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { systems } from '../systems.ts';
 import { recogniseContainerRole } from './recognise.ts';
@@ -10,9 +10,6 @@ export type ContainerGroup = {
 
 /** The project name of the included stack. It is chosen if another stack has the same number of members. */
 const shippedProject = 'paws';
-
-/** The name of the containers without a project, unless they have a network of their own. It always selects them. */
-export const plainStackName = 'containers';
 
 /** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */
 export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {

@@ -7,13 +7,15 @@ import { hasFileFlags } from '../../config/startup.ts';
 import { listAncestors } from '../../platform/compose/project/folders.ts';
 import type { Selection } from '../../platform/compose/project/select.ts';
 import { isShippedFile } from '../../platform/compose/shipped.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
+import type { ContainerDetails, ListedContainer } from '../../platform/container.ts';
+import { isInspected, listAllContainersOn, requireInspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { chooseStack, listStacks } from './choose-stack.ts';
 import { readProjectFileIn } from './project-config.ts';
+import { findLargestPossibleStack } from './uninspected.ts';
 
 type Intent = { readonly project: string; readonly source: string };
-type Containers = readonly ContainerDetails[];
+type Containers = readonly ListedContainer[];
 type Context = {
   readonly all: Containers;
   readonly env: NodeJS.ProcessEnv;
@@ -43,6 +45,19 @@ export function findIntendedProjectOn(
 ): Promise<string | null> {
   const isOwnEngine = (local || machine.forwardsPorts === true) && hosts === undefined && status === undefined;
   return isOwnEngine ? findIntendedProject(...query) : findOwnProject(...query);
+}
+
+/**
+ * Lists the containers for a command that works on `project`, or else on the stack that the user means.
+ * @throws StackError `precondition` if one that cannot be inspected belongs to that stack, or may change the choice
+ */
+export async function listForStack(platform: Platform, project: string | null): Promise<readonly ContainerDetails[]> {
+  if (project !== null) return platform.list(project);
+  const all = await listAllContainersOn(platform);
+  if (all.every(isInspected)) return all;
+
+  const stack = (await findIntendedProjectOn(platform, all)) ?? findLargestPossibleStack(all);
+  return requireInspected(platform, all, stack);
 }
 
 /**
@@ -104,7 +119,7 @@ function chooseAmongRivals({ name, rivals }: Selection, all: Containers): string
   if (rivals.length === 0) return name;
 
   const names = [name, ...rivals];
-  const largest = listStacks(all).find((stack) => names.includes(stack.name))?.name ?? name;
+  const largest = listStacks(all.filter(isInspected)).find((stack) => names.includes(stack.name))?.name ?? name;
   const problem = `several projects belong to this folder: ${names.toSorted().join(', ')}`;
   warnOnce(sanitizeLine(`${problem}; using "${largest}", select another with --project`));
   return largest;
@@ -126,7 +141,7 @@ async function findWithoutContainers({ all, env, folder, selection }: Context): 
   }
   if (isShippedFile(selection.files.path)) return null;
 
-  const running = listStacks(all).filter(({ containers }) =>
+  const running = listStacks(all.filter(isInspected)).filter(({ containers }) =>
     containers.some(({ details }) => details.container.startedAt !== null),
   );
   const included = running.find(({ containers }) => containers.every(({ details }) => details.origin.isShipped));
@@ -136,6 +151,6 @@ async function findWithoutContainers({ all, env, folder, selection }: Context): 
 
 /** Lists the containers of the largest stack, if that is one of the user's Compose projects. */
 function listLargestProject(all: Containers): Containers {
-  const containers = chooseStack(all, null).containers.map(({ details }) => details);
+  const containers = chooseStack(all.filter(isInspected), null).containers.map(({ details }) => details);
   return containers.filter(({ container, origin }) => container.project !== null && !origin.isShipped);
 }

@@ -1,12 +1,19 @@
 import { debug } from '../../base/debug.ts';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { omitNullish } from '../../base/fields.ts';
+import { plainStackName } from '../../base/topology.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import type { DiscoveredStack } from '../../model/access.ts';
 import { readComposeFileLabels } from '../../platform/compose/compose-files.ts';
-import type { ContainerDetails, ContainerProcess } from '../../platform/container.ts';
+import type {
+  ContainerDetails,
+  ContainerProcess,
+  ListedContainer,
+  UninspectedContainer,
+} from '../../platform/container.ts';
+import { isInspected, selectUninspected } from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { chooseStack, plainStackName } from './choose-stack.ts';
+import { chooseStack } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { logMembers } from './describe.ts';
 import { discoverTopology } from './discovery.ts';
@@ -26,6 +33,7 @@ import { conclusiveContainerRole, recogniseContainerRole } from './recognise.ts'
 import { identifyRegisteredContainers } from './registered-members.ts';
 import { cachePerContainerStart } from './start-cache.ts';
 import { applyTypedPasswords } from './typed-passwords.ts';
+import { addUninspected, findLargestPossibleStack } from './uninspected.ts';
 
 type StackDiscoveryOptions = {
   /** Null selects the stack that the user's environment and folder suggest. */
@@ -38,6 +46,8 @@ type StackDiscoveryOptions = {
   readonly folder?: string | null;
   /** With it, a project is also found while it is down, and its containers are compared with its files. */
   readonly watch?: ProjectWatch | undefined;
+  /** The containers that have never been inspected. Those of the stack get a row. */
+  readonly uninspected?: readonly UninspectedContainer[] | undefined;
 };
 
 /** Runs discovery, taking the expected services from the containers' compose files if those are readable. */
@@ -59,8 +69,9 @@ const discoverPlainStack: typeof discoverStack = async (platform, listed, option
 async function discoverStack(
   platform: Platform,
   listed: readonly ContainerDetails[],
-  { project: requestedProject, skipSlowCompose = false, folder, plainContainers = 'all', watch }: StackDiscoveryOptions,
+  query: StackDiscoveryOptions,
 ): Promise<DiscoveredStack> {
+  const { project: requestedProject, skipSlowCompose = false, folder, plainContainers = 'all', watch } = query;
   const { membersFile } = platform;
   if (membersFile?.startAddresses !== undefined) {
     const { discoverFromAddresses } = await import('./start-address.ts');
@@ -69,7 +80,7 @@ async function discoverStack(
   if (membersFile !== undefined) return { ...(await discoverListedStack(membersFile)), ...settingsIn(membersFile) };
 
   const inspected = await attachProcessLists(platform, listed, requestedProject);
-  const intended = requestedProject ?? (await findIntendedProjectOn(platform, inspected));
+  const { intended, uninspected } = await selectStack(platform, [...inspected, ...(query.uninspected ?? [])], query);
   const { projectFile, project, ...configured } = await applyProjectFile(inspected, intended, folder);
   const details = keepPlainMembers(configured.details, plainContainers);
   const containers = keepPlainMembers(configured.containers, plainContainers);
@@ -78,7 +89,16 @@ async function discoverStack(
   const compose =
     name === null
       ? null
-      : await readComposeProject({ platform, name, containers, all: listed, projectFile, watch, skipSlowCompose });
+      : await readComposeProject({
+          platform,
+          name,
+          containers,
+          all: listed,
+          projectFile,
+          watch,
+          skipSlowCompose,
+          uninspected,
+        });
   if (projectFile !== null && containers.length > 0 && compose?.serviceNames !== null)
     warnOfUnknownServices(projectFile, configured.containers, compose?.serviceNames ?? []);
   const expectedServices = compose?.expectedServices ?? null;
@@ -100,7 +120,16 @@ async function discoverStack(
     ...(mayStillStartMembers(containers) && { rediscoverAfterMs: processRecheckIntervalMs }),
     ...(isShipped ? { shipped: true } : {}),
   };
-  return compose?.complete(result) ?? result;
+  return addUninspected(compose?.complete(result) ?? result, uninspected);
+}
+
+/** Returns the stack's name, or null for the largest, and those of its containers that have no details. */
+async function selectStack(platform: Platform, all: readonly ListedContainer[], { project }: StackDiscoveryOptions) {
+  const named = project ?? (await findIntendedProjectOn(platform, all));
+  if (all.every(isInspected)) return { intended: named, uninspected: [] };
+
+  const intended = named ?? findLargestPossibleStack(all);
+  return { intended, uninspected: selectUninspected(all, intended).filter(({ origin }) => !origin.isOneOff) };
 }
 
 const readComposeProject: typeof discoverProject = async (query) => {

@@ -20,7 +20,7 @@ export const prepareIncludedStack: Preparation = async (context, services) => {
 
 /** A service of an earlier release may hold an address that the file now gives to another. */
 async function removeOrphans({ project, setup, progress, signal }: UpContext): Promise<void> {
-  const all = filterProjectContainers(await retryOnce(setup.platform.list), project.name);
+  const all = filterProjectContainers(await retryOnce(() => setup.platform.list(project.name)), project.name);
   const included = all
     .filter(({ origin }) => origin.isShipped)
     .map(({ container }) => ({ name: container.name, service: container.service ?? '' }));

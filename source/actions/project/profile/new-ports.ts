@@ -12,7 +12,7 @@ export async function choosePortsOfNewServices(
 ): Promise<readonly AddressChoice[]> {
   if (project.addresses === undefined) return [];
 
-  const containers = await platform.list();
+  const containers = await platform.list(project.name);
   const ours = containers.filter(({ container }) => container.project === project.name);
   const services = wanted.filter(({ name }) => !ours.some(({ container }) => container.service === name));
   const hasLocalPorts = publishesOnThisMachine(platform);

@@ -66,7 +66,11 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
 
   const waitOptions = { ...context, platform: setup.platform, cli: setup.cli, services };
   // Containers outside the profile, including the temporary ones, are removed once the profile's own are healthy.
-  const leaving = findContainersOutsideProfile(project, services, await retryOnce(setup.platform.list));
+  const leaving = findContainersOutsideProfile(
+    project,
+    services,
+    await retryOnce(() => setup.platform.list(project.name)),
+  );
   if (leaving.length > 0) {
     // Skip `ready` here. It checks all containers, so an unhealthy one outside the profile could prevent its own removal.
     if (!(await waitForHealthyServices({ ...waitOptions, ready: undefined }))) return null;
@@ -92,7 +96,10 @@ async function startProfile(context: BringUpContext, services: readonly ComposeS
   const extraServiceFinder = await createExtraServiceFinder(context, services);
   const temporaryServices = (await extraServiceFinder?.before()) ?? [];
   // A paused container outside the profile may be a leader, which must hand over before it is removed.
-  const existing = filterProjectContainers(await retryOnce(context.setup.platform.list), context.project.name);
+  const existing = filterProjectContainers(
+    await retryOnce(() => context.setup.platform.list(context.project.name)),
+    context.project.name,
+  );
   const paused = context.project.file.services.filter(({ name }) =>
     existing.some(({ container }) => container.service === name && container.state === 'paused'),
   );
@@ -108,7 +115,7 @@ export async function planProfileStart(
   services: readonly string[] = requestProfile(context).services,
 ): Promise<{ readonly change: PreparedChange; readonly leaving: readonly string[] }> {
   const { project, setup } = context;
-  const containers = await retryOnce(setup.platform.list);
+  const containers = await retryOnce(() => setup.platform.list(project.name));
   const leaving = findContainersOutsideProfile(project, listServices(context), containers).map(({ name }) => name);
   const request = { ...requestProfile(context), services };
   return { change: await prepareChange(toProjectEngine(context), project, request, containers), leaving };
@@ -143,6 +150,6 @@ async function startServices(context: BringUpContext, services: readonly string[
 
 /** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */
 export async function countContainers({ project, setup }: UpContext, services: readonly string[]): Promise<string> {
-  const containers = filterProjectContainers(await retryOnce(setup.platform.list), project.name);
+  const containers = filterProjectContainers(await retryOnce(() => setup.platform.list(project.name)), project.name);
   return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
 }

@@ -37,7 +37,7 @@ export async function createExtraServiceFinder(
   );
 
   async function listRunningServices(): Promise<ReadonlySet<string | null>> {
-    const all = await retryOnce(setup.platform.list);
+    const all = await retryOnce(() => setup.platform.list(project.name));
     const running = all.filter(({ container }) => container.project === project.name && container.state === 'running');
     return new Set(running.map(({ container }) => container.service));
   }
@@ -76,7 +76,7 @@ export async function createExtraServiceFinder(
       return missing.flat();
     },
     async after() {
-      const containers = await setup.platform.list();
+      const containers = await setup.platform.list(project.name);
       const { access } = await runStackDiscovery(setup.platform, containers, { project: project.name });
       const context = { ...(await buildContext()), access };
 

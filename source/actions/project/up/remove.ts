@@ -63,7 +63,7 @@ export async function removeContainersOutsideProfile(
       count += 1;
       progress.detail(`${service} (${count} of ${leaving.length})`);
     };
-    const compose = await openRemovalRunner(toProjectEngine(options), project, await setup.platform.list());
+    const compose = await openRemovalRunner(toProjectEngine(options), project, await setup.platform.list(project.name));
     await removeServiceContainers({ cli: setup.cli, compose, containers: leaving, onRemove, signal });
   }
   progress.done(`removed ${plural(leaving.length, 'container')}`);

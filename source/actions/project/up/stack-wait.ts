@@ -29,7 +29,9 @@ export async function waitForStack(context: Context): Promise<boolean> {
   try {
     if (!(await waitForHealthyServices({ ...context, platform, cli, assertMayRecover }))) return false;
 
-    const containers = filterProjectContainers(await retryOnce(platform.list), project.name).filter(isAwaited);
+    const containers = filterProjectContainers(await retryOnce(() => platform.list(project.name)), project.name).filter(
+      isAwaited,
+    );
     // The verdict has judged the others, and the project may accept their state.
     const started = containers.filter(({ container: { state, health, exitCode } }) =>
       state === 'running' ? health === 'none' || health === 'healthy' : exitCode === 0,

@@ -61,7 +61,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
     signal?.throwIfAborted();
     // An engine under load may time out once and then respond.
     const listing = await platform
-      .list()
+      .list(project.name)
       .catch((error) => (error instanceof StackError ? error : Promise.reject(error)));
     if (listing instanceof StackError) {
       if (hasTimedOut()) throw listing;

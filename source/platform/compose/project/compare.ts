@@ -144,7 +144,8 @@ export async function readDifferences(
   const entries = started.map(async ({ declared, containers, resolved, config, image }) => {
     const changed = containers.find(({ origin }) => origin.revision !== hashes.get(declared.name));
     const details = (changed ?? containers[0]) as ContainerDetails;
-    const oldImage = details.imageId === image?.id ? image : await inspectImage(details.imageId ?? '');
+    const { imageId } = details;
+    const oldImage = imageId === undefined || imageId === image?.id ? image : await inspectImage(imageId);
 
     // A volume can be renamed outside the service, which leaves its hash as it is.
     const remounts = compareMounts(resolved, config, details, (image ?? oldImage)?.volumes ?? []);

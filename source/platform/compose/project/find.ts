@@ -1,7 +1,7 @@
 /** Loads the selected project. It exists whether or not it runs. */
 import { StackError } from '../../../base/errors.ts';
 import { readComposeFlags } from '../../../config/startup.ts';
-import type { ContainerDetails } from '../../container.ts';
+import type { ContainerSummary } from '../../container.ts';
 import { type ComposeProject, loadComposeProject } from '../compose.ts';
 import { createNoFileError, listNotices } from './advice.ts';
 import { type SelectionQuery, selectProject } from './select.ts';
@@ -41,5 +41,7 @@ export function rejectEnvFiles(env: NodeJS.ProcessEnv): void {
 }
 
 /** Leaves out other projects, and the containers of `docker compose run`. */
-export const listServiceContainers = (all: readonly ContainerDetails[], project: string): readonly ContainerDetails[] =>
-  all.filter(({ container, origin }) => container.project === project && !origin.isOneOff);
+export const listServiceContainers = <Listed extends ContainerSummary>(
+  all: readonly Listed[],
+  project: string,
+): readonly Listed[] => all.filter(({ container, origin }) => container.project === project && !origin.isOneOff);

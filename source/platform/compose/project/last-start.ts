@@ -3,7 +3,7 @@ import { logIgnoredError } from '../../../base/debug.ts';
 import { listOf, objectWith, type Validator, validate } from '../../../base/validators.ts';
 import { warnOnce } from '../../../base/warnings.ts';
 import { readTextOrNull } from '../../address.ts';
-import type { ContainerDetails } from '../../container.ts';
+import type { ContainerSummary } from '../../container.ts';
 import { stackStateDir, writePrivateFile } from '../../state-dir.ts';
 import { type ComposeFilePaths, readComposeFileLabels } from '../compose-files.ts';
 
@@ -98,7 +98,7 @@ export function readLastStart(env: NodeJS.ProcessEnv, project: string): LastStar
 }
 
 /** Compose does not relabel a container that other files leave unchanged, so its labels may be out of date. */
-export function findContainerFiles(details: ContainerDetails, lastStart: LastStart | null): ComposeFilePaths | null {
+export function findContainerFiles(details: ContainerSummary, lastStart: LastStart | null): ComposeFilePaths | null {
   const service = lastStart?.services.find(({ name }) => name === details.container.service);
   const isKnown = (details.createdAt ?? 0) <= (service?.createdAt ?? -1);
   return (isKnown ? service?.files : undefined) ?? readComposeFileLabels(details);

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fallbackOnStackError } from '../../../base/errors.ts';
 import { type ComposeFlags, readComposeFlags } from '../../../config/startup.ts';
-import type { ContainerDetails } from '../../container.ts';
+import type { ContainerSummary } from '../../container.ts';
 import { isSamePath } from '../../host-paths.ts';
 import { readProjectName } from '../compose.ts';
 import {
@@ -26,7 +26,7 @@ export type SelectionQuery = {
   /** Null selects the folder's project. */
   readonly project: string | null;
   /** The containers of the named project, or of the whole engine. */
-  readonly containers: readonly ContainerDetails[];
+  readonly containers: readonly ContainerSummary[];
   readonly env: NodeJS.ProcessEnv;
   /** The value of `--compose-file`, which means this file alone, as `-f` does. */
   readonly composeFile?: string | null | undefined;

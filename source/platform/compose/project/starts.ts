@@ -1,6 +1,6 @@
 /** What is known about earlier starts of projects: from their containers, and from memory. */
 import { existsSync } from 'node:fs';
-import type { ContainerDetails } from '../../container.ts';
+import type { ContainerSummary } from '../../container.ts';
 import { projectStateDir } from '../../state-dir.ts';
 import { type ComposeFilePaths, pickComposeContainer } from '../compose-files.ts';
 import { listEntries } from './folders.ts';
@@ -20,20 +20,22 @@ const findNewestTime = (items: readonly { readonly createdAt?: number | null | u
   Math.max(0, ...items.map(({ createdAt }) => createdAt ?? 0));
 
 /** Returns one start for each project and folder, the largest first. */
-export function listContainerStarts(all: readonly ContainerDetails[], env: NodeJS.ProcessEnv): readonly Start[] {
+export function listContainerStarts(all: readonly ContainerSummary[], env: NodeJS.ProcessEnv): readonly Start[] {
   const services = all.filter(({ container, origin }) => container.project !== null && !origin.isOneOff);
   const groups = Map.groupBy(services, ({ container, origin }) => `${container.project} ${origin.folder}`);
   const sorted = [...groups].sort(([keyA, a], [keyB, b]) => b.length - a.length || (keyA < keyB ? -1 : 1));
   return sorted.map(([, containers]) => toStart(containers, env));
 }
 
-function toStart(containers: readonly ContainerDetails[], env: NodeJS.ProcessEnv): Start {
-  const first = containers[0] as ContainerDetails;
+function toStart(containers: readonly ContainerSummary[], env: NodeJS.ProcessEnv): Start {
+  const first = containers[0] as ContainerSummary;
   const name = first.container.project ?? '';
   const lastStart = readLastStart(env, name);
-  const readFiles = (details: ContainerDetails) => findContainerFiles(details, lastStart);
+  const readFiles = (details: ContainerSummary) => findContainerFiles(details, lastStart);
   const files = readFiles(pickComposeContainer(containers, readFiles) ?? first);
-  const state = containers.some(({ container }) => container.startedAt !== null) ? 'running' : 'stopped';
+  const state = containers.some(({ container }) => container.state === 'running' || container.state === 'paused')
+    ? 'running'
+    : 'stopped';
   return { name, folder: first.origin.folder, files, state, at: findNewestTime(containers) };
 }
 

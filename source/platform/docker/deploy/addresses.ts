@@ -77,6 +77,6 @@ async function waitForReleasedPorts(
     if (conflicts.length === 0 || performance.now() - startedAt >= timeoutMs) return containers;
 
     await sleep(500, undefined, { signal });
-    containers = await platform.list();
+    containers = await platform.list(input.project.name);
   }
 }

@@ -43,7 +43,7 @@ export async function runUpPreflight(
   willBuild: boolean,
 ): Promise<PreparedStart> {
   const { project, progress, setup } = context;
-  const containers = await retryOnce(setup.platform.list);
+  const containers = await retryOnce(() => setup.platform.list(project.name));
   if (project.isShipped) {
     const outcome = await ensureSecrets({
       file: project.file,

@@ -26,7 +26,7 @@ export function createEngineFaultInjector(engine: Platform, env: NodeJS.ProcessE
       await ensureNettoolsImage({ platform: engine, env, project, onStep });
     },
     async canDelayPackets(project, plainContainers) {
-      const containers = await engine.list();
+      const containers = await engine.list(plainContainers ?? project);
       const running = containers.find(
         ({ container }) =>
           (plainContainers?.includes(container.name) ?? container.project === project) &&

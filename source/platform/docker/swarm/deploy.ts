@@ -46,7 +46,7 @@ function toImageVariable(image: string): string {
 
 async function loadSecrets({ env, project, platform: engine, manager }: SwarmContext): Promise<object> {
   const { name, file, variables: userVariables } = project;
-  const containers = (await engine.list()).filter(({ container }) => container.project === name);
+  const containers = (await engine.list(name)).filter(({ container }) => container.project === name);
   if (!containers.every(isSwarmTask)) {
     const message = `"${name}" is running under Compose: run paws-top down first, or choose another --project`;
     throw new StackError('precondition.compose-stack', message);

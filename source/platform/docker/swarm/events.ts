@@ -32,7 +32,7 @@ export async function* watchSwarmEvents(
   }
 
   async function poll(): Promise<void> {
-    const [{ ms: aheadMs }] = await Promise.all([engine.skew(), view.list()]);
+    const [{ ms: aheadMs }] = await Promise.all([engine.skew(), view.listAll()]);
     let before = view.slots();
     let tookMs = 0;
     for (;;) {

@@ -31,7 +31,8 @@ type SlotTask = {
   readonly isOnConnectedNode: boolean;
 };
 
-export const isSwarmTask = ({ labels }: ContainerDetails): boolean => labels[taskNameLabel] !== undefined;
+export const isSwarmTask = ({ labels }: Pick<ContainerDetails, 'labels'>): boolean =>
+  labels[taskNameLabel] !== undefined;
 /** Removes the task's ID from its name: `shop_db.1.k3x…` gives `shop_db.1`. */
 export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
 

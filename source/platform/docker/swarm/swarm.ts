@@ -1,5 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { publishedEndpoint, resolveContainerEndpoint } from '../../endpoints.ts';
+import { listInspected } from '../../listing.ts';
 import type { ContainerControl, ContainerPlatform, UsageSampler } from '../../platform.ts';
 import { closeTunnels, ensureExecTunnel, portForwardCommand } from '../../tunnel.ts';
 import type { DockerEngine } from '../docker.ts';
@@ -62,7 +63,8 @@ export function createSwarmEngine(engine: ContainerPlatform, nodes: () => readon
       const tunnelPort = await ensureExecTunnel(swarm, name, port, () => dial(name, port));
       return { via: 'exec', host: '127.0.0.1', port: tunnelPort };
     },
-    list: view.list,
+    list: (scope) => listInspected(swarm, scope),
+    listAll: view.listAll,
     inspect: view.inspect,
     events: (signal, opened) => watchSwarmEvents(engine, view, signal, opened),
     pastEvents: async (since, until) => (await engine.pastEvents(since, until)).map(toSlotEvent),

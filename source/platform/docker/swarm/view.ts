@@ -1,5 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import type { ContainerDetails } from '../../container.ts';
+import type { ContainerDetails, ListedContainer } from '../../container.ts';
+import { isInspected, isUninspected, listAllContainersOn } from '../../listing.ts';
 import type { ContainerPlatform } from '../../platform.ts';
 import { emptySwarmState, type SwarmManagerClient } from './manager.ts';
 import { buildSwarmSlots, isSwarmTask, type SwarmSlot } from './slots.ts';
@@ -8,7 +9,7 @@ import { buildSwarmSlots, isSwarmTask, type SwarmSlot } from './slots.ts';
  * The slots of a swarm, based on the latest responses of the manager and the connected engines. A slot is one replica
  * of a service, such as `shop_db.1`, whichever task currently runs it.
  */
-export type SwarmView = Pick<ContainerPlatform, 'list' | 'inspect'> & {
+export type SwarmView = Required<Pick<ContainerPlatform, 'listAll' | 'inspect'>> & {
   slots(): readonly SwarmSlot[];
   /** Looks up a slot by name or container ID. */
   slot(reference: string): SwarmSlot | undefined;
@@ -64,30 +65,39 @@ export function createSwarmView(
     return pendingRefresh;
   }
 
-  async function list(): Promise<readonly ContainerDetails[]> {
-    const [all] = await Promise.all([engine.list(), refresh()]);
-    containers = new Map(all.filter(isSwarmTask).map((details) => [details.container.id, details]));
+  async function listAll(): Promise<readonly ListedContainer[]> {
+    const [all] = await Promise.all([listAllContainersOn(engine), refresh()]);
+    const tasks = all.filter(isInspected).filter(isSwarmTask);
+    containers = new Map(tasks.map((details) => [details.container.id, details]));
     cachedSlots = null;
-    return [...all.filter((details) => !isSwarmTask(details)), ...slots().map(({ details }) => details)];
+
+    // Without its container, a task looks like one on an unconnected node. Its slot gets the failure instead.
+    const failed = new Map(all.filter(isUninspected).map((listed) => [listed.container.id, listed]));
+    const current = slots().map(({ details }): ListedContainer => {
+      const listed = failed.get(details.container.id);
+      if (listed === undefined) return details;
+      return { ...listed, container: { ...listed.container, name: details.container.name } };
+    });
+    return [...all.filter((listed) => !isSwarmTask(listed)), ...current];
   }
 
   async function find(reference: string): Promise<SwarmSlot | undefined> {
     // Skip the refresh if the manager is hanging, so that it does not delay requests to a node.
     const needsRefresh =
       managerProblem === null && performance.now() - refreshedAt > maxAgeMs && pendingRefresh === null;
-    if (containers === null || needsRefresh) await list();
+    if (containers === null || needsRefresh) await listAll();
     return slot(reference);
   }
 
   /** Returns null for a replaced task, even though Swarm keeps its container for a while. */
-  async function inspect(reference: string): Promise<ContainerDetails | null> {
+  async function inspect(reference: string, timeoutMs?: number): Promise<ContainerDetails | null> {
     const listed = await find(reference);
     // Only the manager knows a task on an unconnected node. `isOnConnectedNode` is also false for a new task whose
     // container has not been listed yet, so the node itself is checked too.
     if (listed !== undefined && !listed.isOnConnectedNode && !isConnected(listed.task?.NodeID)) return listed.details;
 
     const id = listed?.details.container.id ?? reference;
-    const inspected = await engine.inspect(id);
+    const inspected = await engine.inspect(id, timeoutMs);
     if (inspected !== null && !isSwarmTask(inspected)) return inspected;
 
     if (inspected === null) containers?.delete(id);
@@ -100,5 +110,5 @@ export function createSwarmView(
     if (containers?.delete(id)) cachedSlots = null;
   }
 
-  return { forget, slots, slot, find, refresh, list, inspect, hadTask: (id) => containers?.has(id) ?? false };
+  return { forget, slots, slot, find, refresh, listAll, inspect, hadTask: (id) => containers?.has(id) ?? false };
 }

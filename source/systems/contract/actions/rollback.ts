@@ -8,7 +8,8 @@ import { errorCodeOf, StackError, toProblem } from '../../../base/errors.ts';
 import { pollUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
-import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ContainerSummary } from '../../../platform/container.ts';
+import { listAllContainersOn } from '../../../platform/listing.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { RunUndo } from '../../system.ts';
 import type { PreparedSwitchover } from './scale-down.ts';
@@ -70,8 +71,8 @@ export const undoIfStillRunning =
 
 /** Whether the container is stopped or removed. @throws StackError if it may be on a host that does not respond */
 async function hasEnded(platform: Platform, name: string, isStillAMember: boolean): Promise<boolean> {
-  const findContainer = async (): Promise<ContainerDetails | undefined> => {
-    const containers = await platform.list();
+  const findContainer = async (): Promise<ContainerSummary | undefined> => {
+    const containers = await listAllContainersOn(platform);
     return containers.find(({ container }) => container.name === name);
   };
 

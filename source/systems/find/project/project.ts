@@ -8,7 +8,7 @@ import { haveFilesChanged } from '../../../platform/compose/project/file-times.t
 import { readLastStart } from '../../../platform/compose/project/last-start.ts';
 import { type Selection, selectProject } from '../../../platform/compose/project/select.ts';
 import { isShippedFile } from '../../../platform/compose/shipped.ts';
-import type { ContainerDetails } from '../../../platform/container.ts';
+import type { ContainerDetails, UninspectedContainer } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ExpectedServices } from '../discovery.ts';
 import { type Definition, loadDefinition } from './definition.ts';
@@ -19,6 +19,8 @@ type Query = {
   readonly platform: Platform;
   readonly name: string;
   readonly containers: readonly ContainerDetails[];
+  /** The project's containers that are not in `containers`, because they could not be inspected. */
+  readonly uninspected?: readonly UninspectedContainer[];
   /** The containers of the whole engine. */
   readonly all: readonly ContainerDetails[];
   readonly projectFile: ProjectFile | null;
@@ -62,8 +64,8 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
   };
 }
 
-async function findSelection({ name: project, containers, watch }: Query): Promise<Selection | null> {
-  const selection = await selectProject({ project, containers, env: process.env });
+async function findSelection({ name: project, containers, uninspected = [], watch }: Query): Promise<Selection | null> {
+  const selection = await selectProject({ project, containers: [...containers, ...uninspected], env: process.env });
   if (watch === undefined) return selection;
 
   if (selection?.files) watch.lastSelection = selection;
@@ -107,7 +109,8 @@ function applyDefinition(
   const stored = project.isShipped ? null : readLastStart(process.env, project.name);
   const lastStart = stored?.files.path === project.path ? stored : null;
   const { facts, ...expectedServices } = describeServices({ project, containers, lastStart, projectFile });
-  if (problem === null && !project.isShipped)
+  // A comparison also remembers the start, which would lack the services that could not be inspected.
+  if (problem === null && !project.isShipped && !query.uninspected?.length)
     watch?.compare({ platform, project: { ...project, explicit }, containers, times });
 
   const fileProblem = problem ?? watch?.comparison.problem;

@@ -46,7 +46,11 @@ export const cleanUpInterruptedRestore: RunUndo = async ({ system, data }, { pla
   const runId = String(data.runId);
   if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition.damaged-journal', 'invalid journal entry');
 
-  const members = postgresExecTargets(system, access, await platform.list());
+  const members = postgresExecTargets(
+    system,
+    access,
+    await platform.list(access.filter(({ member }) => member.system === system).map(({ member }) => member.container)),
+  );
   if (members.length === 0) {
     const hint = 'start the stack and run heal again';
     throw new StackError('unreachable.no-container', `no PostgreSQL container was found; ${hint}`);

@@ -1,0 +1,86 @@
+/** Turns a listing in which inspections may have failed into the full details that a caller needs, or an error. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Problem, StackError, toProblem } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { plainStackName } from '../base/topology.ts';
+import type { ContainerDetails, ListedContainer, UninspectedContainer } from './container.ts';
+import type { ListScope, Platform } from './platform.ts';
+
+const retryDelayMs = 200;
+/** A busy engine gets longer than in a listing, because the work stops without this answer. */
+const retryTimeoutMs = 8_000;
+
+export const isUninspected = (listed: ListedContainer): listed is UninspectedContainer => 'failure' in listed;
+export const isInspected = (listed: ListedContainer): listed is ContainerDetails => !isUninspected(listed);
+
+/** Lists every container, also those that could not be inspected. Those in `scope` get a second attempt. */
+export async function listAllContainersOn(platform: Platform, scope?: ListScope): Promise<readonly ListedContainer[]> {
+  const all = await (platform.listAll?.() ?? platform.list());
+  return scope === undefined ? all : retryInspections(platform, all, selectUninspected(all, scope));
+}
+
+/** Implements `Platform.list` for a platform that has `listAll`. */
+export async function listInspected(platform: Platform, scope?: ListScope): Promise<readonly ContainerDetails[]> {
+  return requireInspected(platform, await listAllContainersOn(platform), scope);
+}
+
+/** Inspects the failed containers in `scope` again, and leaves out the others. @throws StackError if one fails again */
+export async function requireInspected(
+  platform: Platform,
+  listed: readonly ListedContainer[],
+  scope: ListScope | undefined,
+): Promise<readonly ContainerDetails[]> {
+  const all = await retryInspections(platform, listed, selectUninspected(listed, scope));
+  const failed = selectUninspected(all, scope);
+  if (failed.length > 0) throw createInspectionError(failed, 'try again when the engine answers');
+  return all.filter(isInspected);
+}
+
+/** Returns the containers in `scope` that could not be inspected; without a scope, all of them. */
+export function selectUninspected(
+  all: readonly ListedContainer[],
+  scope: ListScope | undefined,
+): readonly UninspectedContainer[] {
+  const failed = all.filter(isUninspected);
+  if (scope === undefined || failed.length === 0) return failed;
+  if (typeof scope !== 'string') return failed.filter(({ container }) => scope.includes(container.name));
+
+  const project = namesPlainStack(all, scope) ? null : scope;
+  return failed.filter(({ container }) => container.project === project);
+}
+
+/** The containers without a project are one stack, which is named after one of their networks. */
+function namesPlainStack(all: readonly ListedContainer[], stack: string): boolean {
+  if (all.some(({ container }) => container.project === stack)) return false;
+  const plain = all.filter(({ container }) => container.project === null);
+  return stack === plainStackName || plain.some(({ networks }) => networks.some(({ name }) => name === stack));
+}
+
+async function retryInspections(
+  platform: Platform,
+  all: readonly ListedContainer[],
+  failed: readonly ListedContainer[],
+): Promise<readonly ListedContainer[]> {
+  if (failed.length === 0) return all;
+  await sleep(retryDelayMs);
+
+  const retry = (listed: ListedContainer): Promise<ListedContainer | null> =>
+    platform.inspect(listed.container.id, retryTimeoutMs).catch((error: unknown) => {
+      if (!(error instanceof StackError)) throw error;
+      return { ...listed, failure: toProblem(error) };
+    });
+  const retried = await Promise.all(all.map((listed) => (failed.includes(listed) ? retry(listed) : listed)));
+  return retried.filter((listed) => listed !== null);
+}
+
+/** The engine's own words say more than ours, if it has answered. */
+export function describeFailedInspection(name: string, { kind, message, cause }: Problem): string {
+  const detail = kind === 'rejected' && cause !== null ? `${message}: ${cause.trim()}` : message;
+  return sanitizeLine(`cannot inspect ${name}: ${detail}`);
+}
+
+export function createInspectionError(failed: readonly UninspectedContainer[], hint: string): StackError {
+  const lines = failed.map(({ container, failure }) => describeFailedInspection(container.name, failure)).sort();
+  return new StackError('precondition.container-not-inspected', `${lines.join('\n')}; ${hint}`);
+}

@@ -1,0 +1,65 @@
+/** Keeps a container that has never been inspected in its stack, so that it is taken for neither missing nor healthy. */
+
+import { type Container, compareByName, type Member, plainStackName } from '../../base/topology.ts';
+import type { DiscoveredStack } from '../../model/access.ts';
+import type { ListedContainer, UninspectedContainer } from '../../platform/container.ts';
+import { isInspected, isUninspected } from '../../platform/listing.ts';
+import { chooseStack } from './choose-stack.ts';
+import { noCredentials } from './discovery-types.ts';
+import { recogniseContainerRole } from './recognise.ts';
+
+const mayBeMember = (listed: ListedContainer): boolean =>
+  !listed.origin.isOneOff && (isUninspected(listed) || recogniseContainerRole(listed) !== null);
+
+/** Returns the stack with the most members, if each container that could not be inspected were one. */
+export function findLargestPossibleStack(all: readonly ListedContainer[]): string {
+  const largest = chooseStack(all.filter(isInspected), null);
+  let { name } = largest;
+  let size = largest.containers.filter(({ role }) => role !== null).length;
+  for (const [project, containers] of Map.groupBy(all.filter(mayBeMember), ({ container }) => container.project)) {
+    if (containers.length <= size || !containers.some(isUninspected)) continue;
+    name = project ?? plainStackName;
+    size = containers.length;
+  }
+  return name;
+}
+
+/** The role is that of its service in the Compose files, or else what its label or image suggests. */
+function toContainer({ container, origin }: UninspectedContainer, declared: Container | undefined): Container {
+  const role = declared?.role ?? recogniseContainerRole({ container, origin, argv: [], env: {}, ports: [] });
+  return { ...container, role, health: 'none', restarts: 0, exitCode: null, startedAt: null, memoryLimitBytes: null };
+}
+
+/** Adds these containers in place of the rows of their missing services. Their members have no route. */
+export function addUninspected(stack: DiscoveredStack, uninspected: readonly UninspectedContainer[]): DiscoveredStack {
+  if (uninspected.length === 0) return stack;
+
+  const { topology } = stack;
+  const services = uninspected.map(({ container }) => container.service);
+  const replaced = topology.containers.filter(
+    ({ state, service }) => state === 'missing' && services.includes(service),
+  );
+  const containers = topology.containers.filter((container) => !replaced.includes(container));
+  const access = stack.access.filter(({ member }) => !replaced.some(({ name }) => name === member.container));
+
+  for (const listed of uninspected) {
+    const declared = replaced.find(({ service }) => service === listed.container.service);
+    const container = toContainer(listed, declared);
+    containers.push(container);
+    if (container.role === null || container.role === 'backend') continue;
+
+    const isOnlyReplica =
+      [...topology.containers.filter(({ id }) => id !== ''), ...uninspected.map((other) => other.container)].filter(
+        ({ service }) => service === container.service,
+      ).length === 1;
+    const name = (isOnlyReplica ? container.service : null) ?? container.name;
+    const addresses = listed.networks.map(({ address }) => address).filter((address) => address !== null);
+    const aliases = [...new Set([name.toLowerCase(), container.name.toLowerCase(), ...addresses])];
+    const member: Member = { name, system: container.role, container: container.name, aliases };
+    access.push({ member, endpoint: null, credentials: noCredentials, postgres: null, tls: false });
+  }
+
+  access.sort((a, b) => a.member.system.localeCompare(b.member.system) || compareByName(a.member, b.member));
+  const members = access.map(({ member }) => member);
+  return { ...stack, access, topology: { ...topology, containers: containers.sort(compareByName), members } };
+}
