@@ -283,6 +283,7 @@ test('test/ has the folders of source/, and a few that support the tests', () =>
   const others = folders.map(({ name }) => name).filter((name) => !mirrored.includes(name) && name !== 'node_modules');
   expect(others).toEqual([
     'advice',
+    'bad-days',
     'bench',
     'demo',
     'fixtures',

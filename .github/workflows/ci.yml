@@ -26,6 +26,7 @@ jobs:
           - gate
           - advice
           - applications
+          - bad-days
           - commands
           - current-docker
           - diagnosis

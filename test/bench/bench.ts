@@ -24,6 +24,7 @@ const names = [
   'ssh',
   'kubernetes',
   'soak',
+  'bad-days',
   'downtime',
   'leader-kill',
   'clients',

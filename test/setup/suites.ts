@@ -22,6 +22,10 @@ const suites: Readonly<Record<string, Suite>> = {
     tests: applicationFolders,
     sources: [...applicationFolders, ...systemSources, 'commands/rehearse/', 'testing/'],
   },
+  'bad-days': {
+    tests: ['bad-days/'],
+    sources: systemSources,
+  },
   commands: {
     tests: ['actions/', 'commands/', 'config/', 'helpers/'],
     sources: [...systemSources, 'doctor/', 'logs/'],
@@ -108,6 +112,7 @@ export const filesOutsideGate = [
   'application/reconnecting.integration.test.ts',
   'application/stranded.integration.test.ts',
   'application/workload/workload.integration.test.ts',
+  'bad-days/series.e2e.test.ts',
   'commands/advice/commands.integration.test.ts',
   'commands/completion.integration.test.ts',
   'commands/events/events.e2e.test.ts',
