@@ -17,7 +17,7 @@ import {
   type Problem,
   parseClaims,
 } from './oracles.ts';
-import { closeLayers, type PlanOutcome, runOfferedPlan, type Screen } from './screen.ts';
+import { closeLayers, internalError, type PlanOutcome, runOfferedPlan, type Screen } from './screen.ts';
 import type { Fault, Sequence } from './sequence.ts';
 import { describeResources, hasNetwork, listUnreachable, readContainers, runProduct, type Stack } from './stack.ts';
 import { listWritesOfLastLeader, listWritesToKeep } from './writes.ts';
@@ -200,13 +200,15 @@ async function followPlan(day: Day, recovery: Sequence['recovery']): Promise<boo
     report(day, [{ code, text }]);
     return false;
   };
+  if (recovery === 'up' && internalError.test(plan.output)) return fail('internal-error', summarize(plan.output));
   if (plan.result === 'done') {
     const observation = await observer.observe();
     report(day, judgeLeaders(observation));
     const unreachable = listUnreachable(observation.containers);
     return unreachable.length === 0 || fail('not-recovered', `the plan left out ${unreachable.join(', ')}`);
   }
-  if (reasonToStop !== null) {
+  // A failure that has nothing to do with the volumes is not excused by them.
+  if (reasonToStop !== null && /\bvolumes?\b/.test(plan.output)) {
     result.notes.push(`the plan stopped: ${reasonToStop}`);
     const isUnchanged = (await describeResources(stack)) === resources;
     return isUnchanged ? false : fail('stopped-after-changes', 'the plan changed the stack before it stopped');

@@ -17,7 +17,7 @@ export type PlanOutcome = {
   readonly confirmations: number;
 };
 
-const internalError = /(internal error|bug in paws-top|\/dist\/\S+\.js:\d+).{0,200}/i;
+export const internalError = /(internal error|bug in paws-top|\/dist\/\S+\.js:\d+).{0,200}/i;
 
 export function openScreen({ program, project }: Stack): Screen {
   const problems: Problem[] = [];
