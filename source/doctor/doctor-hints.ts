@@ -37,6 +37,8 @@ export function suggestFixForReason(reason: Finding, { report, findings, allowsA
   const isStopped = row.state === 'exited' || row.state === 'created';
   const wouldFailAgain = Boolean(reason.evidence?.length) || isErrorExit(row.exitCode);
   if (isStopped && wouldFailAgain) return adviseOnFailure(row.replica ?? row.service ?? row.name);
+  // The verdict may know that another member must start first.
+  if (isStopped && reason.fix !== undefined) return 'press f for the fix';
   return suggestContainerFix(row, allowsActions);
 }
 

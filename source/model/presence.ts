@@ -85,6 +85,14 @@ export const isKnownDown = (member: { readonly presence: MemberAvailability }): 
 export const isStartingOrPending = (member: { readonly presence: MemberAvailability }): boolean =>
   member.presence === 'starting' || member.presence === 'pending';
 
+const unansweredKinds: readonly string[] = ['refused', 'closed', 'timeout', 'not-running'];
+
+/** Whether a server is known not to serve yet: its container is starting, and it has been asked in vain or has just been down. */
+export function isNotUpYet(presence: MemberAvailability, { problem, value }: Reading<unknown>): boolean {
+  if (presence !== 'starting') return false;
+  return problem === null ? value !== null : unansweredKinds.includes(problem.kind);
+}
+
 /** The last part of a reason code (`down` in `etcd.member-down`), and the text that follows the member's name. */
 type MemberProblem = readonly [code: string, text: string];
 

@@ -5,15 +5,17 @@ import { findWorstLevel } from '../base/levels.ts';
 import type { Container, ProjectStatus } from '../base/topology.ts';
 import type { Finding, FindingCode } from '../model/finding.ts';
 import { withoutFix } from '../model/finding.ts';
-import { createReason } from '../model/member-reasons.ts';
+import { createReason, isErrorExit } from '../model/member-reasons.ts';
 import { findUpCommand } from '../model/presence.ts';
 import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
+import { hasEvidence } from './causes/explanations.ts';
 
 /** Exit 0, and 128 plus SIGINT or SIGTERM. */
 const cleanExitCodes: readonly (number | null)[] = [0, 130, 143];
 /** Docker kills a container that outlasts its grace period, so an ordinary stop can end with this code too. */
 const killedExitCode = 137;
+const liveStates: readonly Container['state'][] = ['running', 'paused', 'restarting'];
 /** If a container has run for longer, another one's start is not that of the project. */
 const maxStartMs = 120_000;
 
@@ -63,22 +65,37 @@ export const isKnownStopped = ({ project, engine, verdict }: Report): boolean =>
   engine.state === 'connected' &&
   verdict.reasons.some(({ code }) => code === 'containers.project-stopped');
 
+/** Whether nothing runs because several containers were ended from outside, as by a power cut or a restart of the engine. */
+function isCutOff({ project, containers }: Snapshot): boolean {
+  if (project === undefined || containers.some(({ state }) => liveStates.includes(state))) return false;
+  const ended = containers.filter(
+    ({ state, exitCode, isJob }) => state === 'exited' && !isJob && !isErrorExit(exitCode),
+  );
+  return ended.length > 1 && ended.some(({ exitCode }) => exitCode !== 0);
+}
+
 /** Makes a project's stop the cause of its problems. Their levels stay, because its clients are not served. */
 export function attributeToStop(findings: readonly Finding[], snapshot: Snapshot): readonly Finding[] {
   const state = describeProject(snapshot)?.state;
-  if (state !== 'stopped' && state !== 'stopping') return findings;
+  const isOrderly = state === 'stopped' || state === 'stopping';
+  if (!isOrderly && !isCutOff(snapshot)) return findings;
 
   const code = 'containers.project-stopped';
-  const effects = findings.filter(
-    (finding) =>
-      finding.level !== 'ok' && finding.system !== 'engine' && ![code, 'containers.unhealed'].includes(finding.code),
-  );
+  // A container whose own failure is known would fail again, so that stays a cause.
+  const explainsItself = (finding: Finding): boolean =>
+    !isOrderly && finding.cause === undefined && hasEvidence(finding);
+  const effects = findings
+    .filter(({ level, system }) => level !== 'ok' && system !== 'engine')
+    .filter((finding) => ![code, 'containers.unhealed'].includes(finding.code) && !explainsItself(finding));
   if (effects.length === 0) return findings;
 
-  const text = `the project ${sanitizeLine(snapshot.stack)} is ${state}`;
+  const name = sanitizeLine(snapshot.stack);
+  const text = isOrderly ? `the project ${name} is ${state}` : `no container of the project ${name} is running`;
+  const command = findUpCommand(snapshot);
+  const fix = command === null ? undefined : `Start it with \`u\` on the screen, or run: ${command}`;
   const toEffect = (finding: Finding): Finding => ({ cause: { code }, ...withoutFix(finding) });
   return [
-    createReason(code, findWorstLevel(effects), null, text),
+    createReason(code, findWorstLevel(effects), null, text, fix),
     ...findings.map((finding) => (effects.includes(finding) ? toEffect(finding) : finding)),
   ];
 }

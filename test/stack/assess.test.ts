@@ -74,15 +74,15 @@ describe('the overall verdict', () => {
     }
   });
 
-  test('a starting stack is unknown, with one reason for each system', () => {
+  test('a starting stack is down, with one root cause for each system', () => {
     const { verdict } = assessSnapshot(
       h.withChanges(h.healthySnapshot({ profile: 'minimal' }), ...forAllMembers((member) => h.starting(member))),
     );
-    expect(verdict.level).toBe('unknown');
-    expect(verdict.reasons).toMatchObject([
-      { code: 'etcd.member-starting', text: expect.stringContaining('etcd1, etcd2 and etcd3') },
+    expect(verdict.level).toBe('down');
+    expect(verdict.reasons.filter(({ cause }) => cause === undefined)).toMatchObject([
       { code: 'patroni.member-starting', member: 'patroni1' },
       { code: 'redis.member-starting', member: 'redis1' },
+      { code: 'etcd.member-starting', text: expect.stringContaining('etcd1, etcd2 and etcd3') },
     ]);
   });
 

@@ -104,7 +104,7 @@ test('a replica’s lag follows from what blocks its own replay, and not that of
   ]);
 });
 
-test('a stopped Redis master is to be started only if no replica could copy its empty data', () => {
+test('no Redis node is advised a plain start while the master is stopped', () => {
   const adviceFor = (...stopped: readonly string[]) => {
     const report = assess(...stopped.map((name) => h.stopped(name)));
     return verdictLines(report, { color: false, width: 200, isTerminal: true }).join('\n');
@@ -113,7 +113,7 @@ test('a stopped Redis master is to be started only if no replica could copy its 
   const masterDown = withSilentReplicas.verdict.reasons.find(({ code }) => code === 'redis.leader-down');
   expect(masterDown?.fix).toBeDefined();
   expect(adviceFor('redis1')).not.toContain('docker start');
-  expect(adviceFor('redis1', 'redis2', 'redis3')).toMatch(/docker start \S*redis1/);
+  expect(adviceFor('redis1', 'redis2', 'redis3')).not.toContain('docker start');
 });
 
 test.each([

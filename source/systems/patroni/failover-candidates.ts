@@ -7,7 +7,7 @@
 import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import type { Advice, Finding } from '../../model/finding.ts';
 import { createReason, noCandidateReasons } from '../../model/member-reasons.ts';
-import { isKnownDown } from '../../model/presence.ts';
+import { isKnownDown, isStartingOrPending } from '../../model/presence.ts';
 import { patroniRiskyFixes } from '../advice/risky-fixes/patroni.ts';
 import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { isCutOffFromDcs, type PatroniNode, reportsPrimary } from './leader.ts';
@@ -172,14 +172,18 @@ export function noFailoverCandidateReason(
   const replicas = pairWithRows(nodes, members).filter(
     ({ node }) => node.presence === 'current' && !reportsPrimary(node.status),
   );
-  if (replicas.length === 0) return null;
+  // A member that is still starting may be the last leader, and reports no role or lag that could rule it out.
+  const isAnyStarting = nodes.some((node) => isStartingOrPending(node) || node.status?.state === 'starting');
+  if (replicas.length === 0 || isAnyStarting) return null;
 
   const names = formatList(replicas.map(({ node }) => node.name));
   const scope = sanitizeLine(replicas[0]?.node.status?.scope || 'CLUSTER');
   if (replicas.every(({ row }) => hasNofailoverTag(row)))
     return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload ${scope}`;
 
-  const remedy = `start the last leader. ${adviseFailover(replicas, nodes).fix}`;
+  const stopped = nodes.filter(({ presence }) => presence === 'gone').map(({ name }) => name);
+  const firstStep = stopped.length > 0 ? `start ${formatList(stopped)}` : 'wait for the last leader';
+  const remedy = `${firstStep}. ${adviseFailover(replicas, nodes).fix}`;
   const exclusions = replicas.map((replica) => findExclusion(replica, maximumLagBytes));
   if (exclusions.every((exclusion) => exclusion !== null)) {
     const isAnyLagging = exclusions.some(({ cause }) => cause === 'lag');

@@ -5,6 +5,7 @@ import {
   addMemberAvailability,
   classifyAvailability,
   isKnownDown,
+  isNotUpYet,
   type MemberAvailability,
   type MemberWithAvailability,
 } from '../../model/presence.ts';
@@ -118,9 +119,10 @@ export const isCutOffFromDcs = ({ clusterUnlocked, cluster }: PatroniProbeResult
 const holdsKeyInOwnView = ({ presence, status }: PatroniNode): boolean =>
   presence === 'current' && reportsPrimary(status) && status?.clusterUnlocked === false && status.cluster !== null;
 
-/** Whether the member is down or reports a non-primary role. If that is true of all members, writes certainly fail. */
+/** Whether the member is down, not up yet, or reports a non-primary role. If that is true of all members, writes certainly fail. */
 const isKnownNotPrimary = (node: PatroniNode): boolean =>
   isKnownDown(node) ||
+  (isNotUpYet(node.presence, node.reading) && node.database.status?.inRecovery !== false) ||
   (node.presence === 'current' && !reportsPrimary(node.status) && node.database.status?.inRecovery !== false);
 
 /** In failsafe mode the primary keeps its role while the DCS is unreachable (Patroni docs, dcs_failsafe_mode.rst). */
@@ -199,9 +201,12 @@ export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNo
 function inferWritability(leader: PatroniNode): Writability {
   const postgresPresence = leader.database.presence;
   const isPatroniAnswering = leader.presence === 'current';
+  const state = (isPatroniAnswering ? leader.status?.state : undefined) ?? 'running';
+  // The leader key outlasts a power cut, because etcd renews every lease when it starts (server/lease/lessor.go, Promote).
+  if (state === 'running' && isNotUpYet(postgresPresence, leader.postgres))
+    return unwritable({ code: 'patroni.postgres-not-running', text: `${holderPrefix} is starting`, fix: 'Wait.' });
   if (!isPatroniAnswering) return { value: postgresPresence === 'refusing' ? false : null };
 
-  const state = leader.status?.state ?? 'running';
   if (state !== 'running')
     return unwritable({ code: 'patroni.postgres-not-running', text: `${holderPrefix} is ${state}` });
   if (postgresPresence === 'refusing')

@@ -12,9 +12,15 @@ import { filterReadAtSameTime } from '../../base/reading.ts';
 import type { Finding, FindingCode } from '../../model/finding.ts';
 import { type Advice, fixOf, prefixFix, withFix } from '../../model/finding.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../model/member-reasons.ts';
-import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../model/presence.ts';
+import {
+  addMemberAvailability,
+  findUpCommand,
+  isKnownDown,
+  isNotUpYet,
+  isStartingOrPending,
+} from '../../model/presence.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
-import { redisRiskyFixes } from '../advice/risky-fixes/redis.ts';
+import { adviseRedisStart, redisRiskyFixes } from '../advice/risky-fixes/redis.ts';
 import { findWriteState } from '../contract/clusters.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import {
@@ -103,9 +109,11 @@ function readReplicationState(
   );
   const expected = expectedMaster(nodes, sentinels);
   const master = pickMaster(nodes, masters, expected);
-  const liveMaster = master === null || isKnownDown(master) ? null : master;
+  const liveMaster = master === null || isOutOfService(master) ? null : master;
   return { all, replicatedNames, standalone, nodes, masters, expected, master, liveMaster };
 }
+
+const isOutOfService = (node: RedisNode): boolean => isKnownDown(node) || isNotUpYet(node.presence, node.reading);
 
 function findStandaloneNodes(all: readonly RedisNode[], replicatedNames: readonly string[]): readonly RedisNode[] {
   // A node that has not answered yet may belong to the replication set.
@@ -150,7 +158,7 @@ function collectReasons(
 ): readonly Finding[] {
   const { all, standalone, nodes, masters, expected, master, liveMaster } = state;
   const isMultiMaster = isActiveActive(masters);
-  const isSystemUnknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isKnownDown);
+  const isSystemUnknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isOutOfService);
   const showsTolerance = liveMaster !== null && (sentinels !== null || isMultiMaster) && !isSystemUnknown;
 
   const reasons = [...masterReasons(state, sentinels)];
@@ -189,8 +197,18 @@ function collectReasons(
   const isNeeded = (node: RedisNode): boolean =>
     isMissingMaster(node, state) || (sentinels === null && wasMaster(node));
   return reasons
+    .map((finding) => withStartOrder(finding, state, snapshot))
     .map((finding) => warnOfUnrecognisedMaster(finding, state, sentinels, snapshot))
     .map((finding) => explainRefusal(finding, all, isNeeded));
+}
+
+/** While no master runs, the general advice to start a stopped node could get a stale replica promoted. */
+function withStartOrder(finding: Finding, { nodes, masters }: ReplicationState, snapshot: Snapshot): Finding {
+  const isAboutStopped = ['redis.member-down', 'redis.leader-down', 'redis.all-down'].includes(finding.code);
+  const stopped = nodes.filter(({ presence }) => presence === 'gone');
+  if (!isAboutStopped || masters.length > 0 || stopped.length < 2 || finding.risk !== undefined) return finding;
+  if (finding.member !== undefined && !stopped.some(({ name }) => name === finding.member)) return finding;
+  return withFix(finding, adviseRedisStart({ upCommand: findUpCommand(snapshot) }));
 }
 
 /** A stopped container has no address, so a master that its replicas know by address looks like any other node. */
@@ -247,7 +265,7 @@ function pickMaster(nodes: readonly RedisNode[], masters: readonly RedisNode[], 
 
 /** Whether an unresponsive node may still be master: it is not known to be down, and was last master or has a linked replica. */
 function mayStillLead(node: RedisNode, nodes: readonly RedisNode[]): boolean {
-  if (node.presence === 'current' || isKnownDown(node)) return false;
+  if (node.presence === 'current' || isOutOfService(node)) return false;
   if (node.reading.value !== null) return node.reading.value.role === 'master';
 
   const isFollowed = ({ presence, status }: RedisNode) =>
@@ -296,7 +314,13 @@ function multipleMasterReasons(
 function noMasterReasons(nodes: readonly RedisNode[], expected: string | null): readonly Finding[] {
   const answering = nodes.filter((node) => node.presence === 'current');
   const expectedNode = nodes.find((node) => node.name === expected);
-  if (answering.length === 0 || (expectedNode !== undefined && isKnownDown(expectedNode))) return []; // reported elsewhere
+  if (expectedNode !== undefined && isKnownDown(expectedNode)) return []; // reported elsewhere
+
+  const starting = nodes.filter(({ presence, reading }) => isNotUpYet(presence, reading));
+  const mayHaveMaster = nodes.some((node) => node.presence !== 'current' && !isOutOfService(node));
+  if (starting.length > 0 && !mayHaveMaster)
+    return [createReason('redis.no-leader', 'down', null, 'Redis has no master yet, so writes fail', 'Wait.')];
+  if (answering.length === 0) return [];
 
   const followed = answering
     .map(({ status }) => (status?.link === 'up' ? status.masterAddress : null))
@@ -353,6 +377,7 @@ function advisePromotion(
     const answering = replicas.filter(({ presence, status }) => presence === 'current' && status?.role === 'slave');
     const eligible = answering.filter(({ status }) => status?.neverMaster !== true);
     return redisRiskyFixes.forceFailover.advise({
+      upCommand: findUpCommand(snapshot),
       masterName,
       survivor: sentinels.survivor,
       hasCandidate: eligible.some(({ name }) => !sentinels.unusableReplicas.includes(name)),
@@ -363,7 +388,11 @@ function advisePromotion(
   const [newest] = replicas.toSorted((a, b) => (b.status?.offset ?? 0) - (a.status?.offset ?? 0));
   const haveAllAnswered = replicas.every(({ status }) => status?.role === 'slave');
   const replica = haveAllAnswered ? newest?.name : undefined;
-  return redisRiskyFixes.promoteReplica.advise({ replica, hasSentinels: snapshot.sentinel != null });
+  return redisRiskyFixes.promoteReplica.advise({
+    upCommand: findUpCommand(snapshot),
+    replica,
+    hasSentinels: snapshot.sentinel != null,
+  });
 }
 
 /**

@@ -203,14 +203,7 @@ describe('unresponsive members', () => {
     ],
     ['all are stopped', all.map((name) => h.stopped(name)), 'down', false, null, reason('all-down')],
     ['all hang', all.map((name) => h.silent(name)), 'unknown', null, null, reason('state-unknown')],
-    [
-      'all are starting',
-      all.map((name) => h.starting(name)),
-      'unknown',
-      null,
-      null,
-      reason('member-starting', undefined, /patroni1, patroni2 and patroni3/),
-    ],
+    ['all are starting', all.map((name) => h.starting(name)), 'down', false, null, reason('no-leader')],
   ];
   test.each(table)('%s', (_, modifiers, verdict, writable, leader, first) => {
     const result = assess(...modifiers);

@@ -378,7 +378,7 @@ describe('a single Redis server', () => {
     ['refusing connections', h.refusing('redis1'), 'down'],
     ['unresponsive', h.silent('redis1'), 'unknown'],
     ['briefly unresponsive', h.silent('redis1', 2000), 'unknown'],
-    ['starting', h.starting('redis1'), 'unknown'],
+    ['starting', h.starting('redis1'), 'down'],
   ])('%s', (_, modifier, verdict) => {
     expect(minimal(modifier).redis?.verdict).toBe(verdict);
   });

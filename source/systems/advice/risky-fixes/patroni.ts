@@ -22,9 +22,9 @@ export const patroniRiskyFixes = {
   /** For a cluster in which Patroni will promote no replica. */
   failOver: defineRiskyFix<Election>({
     precondition: ({ candidate, areOthersDown }) => candidate !== undefined && areOthersDown,
-    advice: ({ candidate }) => `If it is gone for good, run patronictl failover --candidate ${candidate}.`,
+    advice: ({ candidate }) => `If the last leader is gone for good, run patronictl failover --candidate ${candidate}.`,
     cost: 'the commits that this replica lacks are lost',
-    otherwise: () => 'To see which member that was, run patronictl history.',
+    otherwise: () => 'To see which member led last, run patronictl history.',
   }),
 
   /** Patroni creates a permanent slot again within one cycle, unless it is removed from the configuration. */

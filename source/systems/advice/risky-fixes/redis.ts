@@ -1,13 +1,16 @@
 import { defineRiskyFix } from './risky-fix.ts';
 
-type Promotion = {
+/** `upCommand` is null where paws-top cannot plan a start. */
+type Restart = { readonly upCommand: string | null };
+
+type Promotion = Restart & {
   /** The replica with the most data. Undefined unless every replica has answered. */
   readonly replica: string | undefined;
   /** Sentinels would undo a promotion that they have not made. */
   readonly hasSentinels: boolean;
 };
 
-type Failover = {
+type Failover = Restart & {
   readonly masterName: string;
   /** A Sentinel that answers, while too few do to elect a leader. */
   readonly survivor: string | undefined;
@@ -27,31 +30,37 @@ type Redirection = {
   readonly leadsNowhere: boolean;
 };
 
-const emptyMasterWarning = 'without persistence it returns empty, and its replicas copy that';
-const compareReplicas = `Start it only if it saves its data, or after a replica has taken over: ${emptyMasterWarning}. INFO replication shows each node's role and offset.`;
+/** A stale replica that starts first is promoted, and a master that starts empty is copied. Either loses data. */
+export const adviseRedisStart = ({ upCommand }: Restart): string =>
+  upCommand === null
+    ? 'Start the last master before any stopped replica, but only if it saves its data, because its replicas copy what it has.'
+    : `Run \`${upCommand}\`, which starts the node with the newest data first.`;
+
+const compareReplicas = (facts: Restart): string =>
+  `${adviseRedisStart(facts)} INFO replication shows each node's role and offset.`;
 
 export const redisRiskyFixes = {
   /** For a master whose process has ended. */
   promoteReplica: defineRiskyFix<Promotion>({
     precondition: ({ replica, hasSentinels }) => replica !== undefined && !hasSentinels,
-    advice: ({ replica }) =>
-      `Start it only if it saves its data: ${emptyMasterWarning}. Otherwise run this on ${replica}, and make the other nodes its replicas.`,
+    advice: (facts) =>
+      `${adviseRedisStart(facts)} If the master's data is gone, run this on ${facts.replica} instead, and make the other nodes its replicas.`,
     cost: 'the writes that this replica lacks are lost',
     command: () => 'REPLICAOF NO ONE',
-    otherwise: () => compareReplicas,
+    otherwise: compareReplicas,
   }),
 
   /** For a master whose process has ended. SENTINEL FAILOVER needs no votes (redis.io, "Sentinel commands"). */
   forceFailover: defineRiskyFix<Failover>({
     precondition: ({ survivor, hasCandidate }) => survivor !== undefined && hasCandidate,
-    advice: ({ survivor }) =>
-      `Run this on ${survivor} until it answers OK. Start the old master only afterwards: ${emptyMasterWarning}.`,
+    advice: (facts) =>
+      `${adviseRedisStart(facts)} If the master's data is gone, first run this on ${facts.survivor} until it answers OK.`,
     cost: 'the writes that no replica has received are lost',
     command: ({ masterName }) => `SENTINEL FAILOVER ${masterName}`,
-    otherwise: ({ areAllExcluded }) =>
-      areAllExcluded
-        ? `Every replica has priority 0. On one that may take over, run CONFIG SET replica-priority 100. Start the old master only after the failover, or if it saves its data: ${emptyMasterWarning}.`
-        : compareReplicas,
+    otherwise: (facts) =>
+      facts.areAllExcluded
+        ? `${adviseRedisStart(facts)} Every replica has priority 0. To let one take over instead, run CONFIG SET replica-priority 100 on it.`
+        : compareReplicas(facts),
   }),
 
   /** A Sentinel learns of the replicas only from the master, so after a reset without one it could promote none. */

@@ -97,7 +97,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     area: 'sentinel',
     what: 'every replica and Sentinel known to the Sentinels is reachable',
     why: 'Sentinels never forget a peer: a removed Sentinel still counts as a voter, and a removed replica can delay a failover.',
-    fix: 'Start the missing member again.',
+    fix: 'Start the missing member again, but no replica before its master.',
     source: `${docs} (removing the old master or unreachable replicas)`,
     find: findLongDownPeers,
   },
@@ -261,7 +261,7 @@ function findLongDownPeers({ sentinel, stackState }: DoctorFacts): readonly Find
     const evidence = 'SENTINEL REPLICAS, SENTINEL SENTINELS: s-down-time';
     const reset = redisRiskyFixes.resetSentinels.advise({ masterName: first?.name ?? 'NAME', isMasterUp });
     const fix = prefixFix(
-      'Start the missing member again. If it is gone for good, the Sentinels must forget it.',
+      'Start the missing member again, but no replica before its master. If it is gone for good, the Sentinels must forget it.',
       reset,
     );
     return createFinding('sentinel.stale', 'warning', first?.address ?? null, text, evidence, fix);
