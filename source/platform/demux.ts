@@ -1,10 +1,14 @@
 import { Duplex } from 'node:stream';
+import { StackError } from '../base/errors.ts';
 
 const headerBytes = 8;
 const stdoutStreamId = 1;
 
 /** Returns the length of the buffer's first frame, including its header. */
 const readFrameLength = (buffer: Buffer): number => headerBytes + buffer.readUInt32BE(4);
+
+export const createCutOutputError = (): StackError =>
+  new StackError('closed', "the engine closed the connection before the end of a command's output");
 
 /**
  * Wraps an exec connection as a duplex stream. Writes go to stdin unchanged; reads return stdout, extracted from frames
@@ -41,7 +45,8 @@ export function demuxExecStream(
   });
   connection.on('end', () => {
     const end = () => void duplex.push(null);
-    if (ended === undefined) end();
+    if (pending.length > 0) duplex.destroy(createCutOutputError());
+    else if (ended === undefined) end();
     else ended().then(end, (error: Error) => duplex.destroy(error));
   });
   connection.on('error', (error) => duplex.destroy(error));
@@ -53,7 +58,7 @@ export function demuxExecStream(
   return duplex;
 }
 
-/** Collects a process's stdout and stderr in frame order, up to `limit` bytes. */
+/** Collects a process's stdout and stderr in frame order, up to `limit` bytes. @throws StackError `closed` */
 export async function readFramedOutput(frames: AsyncIterable<Uint8Array>, limit: number): Promise<string> {
   const texts: Buffer[] = [];
   let pending: Buffer = Buffer.alloc(0);
@@ -68,5 +73,6 @@ export async function readFramedOutput(frames: AsyncIterable<Uint8Array>, limit:
     }
     if (length >= limit) break; // leaving the loop destroys the stream
   }
+  if (length < limit && pending.length > 0) throw createCutOutputError();
   return Buffer.concat(texts).subarray(0, limit).toString();
 }

@@ -208,3 +208,15 @@ test('a command in a paused container does not run', async () => {
   const { control } = await engineWith({ '/containers/c1/exec': errorResponse(409, 'Container c1 is paused') });
   await expect(control.command('c1', ['id'])).rejects.toMatchObject({ kind: 'not-running' });
 });
+
+test.each([
+  { end: 'within a frame', output: frames([1, '/data\n']).subarray(0, -2), exec: { ExitCode: 0 } },
+  { end: 'while it still runs', output: frames([1, '/data\n']), exec: { ExitCode: null, Running: true } },
+])('a command whose output ends $end has no result', async ({ output, exec }) => {
+  const { control } = await engineWith({
+    '/containers/c1/exec': { code: 201, body: { Id: 'e1' } },
+    '/exec/e1/start': { body: output },
+    '/exec/e1/json': { body: exec },
+  });
+  await expect(control.command('c1', ['pwd'])).rejects.toMatchObject({ kind: 'closed' });
+});

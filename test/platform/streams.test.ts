@@ -48,6 +48,13 @@ test('a broken connection ends the stream with its error', async () => {
   await expect(read).rejects.toThrow('broken');
 });
 
+test('a connection that ends within a frame is an error, and not the end of the output', async () => {
+  const connection = new PassThrough();
+  const read = text(demuxExecStream(connection));
+  connection.end(Buffer.from([1, 0, 0, 0, 0, 0, 0, 9, 65]));
+  await expect(read).rejects.toMatchObject({ kind: 'closed' });
+});
+
 test('files and links are read from a real tar archive, including those with long names', () => {
   const folder = mkdtempSync(join(tmpdir(), 'tar-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

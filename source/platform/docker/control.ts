@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
-import { readFramedOutput } from '../demux.ts';
+import { createCutOutputError, readFramedOutput } from '../demux.ts';
 import type { NetworkAttachment } from '../faults/undo-steps.ts';
 import type { ContainerControl } from '../platform.ts';
 import { isNotFoundError } from '../platform.ts';
@@ -124,10 +124,20 @@ export function createContainerControl(docker: Docker): ContainerControl {
         throw asNotRunning(error, operation);
       });
       const output = await readOutput(operation, stream, timeoutMs);
-      const { ExitCode } = await get<{ ExitCode?: number }>(operation, `${path}/json`);
-      return { exitCode: ExitCode ?? -1, output };
+      return { exitCode: await readExecExitCode(docker, Id, operation), output };
     },
   };
+}
+
+/**
+ * Call this when an exec's output has ended. Docker stores the exit code before it ends the output (moby daemon/monitor.go,
+ * ProcessEvent), so without one, the connection broke off. @throws StackError
+ */
+export async function readExecExitCode(docker: Docker, execId: string, operation: string): Promise<number> {
+  const path = `/exec/${encodeURIComponent(execId)}/json`;
+  const { ExitCode } = (await getJson(docker, { operation, path, timeoutMs })) as { ExitCode?: number | null };
+  if (typeof ExitCode !== 'number') throw createCutOutputError();
+  return ExitCode;
 }
 
 type Query = Readonly<Record<string, string | number | boolean>>;

@@ -21,7 +21,7 @@ import {
 } from '../processes.ts';
 import { closeTunnels } from '../tunnel.ts';
 import type { ConfigurationResponse } from './configuration.ts';
-import { createContainerControl } from './control.ts';
+import { createContainerControl, readExecExitCode } from './control.ts';
 import { type ContainerInspectResponse, type Labels, toContainerDetails, toEnv } from './details.ts';
 import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
 import { openContainerLog } from './logs.ts';
@@ -198,13 +198,8 @@ function exec(docker: Docker, id: string, argv: readonly string[], options: Exec
     const Env = Object.entries(env).map(([name, value]) => `${name}=${value}`);
     const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: onStderr !== undefined, Tty: false };
     const process = await docker.getContainer(id).exec({ Cmd: [...argv], Env, ...streams, abortSignal });
-    const connection = await process.start({ hijack: true, stdin: true, Tty: false });
-    const path = `/exec/${encodeURIComponent(process.id)}/json`;
-
-    const ended = async () => {
-      const { ExitCode } = (await getJson(docker, { operation, path, timeoutMs })) as { ExitCode?: number | null };
-      onExit?.(ExitCode ?? -1);
-    };
+    const connection = await process.start({ hijack: true, stdin: true, Tty: false, abortSignal });
+    const ended = async () => onExit?.(await readExecExitCode(docker, process.id, operation));
 
     return demuxExecStream(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
   });
