@@ -80,7 +80,12 @@ async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDepen
 
   const monitor = await openDrillMonitor();
   await monitor.refresh();
-  const stack = monitor.latest()?.snapshot.stack;
+  const snapshot = monitor.latest()?.snapshot;
   await monitor.stop();
-  return stack || 'paws';
+  if (snapshot?.stack) return snapshot.stack;
+
+  // The next connection may succeed, and the command would then change the included stack instead of the user's.
+  const problem = snapshot?.engine.problem ?? null;
+  if (problem !== null) throw new StackError(errorCodeOf(problem), problem.message);
+  return 'paws';
 }
